@@ -172,7 +172,7 @@ class Life:
         return [operation for operation, _ in self.calls]
 
     def goes_round(
-        self, logical_id: str, edit: Callable[[], object], *, expect: Sequence[str]
+        self, logical_id: str, edit: Callable[[], object], *, expect: Sequence[str], side_effects: str = ""
     ) -> list[tuple[str, dict[str, Any]]]:
         """Clean, edited, exactly that reported, pushed back, clean, and nothing else on it changed.
 
@@ -190,7 +190,8 @@ class Life:
         self.forget_calls()
         results = self.revert(plan)
         sent = list(self.calls)
-        assert [(r.status, r.reason, r.remaining) for r in results] == [(Status.REVERTED, "", ())]
+        reason = side_effects and f"also changed during the update, outside the plan: {side_effects}"
+        assert [(r.status, r.reason, r.remaining) for r in results] == [(Status.REVERTED, reason, ())]
         assert self.state == state, "a revert leaves the record alone"
         after = self.examine(state)
         assert drifted(after.report) == {}, "clean after the revert"

@@ -6,7 +6,7 @@ Wherever the two sides mean the same, the live spelling stays. Pure: no clients,
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import field
 from typing import Any, Final
 
@@ -20,6 +20,7 @@ from driftwarden.compare.siblings import unexplained
 from driftwarden.compare.template import known
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, Path, Properties, Record, SecretText
+from driftwarden.remedy.scope import limit_to_paths
 from driftwarden.resources.comparing import Keyed
 from driftwarden.resources.tagging import authored_by_aws, is_tag_property
 from driftwarden.secrets import MASK, Bound
@@ -63,12 +64,12 @@ def desired_of(
     bound: Bound,
     live: Properties,
     context: Context,
-    keys: Iterable[str],
+    paths: Collection[Path],
     ignored: frozenset[Path] = frozenset(),
     *,
     strict: bool = False,
 ) -> Desired:
-    """The wanted bag of one resource. `keys` are its drifted top-level names; `ignored` places stay live.
+    """The wanted bag of one resource. Only `paths` are reverted; `ignored` places stay live.
 
     `strict`: on a template alone, what only AWS has in a list goes as well.
     """
@@ -76,11 +77,13 @@ def desired_of(
     desired = overlay.desired
     desired.values = dict(live)
     alternates = overlay.differ.root.rules.alternates
+    keys = dict.fromkeys(str(path[0]) for path in paths)
     for key in keys:
         state = overlay.wanted(key, bound)
         found = live.get(key, live.get(alternates.get(key, ""), ABSENT))
         held = parsed(found) if isinstance(state, Mapping | list) else found
         laid = overlay.lay(overlay.differ.root.member(key), state, held, (key,))
+        laid = limit_to_paths(held, laid, (key,), paths)
         value = found if laid is held else _as_recorded(record.baseline.get(key, ABSENT), laid)
         reason = bound.unwritable.get(key) or _why_not(key, value, found, desired.lost)
         if reason:
@@ -146,10 +149,10 @@ class _Overlay:
 
     def lay(self, place: Place, state: Any, aws: Any, path: Path, *, narrow: bool = True) -> Any:
         """The wanted value at a place. `narrow`: on a template alone, keep what only AWS has."""
-        if state is UNKNOWN or (isinstance(state, str) and state == MASK):
-            return self._unknown(aws, path)
         if place.path in self._ignored:
             return aws
+        if state is UNKNOWN or (isinstance(state, str) and state == MASK):
+            return self._unknown(aws, path)
         if aws is not ABSENT and self.differ.same(place, masks_unknown(state), aws):
             return aws
         if isinstance(state, Mapping):

@@ -17,6 +17,7 @@ from driftwarden.remedy.digest import live_digest
 from driftwarden.remedy.obstacles import Obstacle
 from driftwarden.remedy.order import ranked
 from driftwarden.remedy.removal import removing_of
+from driftwarden.remedy.scope import is_within, list_written_paths, mask_path, overlaps
 from driftwarden.remedy.shared import warned
 from driftwarden.remedy.steps import (
     ChangeEntry,
@@ -129,14 +130,14 @@ class _Drifted:
         self.context: Context = examiner.context
         self.finding = finding
         self.physical_id = physical_id
-        self.ignored = frozenset(each.change.path for each in finding.ignored)
+        self.ignored = frozenset(mask_path(entry.change.path, record, bound) for entry in finding.ignored)
         found = compare(record, masks_unknown(bound.values), live, self.context)
         self.changes = tuple(change for change in found.changes if not self._is_ignored(change.path))
         self.came_up = {change.path for change in found.appeared}
         named = bound.values.keys() | record.properties.keys()
-        keys = {str(change.path[0]): None for change in self.changes if change.path[0] in named}
+        paths = [change.path for change in self.changes if change.path[0] in named]
         self.unrecorded = [change.path for change in self.changes if change.path[0] not in named]
-        self.desired = desired_of(record, bound, live, self.context, keys, self.ignored)
+        self.desired = desired_of(record, bound, live, self.context, paths, self.ignored)
         self.refused = self._refused()
 
     def decide(self) -> Wanted | RefusedResource | None:
@@ -173,12 +174,13 @@ class _Drifted:
 
     def _step(self) -> PlannedResource:
         desired = self.desired
+        written = list_written_paths(self.record, self.live, desired.values)
         return PlannedResource(
             logical_id=self.record.logical_id,
             type=self.record.resource_type,
             physical_id=self.physical_id,
             properties=tuple(sorted(desired.drifted)),
-            changes=self._shown(desired.drifted),
+            changes=self._shown(change for change in self.changes if overlaps(change.path, written)),
             preserved=self._texts(desired.preserved),
             left_alone=self._texts(desired.left_alone),
             kept=self._texts(map(dotted, [*desired.kept, *self.unrecorded])),
@@ -200,16 +202,16 @@ class _Drifted:
         )
 
     def _refuse(self, kind: Refusal, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
-        changes = self._shown(keys) or _entries(self.finding.changes)
+        refused = [change for change in self.changes if keys is None or change.path[0] in keys]
+        changes = self._shown(refused) or _entries(self.finding.changes)
         left_alone = self._texts(self.desired.left_alone)
         return _refused(self.finding, self.physical_id, kind, self._text(reason), changes, left_alone)
 
-    def _shown(self, keys: frozenset[str] | None) -> tuple[ChangeEntry, ...]:
-        changes = [change for change in self.changes if keys is None or change.path[0] in keys]
+    def _shown(self, changes: Iterable[Change]) -> tuple[ChangeEntry, ...]:
         return _entries(map(self.bound.redactor.redact_change, conceal(changes, self.bound, self.record)))
 
     def _is_ignored(self, path: Path) -> bool:
-        return any(path[: len(ignored)] == ignored for ignored in self.ignored)
+        return is_within(mask_path(path, self.record, self.bound), self.ignored)
 
     def _texts(self, texts: Iterable[str]) -> tuple[str, ...]:
         return tuple(map(self._text, texts))

@@ -23,6 +23,7 @@ from driftwarden.model import ABSENT, Change, Finding, Outcome, Path, Properties
 from driftwarden.remedy.desired import Desired, desired_of
 from driftwarden.remedy.digest import live_digest
 from driftwarden.remedy.obstacles import losses, obstacles, risks
+from driftwarden.remedy.scope import is_within, mask_path
 from driftwarden.remedy.steps import PlannedRemoval, RemovableResource
 from driftwarden.remedy.update import is_unset, operations_of
 from driftwarden.resources.registry import reader_of
@@ -128,7 +129,7 @@ class _Remover:
         self.bound = bound
         self.live = live
         self.context = examiner.context
-        self.ignored = frozenset(each.change.path for each in finding.ignored)
+        self.ignored = frozenset(mask_path(entry.change.path, record, bound) for entry in finding.ignored)
         self.found = compare(record, bound.values, live, self.context)
 
     def removing(self) -> Removing | None:
@@ -167,7 +168,10 @@ class _Remover:
                     yield Change(path=(key,), aws=more)
 
     def _laid(self, keys: list[str], *, strict: bool) -> dict[str, Any]:
-        laid = desired_of(self.record, self.bound, self.live, self.context, keys, self.ignored, strict=strict)
+        paths = [(key,) for key in keys]
+        laid = desired_of(
+            self.record, self.bound, self.live, self.context, paths, self.ignored, strict=strict
+        )
         return laid.values
 
     def _item(self, change: Change, shown: Change) -> tuple[_Way, PlannedRemoval]:
@@ -254,7 +258,7 @@ class _Remover:
         return place
 
     def _is_ignored(self, path: Path) -> bool:
-        return any(path[: len(ignored)] == ignored for ignored in self.ignored)
+        return is_within(mask_path(path, self.record, self.bound), self.ignored)
 
 
 def _users_part(tags: Any) -> Any:

@@ -10,7 +10,6 @@ from typing import Final
 
 from driftwarden.choice import EVERYTHING, Choice
 from driftwarden.clients import Clients
-from driftwarden.compare import compare
 from driftwarden.errors import (
     DriftwardenError,
     ReadError,
@@ -22,7 +21,6 @@ from driftwarden.errors import (
 from driftwarden.examine import Examination, Examiner
 from driftwarden.frozen import dataclass
 from driftwarden.model import (
-    ABSENT,
     Change,
     Finding,
     Gone,
@@ -40,6 +38,7 @@ from driftwarden.remedy.desired import Desired
 from driftwarden.remedy.order import side_by_side, waits_for
 from driftwarden.remedy.plan import Wanted, plan_resource
 from driftwarden.remedy.removal import removing_of
+from driftwarden.remedy.scope import find_plan_mismatch, mask_path
 from driftwarden.remedy.steps import (
     PlanContent,
     PlannedResource,
@@ -49,10 +48,11 @@ from driftwarden.remedy.steps import (
     Status,
 )
 from driftwarden.remedy.update import Patience, Update
+from driftwarden.remedy.verification import WriteVerifier
 from driftwarden.remedy.writes import push
 from driftwarden.resources.answers import ResourceGone
 from driftwarden.scan import ScanSettings, examiner_of, under_rules
-from driftwarden.secrets import Bound, LiveResolver, Redactor, conceal, without_values
+from driftwarden.secrets import Bound, LiveResolver, Redactor, without_values
 from driftwarden.secrets.bind import in_the_clear
 from driftwarden.state import LockOperation, StackLock, StateStore
 
@@ -236,15 +236,27 @@ class _Work:
             return _result(
                 job, status, gone if status is Status.CHANGED else finding.reason or "it could not be read"
             )
+        return self._apply(job, found, finding, found.bound, found.live)
+
+    def _apply(
+        self, job: Job, found: Examination, finding: Finding, bound: Bound, live: Properties
+    ) -> Result:
+        """Write only if the update equals the selected plan entries. The CLI and the gate both end here."""
         desired = self._drifted(job, found, finding)
-        if not isinstance(desired, Result):
-            desired, removed = self._removing(job, found, finding, desired)
+        if isinstance(desired, Result):
+            return desired
+        entries = job.step.changes if job.step and desired.drifted else ()
+        desired, removed = self._removing(job, found, finding, desired)
         if isinstance(desired, Result):
             return desired
         if not desired.drifted and self.recorded_anew:
             return _result(job, Status.CHANGED, RECORDED_ANEW)
         if not desired.drifted:
             return _result(job, Status.REVERTED, "it is as recorded already; nothing was sent")
+        approved = {entry.at for entry in entries if job.only.covers(job.logical_id, entry.at)}
+        approved |= {mask_path(path, found.record, bound) for path in removed}
+        if mismatch := find_plan_mismatch(found.record, bound, live, desired.values, approved):
+            return _result(job, Status.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy")
         return self._write(job, found, desired, removed)
 
     def _drifted(self, job: Job, found: Examination, finding: Finding) -> Desired | Result:
@@ -298,41 +310,35 @@ class _Work:
             problem = _said(error, update, found.bound)
         except ResourceGone:
             problem = "AWS does not have it any more"
-        taken = desired.values
-        sent = desired.drifted - update.withheld.keys()
-        values = {k: taken[k] for k in sent if taken.get(k, ABSENT) is not ABSENT}
-        return _less(self._proved(job, found, values, removed, problem), update.withheld)
+        verifier = WriteVerifier(
+            record=found.record,
+            bound=found.bound,
+            context=self.examiner.context,
+            before=found.live,
+            desired=desired.values,
+            sent=update.drifted,
+            removed=removed,
+        )
+        return _less(self._verify(job, verifier, problem), update.withheld)
 
-    def _proved(
-        self, step: Job, found: Examination, values: Properties, removed: frozenset[Path], problem: str
-    ) -> Result:
-        """Read the resource again until it holds `values` alone; after a failed write, once."""
-        remaining: tuple[Change, ...] | str = ""
-        for pause in self.patience.settling[: 1 if problem else None]:
-            self.pause(pause)
-            remaining = self._remaining(found, values, removed)
+    def _verify(self, job: Job, verifier: WriteVerifier, problem: str) -> Result:
+        """Read the resource until it converges. After a failed write, read it once."""
+        access, records = self.examiner.access, self.examiner.state.records
+        result = _result(job, Status.FAILED, problem)
+        for delay in self.patience.settling[: 1 if problem else None]:
+            self.pause(delay)
+            after = read_into(reading_of(verifier.record, access, records, verifier.bound.sent))
+            if not isinstance(after, Live):
+                unverified = f"it was written, but could not be read again: {_why_unread(after)}"
+                result = _result(job, Status.FAILED, problem or unverified)
+                continue
+            remaining, side_effects = verifier.verify(after.properties)
             if not remaining:
-                return _result(step, Status.REVERTED)
-        if isinstance(remaining, str):
-            unproved = f"it was written, but could not be read again: {remaining}"
-            return _result(step, Status.FAILED, problem or unproved)
-        status = Status.FAILED if problem else Status.NOT_CONVERGED
-        return replace(_result(step, status, problem), remaining=remaining)
-
-    def _remaining(
-        self, found: Examination, values: Properties, removed: frozenset[Path]
-    ) -> tuple[Change, ...] | str:
-        """What still differs from the wanted values; a text where the resource cannot be read."""
-        record, bound = found.record, found.bound
-        sent = None if bound is None else bound.sent
-        result = read_into(reading_of(record, self.examiner.access, self.examiner.state.records, sent))
-        if not isinstance(result, Live) or bound is None:
-            return _why_unread(result)
-        context = self.examiner.context
-        differing = compare(record, values, result.properties, context).changes
-        wrong = [change for change in differing if change.path[0] in values]
-        still = compare(record, bound.values, result.properties, context).appeared if removed else ()
-        return conceal([*wrong, *(change for change in still if change.path in removed)], bound, record)
+                return _result(job, Status.REVERTED, side_effects)
+            status = Status.FAILED if problem else Status.NOT_CONVERGED
+            reason = "; ".join(filter(None, (problem, side_effects)))
+            result = replace(_result(job, status, reason), remaining=remaining)
+        return result
 
     def _redacted(self, result: Result) -> Result:
         redactor = self.examiner.resolver.redactor

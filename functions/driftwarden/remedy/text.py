@@ -115,6 +115,8 @@ def result_lines(ref: StackRef, result: Result) -> Iterator[Line]:
             yield Line(f"  ✗ {name}: could not revert{reason}", "bad")
     for change in result.remaining:
         yield from change_lines(dotted(change.path), change.state, change.aws)
+    if result.status is Status.NOT_CONVERGED and result.reason:
+        yield Line(f"      ! {_safe(result.reason)}", "warn")
 
 
 def summary_line(results: Iterable[Result], refusals: Iterable[RefusedResource]) -> Line:

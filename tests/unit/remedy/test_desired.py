@@ -59,7 +59,7 @@ def wanted(
     )
     context = Context(region="eu-west-1", account_id="111122223333", stack="Shop", siblings=records)
     bound = bind(record, state, Known())
-    return desired_of(record, bound, live, context, list(record.baseline), ignored)
+    return desired_of(record, bound, live, context, [(key,) for key in record.baseline], ignored)
 
 
 def tag(key: str, value: str) -> dict[str, str]:
