@@ -95,7 +95,7 @@ def emptied(exchange: Exchange) -> None:
 
 
 def another(exchange: Exchange) -> None:
-    """The answer to another operation, of the same service where there is one, as a whole."""
+    """Send another operation's response, preferably of the same service, without its request id."""
     others = [
         answer
         for name, (operation, answer) in sorted(exchange.proxy.others.items())
@@ -109,7 +109,11 @@ def another(exchange: Exchange) -> None:
         and exchange.protocol in ("json", "query", "ec2")
     ]
     found = same or others
-    exchange.reply(found[0]) if found else exchange.reset()
+    if not found:
+        exchange.reset()
+        return
+    headers = {name: value for name, value in found[0].headers.items() if not name.startswith("x-amz")}
+    exchange.reply(replace(found[0], headers=headers))
 
 
 def stale(exchange: Exchange) -> None:

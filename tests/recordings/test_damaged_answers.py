@@ -25,7 +25,7 @@ from moto.core.serialize import get_serializer_class
 
 from driftwarden import clients as clients_module
 from driftwarden.clients import Clients
-from driftwarden.model import ReadResult, Record, Unreadable
+from driftwarden.model import Gone, ReadResult, Record, Unreadable
 from driftwarden.read.api import read_record
 from driftwarden.read.limits import Limits
 from driftwarden.read.reading import Access
@@ -59,32 +59,7 @@ FAULTS = (
     "404 in HTML",
     "502 in HTML",
     "the answer to another operation",
-    "without the part that is read",
 )
-
-LEFT_OUT_BY_AWS = frozenset(
-    {
-        "appsync:GetGraphqlApiEnvironmentVariables",
-        "appsync:GetIntrospectionSchema",
-        "bedrock-agentcore-control:ListTagsForResource",
-        "cloudtrail:GetInsightSelectors",
-        "elbv2:DescribeCapacityReservation",
-        "lambda-microvms:ListTags",
-        "logs:GetDataProtectionPolicy",
-        "s3:GetBucketLogging",
-        "s3:ListBucketAnalyticsConfigurations",
-        "s3:ListBucketIntelligentTieringConfigurations",
-        "s3:ListBucketInventoryConfigurations",
-        "s3:ListBucketMetricsConfigurations",
-        "s3control:ListTagsForResource",
-        "s3tables:ListTagsForResource",
-        "sqs:ListQueueTags",
-    }
-)
-"""Calls whose answer AWS gives without the part that is read, where nothing is configured, or as one text."""
-
-ASKED_FOR_ONE = frozenset({"ec2:DescribeInstanceAttribute", "ec2:DescribeVpcAttribute"})
-"""Calls that are asked for one attribute, and whose recorded answers hold others besides."""
 
 
 @cache
@@ -172,7 +147,7 @@ class Cloud:
             headers, body = on_the_wire(model, revived(rest))
             return 200, headers | SIGNED, body
         headers, body = on_the_wire(*self._another(client, model))
-        return 200, headers | SIGNED, body
+        return 200, {name: value for name, value in headers.items() if name.lower() == "content-type"}, body
 
     def _another(self, client: Any, model: OperationModel) -> tuple[OperationModel, dict[str, Any]]:
         service = client.meta.service_model
@@ -295,10 +270,6 @@ def sweep(service: str, fault: str, monkeypatch: pytest.MonkeyPatch) -> list[str
     wrong: list[str] = []
     for spec, call in (pair for pair in PAIRS if pair[0].service == service):
         name = f"{call.service or spec.service}:{call.operation}"
-        if fault == "without the part that is read" and (
-            name in LEFT_OUT_BY_AWS | ASKED_FOR_ONE or not call.at
-        ):
-            continue
         for number, case in enumerate(recorded()[spec.name]):
             right = _right(spec.name, number)
             cloud = Cloud(case, call, fault)
@@ -327,3 +298,11 @@ def test_a_whole_answer_passes(service: str, monkeypatch: pytest.MonkeyPatch) ->
             if isinstance(result, Unreadable) and not isinstance(right, Unreadable):
                 wrong.append(f"{spec.name} {call.operation}: {result.reason}")
     assert wrong == []
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_omitted_field_is_never_read_as_deleted(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    for spec, call in (pair for pair in PAIRS if pair[0].service == service):
+        for number, case in enumerate(recorded()[spec.name]):
+            result = verdict(spec, case, Cloud(case, call, "without the part that is read"), monkeypatch)
+            assert result != Gone() or result == _right(spec.name, number), (spec.name, call.operation)

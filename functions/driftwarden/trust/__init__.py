@@ -1,9 +1,7 @@
-"""Every answer is checked before it is believed: a sign-in page or half an answer is no answer of AWS.
+"""Validation of AWS responses.
 
-botocore takes much for an answer with nothing in it: JSON that does not parse, an empty body, an HTML page.
-The check stands between the connection and whoever asked, for every client. What fails it is treated as if
-the connection had broken: it is repeated as often as the client repeats at all, and then raised as
-DamagedAnswer.
+botocore parses an HTML page, invalid JSON or an empty body as an empty result, which a scan would report as
+drift. Clients of a validating session retry such a response like a connection error, then raise it.
 """
 
 from driftwarden.trust.repeats import repeat_anyway

@@ -1,212 +1,161 @@
-"""What an answer has, or lacks, by which it gives itself away as none of AWS. No side effects."""
+"""Checks for malformed responses. Each returns a description of the defect, or "" if there is none.
+
+A complete, well-formed response with an AWS request id is valid, whatever its fields or root element (see
+`REQUIRED_FIELDS` for the exceptions). Without a request id, it must match the operation's output.
+"""
 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from io import BytesIO
 from typing import Any, Final
-from xml.etree.ElementTree import Element, ParseError, fromstring
 
-import orjson
 from botocore.model import OperationModel
 from botocore.response import StreamingBody
 
-from driftwarden.regex import regex
-from driftwarden.trust.expected import XML, Expected, expected_of
-from driftwarden.trust.facts import POLICY_TEXT, SCHEMA_TEXT
+from driftwarden.trust.facts import REQUIRED_FIELDS
 
-SIGNATURE: Final = "x-amz"
-"""Every answer of AWS has a header that begins so, a request id at the least."""
-
-ERRORS_FROM: Final = 300
-"""The first status that is not one of success."""
+MIN_ERROR_STATUS: Final = 300
 
 _NOT_MODIFIED: Final = 304
-_ERROR_ROOTS: Final = frozenset({"Error", "ErrorResponse", "Response", "html", "HTML"})
-_ERROR_ENDS: Final = (b"</Error>", b"</ErrorResponse>", b"</Response>", b"</html>")
-_ROOT: Final = regex(rb"(?:\xef\xbb\xbf)?\s*(?:<[?!][^>]*>\s*)*<(?:[\w.-]+:)?([\w.-]+)")
-_ERROR_KEYS: Final = ("__type", "code", "Code")
+_REQUEST_ID_HEADERS: Final = ("x-amzn-requestid", "x-amz-request-id", "x-amzn-request-id")
+_XML_PROTOCOLS: Final = frozenset({"query", "ec2", "rest-xml"})
+_XML_ROOT: Final = re.compile(rb"(?:\xef\xbb\xbf)?\s*(?:<[?!][^>]*>\s*)*<(?:[\w.-]+:)?([\w.-]+)")
+_ERROR_ROOTS: Final = ("Error", "ErrorResponse", "Response")
 _ERROR_HEADER: Final = "x-amzn-errortype"
 
 
-def fault_in_body(model: OperationModel, response: dict[str, Any]) -> str:
-    """What an HTTP answer has that no answer to the operation has, in words; empty for nothing."""
-    headers, status = response["headers"], response["status_code"]
-    signed = is_signed(headers)
-    expected = expected_of(model)
-    if status >= ERRORS_FROM:
-        if signed or status == _NOT_MODIFIED:
-            return "half an error" if _is_cut(response["body"]) else ""
-        return _fault_in_error(expected, status, response)
-    if _ERROR_HEADER in headers:
-        return "an error with a status of success"
-    if expected.body == "raw":
-        return _fault_in_raw(expected, response)
-    if str(headers.get("content-type", "")).startswith("text/html"):
+def check_http_response(model: OperationModel, response: dict[str, Any]) -> str:
+    """Check botocore's response dict (`status_code`, `headers`, `body`) before it is parsed."""
+    if response["status_code"] >= MIN_ERROR_STATUS:
+        return _check_error(model, response)
+    if _ERROR_HEADER in response["headers"]:
+        return "an error with a success status"
+    payload = _get_payload_name(model)
+    if payload and model.output_shape.members[payload].type_name in ("blob", "string"):
+        return _check_raw_payload(model, response)
+    if _find_xml_root(response["body"]).lower() == "html":
         return "an HTML page"
-    return _fault_in_text(expected, response, signed)
+    protocol = model.service_model.resolved_protocol
+    if protocol in _XML_PROTOCOLS:
+        return _check_xml(model, response["body"])
+    return _check_json(model, response["body"]) if "json" in protocol else ""
 
 
-def _fault_in_text(expected: Expected, response: Mapping[str, Any], signed: bool) -> str:
-    headers, body = response["headers"], response["body"]
-    if expected.protocol in XML:
-        return _fault_in_xml(expected, body, signed)
-    if expected.protocol == "smithy-rpc-v2-cbor":
-        said = (str(headers.get("smithy-protocol", "")), str(headers.get("content-type", "")))
-        return "" if said[0] == "rpc-v2-cbor" or "cbor" in said[1] else "an answer that is not CBOR"
-    return _fault_in_json(expected, body)
-
-
-def _fault_in_raw(expected: Expected, response: dict[str, Any]) -> str:
-    if expected.operation in SCHEMA_TEXT:
-        return "" if _is_graphql(_whole(response)) else "a text that is no GraphQL schema"
-    if expected.operation not in POLICY_TEXT:
+def check_parsed_response(
+    model: OperationModel, response: Mapping[str, Any], parsed: Mapping[str, Any]
+) -> str:
+    """Check a successful response after botocore has parsed it."""
+    required = REQUIRED_FIELDS.get(f"{model.service_model.service_name}.{model.name}")
+    if required and required not in parsed:
+        return f"no {required} field"
+    if _has_request_id(response) or _is_operation_output(model, response, parsed):
         return ""
-    document = _json(response["body"])
-    return "" if isinstance(document, dict) and "Statement" in document else "a text that is no policy"
+    return "no expected content and no request id"
 
 
-def _whole(response: dict[str, Any]) -> bytes:
-    """The text of a body; one that is streamed can be read once more."""
-    body = response["body"]
-    if isinstance(body, bytes):
-        return body
-    text: bytes = body.read()
-    response["body"] = StreamingBody(BytesIO(text), len(text))
-    return text
+def _is_operation_output(
+    model: OperationModel, response: Mapping[str, Any], parsed: Mapping[str, Any]
+) -> bool:
+    if model.service_model.resolved_protocol in ("query", "ec2"):
+        return _find_xml_root(response["body"]).startswith(model.name)
+    # botocore sets the payload field even if the body is empty.
+    payload = _get_payload_name(model)
+    return bool(parsed.get(payload) if payload else parsed.keys() - {"ResponseMetadata"})
 
 
-def _is_graphql(body: bytes) -> bool:
+def _check_xml(model: OperationModel, body: bytes) -> str:
+    """Reject what botocore's XML parser lets through; it raises on invalid XML itself."""
+    if not body:
+        is_rest = model.service_model.resolved_protocol == "rest-xml"
+        return "" if is_rest and model.http["method"] != "GET" else "an empty body"
+    return "an error with a success status" if _find_xml_root(body) in _ERROR_ROOTS else ""
+
+
+def _check_json(model: OperationModel, body: bytes) -> str:
+    has_output = model.output_shape is not None and model.output_shape.members
+    if not body or (body.strip() == b"null" and not has_output):
+        return ""
+    document = _parse_json_object(body)
+    if document is None:
+        return "a body that is not a JSON object"
+    is_error = "__type" in document and document.keys() <= {"__type", "message", "Message"}
+    return "an error with a success status" if is_error else ""
+
+
+def _check_raw_payload(model: OperationModel, response: dict[str, Any]) -> str:
+    """Check the syntax of documents that botocore returns unparsed."""
+    match model.service_model.service_name, model.name:
+        case "s3", "GetBucketPolicy" if "Statement" not in (_parse_json_object(response["body"]) or {}):
+            return "a body that is not a policy"
+        case "appsync", "GetIntrospectionSchema" if not _is_graphql_schema(_buffer_body(response)):
+            return "a body that is not a GraphQL schema"
+    return ""
+
+
+def _check_error(model: OperationModel, response: Mapping[str, Any]) -> str:
+    """Reject truncated errors and those of a proxy, whose 404 could be read as "deleted"."""
+    status, headers, body = response["status_code"], response["headers"], response["body"].strip()
+    if _is_truncated(body):
+        return "a truncated error"
+    if _has_request_id(response) or status == _NOT_MODIFIED:
+        return ""
+    if model.service_model.resolved_protocol in _XML_PROTOCOLS:
+        has_code = b"<Code>" in body
+    else:
+        has_code = bool((_parse_json_object(body) or {}).keys() & {"__type", "code", "Code"})
+    if has_code or (body and (_ERROR_HEADER in headers or "smithy-protocol" in headers)):
+        return ""
+    return f"status {status} with no error code and no request id"
+
+
+def _is_truncated(body: bytes) -> bool:
+    if body.startswith(b"<"):
+        # Not parsed: S3 errors echo the object key, which may contain characters that XML forbids.
+        root = re.escape(_find_xml_root(body)).encode()
+        return not re.search(rb"(</([\w.-]+:)?%b\s*|<%b\b[^<>]*/)>$" % (root, root), body)
+    return body.startswith(b"{") and _parse_json_object(body) is None
+
+
+def _is_graphql_schema(body: bytes) -> bool:
     from graphql import GraphQLError, parse
     from graphql.language import is_type_system_definition_node, is_type_system_extension_node
 
     try:
-        found = parse(body.decode(errors="replace"), no_location=True).definitions
+        nodes = parse(body.decode(errors="replace"), no_location=True).definitions
     except GraphQLError:
         return False
-    return all(is_type_system_definition_node(one) or is_type_system_extension_node(one) for one in found)
+    return all(is_type_system_definition_node(node) or is_type_system_extension_node(node) for node in nodes)
 
 
-def _fault_in_xml(expected: Expected, body: bytes, signed: bool) -> str:
-    """Only the ends of the text are looked at: botocore's own parser refuses what is no XML in between."""
-    if not body:
-        # A REST answer may consist of headers; `fault_in_members` asks for their signature.
-        empty = expected.protocol == "rest-xml" and not expected.roots and (signed or not expected.names)
-        return "" if empty else "an empty body"
-    if expected.body == "nothing" and not body.lstrip().startswith(b"<"):
-        return ""
-    root = _ROOT.match(body)
-    name = root.group(1).decode() if root else ""
-    if not root or not body.rstrip().endswith(b">"):
-        return "a body that is not XML"
-    if (expected.roots and name not in expected.roots) or name in _ERROR_ROOTS:
-        return f"the element {name}"
-    if expected.wrapper and expected.wrapper.encode() not in body:
-        return f"no element {expected.wrapper}"
-    return ""
-
-
-def _fault_in_json(expected: Expected, body: bytes) -> str:
-    if not body:
-        return ""
-    answer = _json(body)
-    if answer is None and body.strip() == b"null" and expected.body == "nothing":
-        return ""
-    if not isinstance(answer, dict):
-        return "a body that is not JSON" if answer is None else "JSON that is no object"
-    if expected.body == "nothing":
-        return "an error with a status of success" if any(key in answer for key in _ERROR_KEYS) else ""
-    if answer and expected.names.isdisjoint(answer):
-        return "nothing that the operation answers"
-    return ""
-
-
-def _fault_in_error(expected: Expected, status: int, response: Mapping[str, Any]) -> str:
-    """What an error without AWS's signature lacks to be one of a service."""
+def _buffer_body(response: dict[str, Any]) -> bytes:
+    """Read the body, leaving a streamed one readable for the caller."""
     body = response["body"]
-    if not body:
-        return f"status {status} without a body"
-    if _ERROR_HEADER in response["headers"] or (
-        expected.protocol == "smithy-rpc-v2-cbor" and "smithy-protocol" in response["headers"]
-    ):
-        return ""
-    if expected.protocol in XML:
-        root = _xml(body)
-        found = root is not None and any(_local(element) == "Code" for element in root.iter())
-    else:
-        error = _json(body)
-        found = isinstance(error, dict) and any(key in error for key in _ERROR_KEYS)
-    return "" if found else f"status {status} with an error that is not the service's"
+    if isinstance(body, bytes):
+        return body
+    content: bytes = body.read()
+    response["body"] = StreamingBody(BytesIO(content), len(content))
+    return content
 
 
-def _is_cut(body: bytes) -> bool:
-    """Whether a text ends in the middle. S3 may repeat a key in it that makes it no XML, and not cut."""
-    text = body.strip()
-    if text.startswith(b"<"):
-        return not text.endswith(_ERROR_ENDS)
-    return text.startswith(b"{") and _json(text) is None
+def _has_request_id(response: Mapping[str, Any]) -> bool:
+    return any(name in response["headers"] for name in _REQUEST_ID_HEADERS)
 
 
-def fault_in_members(model: OperationModel, parsed: Mapping[str, Any]) -> str:
-    """What a parsed answer lacks that every answer to the operation has, in words; empty for nothing."""
-    expected = expected_of(model)
-    for path in expected.carries:
-        if _lacks(parsed, path):
-            return f"without {path.replace('|', ' or ')}"
-    if expected.thing and not parsed.get(expected.thing):
-        return f"without anything in {expected.thing}"
-    headers = parsed.get("ResponseMetadata", {}).get("HTTPHeaders", {})
-    if is_signed(headers):
-        return ""
-    if not any(name != "ResponseMetadata" for name in parsed) and not expected.roots:
-        return "nothing at all, and no request id"
-    for path in expected.shows:
-        if _lacks(parsed, path):
-            return f"without {path}, and no request id"
-    return ""
+def _get_payload_name(model: OperationModel) -> str:
+    return str(model.output_shape.serialization.get("payload", "")) if model.output_shape else ""
 
 
-def is_signed(headers: Mapping[str, str]) -> bool:
-    """Whether an answer bears a request id or its like, as everything does that AWS says."""
-    if "x-amzn-requestid" in headers or "x-amz-request-id" in headers:
-        return True
-    return any(name[:5].lower() == SIGNATURE for name in headers)
+def _find_xml_root(body: bytes) -> str:
+    match = _XML_ROOT.match(body)
+    return match.group(1).decode() if match else ""
 
 
-def _lacks(answer: Mapping[str, Any], path: str) -> bool:
-    return all(_missing(answer, one) for one in path.split("|"))
-
-
-def _missing(value: Any, path: str) -> bool:
-    for segment in path.split("."):
-        if segment.isdigit() and isinstance(value, list):
-            if not value:
-                return False
-            value = value[int(segment)]
-        else:
-            value = value.get(segment) if isinstance(value, Mapping) else None
-        if value is None:
-            return True
-    return False
-
-
-def _json(body: bytes) -> Any:
-    """The value of a JSON text, or None for null and for what is none."""
-    for loads in (orjson.loads, json.loads):  # the second takes what the strict first refuses
-        try:
-            return loads(body)
-        except ValueError:
-            continue
-    return None
-
-
-def _xml(body: bytes) -> Element | None:
+def _parse_json_object(body: bytes) -> dict[str, Any] | None:
     try:
-        return fromstring(body)  # noqa: S314 - botocore parses the same text by the same parser
-    except ParseError:
+        document = json.loads(body)
+    except ValueError:
         return None
-
-
-def _local(element: Element) -> str:
-    return str(element.tag).rpartition("}")[2]
+    return document if isinstance(document, dict) else None

@@ -19,7 +19,7 @@ from botocore.parsers import ResponseParserFactory
 from botocore.session import Session, get_session
 from botocore.utils import parse_timestamp
 
-from driftwarden.trust.faults import ERRORS_FROM, fault_in_body, fault_in_members
+from driftwarden.trust.faults import MIN_ERROR_STATUS, check_http_response, check_parsed_response
 
 _MODEL: Final = "driftwarden.operation"
 _FAULT: Final = "driftwarden.fault"
@@ -91,15 +91,15 @@ class _Parser:
 
     def _checked(self, response: dict[str, Any], shape: Shape | None) -> tuple[str, dict[str, Any]]:
         model = response["context"].get(_MODEL)
-        fault = fault_in_body(model, response) if model else ""
+        fault = check_http_response(model, response) if model else ""
         if fault:
             return fault, {}
         try:
             parsed: dict[str, Any] = self._parser.parse(response, shape)
         except Exception as error:  # botocore's parsers trust the shape of an answer, and fail in any way
-            return f"a body that is not the operation's ({type(error).__name__})", {}
-        if model and response["status_code"] < ERRORS_FROM:
-            fault = fault_in_members(model, parsed)
+            return f"an unparsable body ({type(error).__name__})", {}
+        if model and response["status_code"] < MIN_ERROR_STATUS:
+            fault = check_parsed_response(model, response, parsed)
         return fault, parsed
 
 

@@ -253,3 +253,65 @@ def test_a_time_is_read_as_botocore_reads_it(written: str | float) -> None:
     )
     assert read == usual
     assert read["LastChangedDate"].utcoffset() == usual["LastChangedDate"].utcoffset()
+
+
+@pytest.mark.parametrize(
+    ("service", "method", "params", "body"),
+    [
+        ("lambda", "get_function_code_signing_config", {"FunctionName": "f"}, b"{}"),
+        ("logs", "get_data_protection_policy", {"logGroupIdentifier": "g"}, b"{}"),
+        ("emr", "get_auto_termination_policy", {"ClusterId": "j-1"}, b"{}"),
+        ("glue", "get_tags", {"ResourceArn": "a"}, b'{"AddedLater": 1}'),
+        ("kms", "list_resource_tags", {"KeyId": "k"}, b""),
+        ("s3", "list_bucket_intelligent_tiering_configurations", {"Bucket": "b"}, b"<AnyRoot/>"),
+        ("s3", "get_public_access_block", {"Bucket": "b"}, b"<AnyRoot/>"),
+        ("ec2", "describe_tags", {}, b"<AnyRoot/>"),
+    ],
+)
+def test_response_without_known_fields_is_valid_only_with_request_id(
+    service: str,
+    method: str,
+    params: dict[str, Any],
+    body: bytes,
+    answered: Callable[..., list[str]],
+    clients: Clients,
+) -> None:
+    call = getattr(clients.reader(service), method)
+    answered((200, SIGNED, body))
+    assert call(**params)["ResponseMetadata"]["RetryAttempts"] == 0
+    answered((200, {"x-amz-cf-id": "a CDN, not the service"}, body))
+    with pytest.raises(DamagedAnswer, match="no request id"):
+        call(**params)
+
+
+@pytest.mark.parametrize(
+    ("status", "body"),
+    [
+        (200, b""),
+        (200, b"<html>Sign in</html>"),
+        (200, b"<VersioningConfiguration><Status>"),
+        (404, b"<Error><Co"),
+        (404, b"<Error><Code>NoSuchBucket</Code>"),
+    ],
+)
+def test_malformed_xml_is_rejected_despite_request_id(
+    status: int, body: bytes, answered: Callable[..., list[str]], clients: Clients
+) -> None:
+    answered((status, SIGNED, body))
+    with pytest.raises(DamagedAnswer):
+        clients.reader("s3").get_bucket_versioning(Bucket="b")
+
+
+@pytest.mark.parametrize("body", [b"<UnknownOperationException/>", b"<Denied><Message>no</Message></Denied>"])
+def test_complete_error_may_have_any_root(
+    body: bytes, answered: Callable[..., list[str]], clients: Clients
+) -> None:
+    answered((403, SIGNED, body))
+    with pytest.raises(ClientError):
+        attributes(clients.reader("sqs"))
+
+
+def test_missing_list_is_not_read_as_deleted(answered: Callable[..., list[str]], clients: Clients) -> None:
+    answered((200, SIGNED, b"{}"))
+    with pytest.raises(DamagedAnswer, match="no logGroups field"):
+        clients.reader("logs").describe_log_groups()
