@@ -1,9 +1,9 @@
-"""What a developer runs before a commit: lint and types of what changed, and the tests of its rooms.
+"""Run lint, type checks and the related tests for changed files.
 
-    check_changes.py [REVISION]     changed since REVISION (HEAD), new files included
+Usage: `check_changes.py [REVISION]`. The default revision is HEAD; untracked files are included.
 
-Rooms are found by name: `driftwarden/state/lock.py` is tested by `tests/unit/state`, `resources/sqs.py` by
-what has `sqs` in its name, and anything by the tests that import it. The emulator is left to `make test`.
+A test is related to a module if it imports the module, is in the matching `tests/unit` package, or is named
+after the module's AWS service. Tests that need the emulator run only in `make test`.
 """
 
 from __future__ import annotations
@@ -22,20 +22,19 @@ ALWAYS: Final = TESTS / "unit" / "test_architecture.py"
 
 
 def changed(revision: str) -> list[Path]:
-    """Python files that differ from `revision`, or that nobody added yet."""
+    """Return the Python files that differ from `revision` or are untracked."""
     differ = _run("git", "diff", "--name-only", "--diff-filter=d", revision, "--", "*.py")
     new = _run("git", "ls-files", "--others", "--exclude-standard", "--", "*.py")
     return sorted({ROOT / name for told in (differ, new) for name in told.communicate()[0].splitlines()})
 
 
 def _run(*command: str | Path, told: bool = False) -> subprocess.Popen[str]:
-    """Start a program; what it says is for the developer where it is `told`."""
     where = None if told else subprocess.PIPE
     return subprocess.Popen(command, cwd=ROOT, stdout=where, text=True)  # noqa: S603 - our own commands
 
 
 def tests_of(module: Path, tests: dict[Path, str]) -> Iterator[Path]:
-    """The test files that look at a module; `tests` has the text of each."""
+    """Yield the test files related to a module. `tests` maps each test file to its source."""
     if module in tests:
         yield module
         return

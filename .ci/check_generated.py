@@ -1,4 +1,4 @@
-"""Say which generated files no longer match their sources: exit status 1 when there are any."""
+"""List generated files that are out of date, and exit with status 1 if there are any."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ GATE_SCHEMAS = Path(documents.__file__).with_name("schemas")
 
 
 def unpacked(packed: bytes) -> dict[str, bytes]:
-    """What a schema data file holds; packed bytes differ between builds of zlib."""
+    """Decompress a schema data file, because compressed bytes differ between zlib builds."""
     start = 8 + int.from_bytes(packed[4:8], "big")
     head = json.loads(zlib.decompress(packed[8:start]))
     types = {

@@ -1,7 +1,7 @@
-"""Build the package: a wheel and a source distribution in `dist/`, and check them as strangers would.
+"""Build the wheel and source distribution in `dist/`, and check them in fresh environments.
 
-The package has two parts. `driftwarden` is the core and the command line. `driftwarden_cdk` is `infra/`,
-whose name is too common for something that others install, with the Lambda functions that it deploys inside.
+The distribution has two packages. `driftwarden` is the core and the CLI. `driftwarden_cdk` is `infra/`,
+renamed to avoid conflicts, together with the Lambda handlers that it deploys.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ from typing import Any, Final
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
 MOST_BYTES: Final = 3_000_000
-"""Of the wheel: whoever lets it grow beyond that should know."""
 _OWN: Final = re.compile(r"^(\s*(?:from|import) )infra\b", re.MULTILINE)
 _UNWANTED: Final = shutil.ignore_patterns("__pycache__", "*.egg-info", ".*")
 _NO_DATA: Final = (".py", ".pyc", ".md")
@@ -43,7 +42,7 @@ assert list(pathlib.Path("out").glob("asset.*")), "nothing was bundled"
 
 
 def stage(folder: Path) -> None:
-    """Lay out the package's sources in `folder`, from which `pyproject.toml` builds as it does here."""
+    """Copy the sources into `folder` in the layout of the distribution."""
     for name in ("pyproject.toml", "README.md", "LICENSE", "CHANGELOG.md"):
         shutil.copy(ROOT / name, folder)
     functions, cdk = folder / "functions", folder / "functions" / "driftwarden_cdk"
@@ -61,7 +60,7 @@ def stage(folder: Path) -> None:
 
 
 def build() -> tuple[Path, Path]:
-    """Wheel and source distribution."""
+    """Build the wheel and the source distribution, and return their paths."""
     shutil.rmtree(DIST, ignore_errors=True)
     with tempfile.TemporaryDirectory() as scratch:
         stage(Path(scratch))
@@ -72,7 +71,7 @@ def build() -> tuple[Path, Path]:
 
 
 def check_contents(wheel: Path, sdist: Path) -> None:
-    """Nothing but the two packages, and nothing that only tests need."""
+    """Check that the distributions contain all data files and no tests."""
     with zipfile.ZipFile(wheel) as packed:
         names = packed.namelist()
     with tarfile.open(sdist) as packed_sources:
@@ -80,18 +79,18 @@ def check_contents(wheel: Path, sdist: Path) -> None:
     strange = {name.partition("/")[0] for name in names if not name.startswith("driftwarden")}
     tests = [name for name in [*names, *sources] if re.search(r"(^|/)(tests?|conftest)(/|_|\.)", name)]
     if strange or tests:
-        raise SystemExit(f"the package holds what does not belong there: {sorted(strange)} {tests[:5]}")
+        raise SystemExit(f"the package contains unexpected files: {sorted(strange)} {tests[:5]}")
     functions = ROOT / "functions"
     data = {path for path in (functions / "driftwarden").rglob("*") if path.suffix not in _NO_DATA}
     missing = {str(path.relative_to(functions)) for path in data if path.is_file()} - set(names)
     if missing:
-        raise SystemExit(f"pyproject.toml does not name these files of the package: {sorted(missing)}")
+        raise SystemExit(f"add these files to package-data in pyproject.toml: {sorted(missing)}")
     if (size := wheel.stat().st_size) > MOST_BYTES:
-        raise SystemExit(f"{wheel.name} has {size:,} bytes, of at most {MOST_BYTES:,}")
+        raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MOST_BYTES:,}")
 
 
 def check_installed(*made: Path) -> None:
-    """A fresh environment runs the wheel, mypy sees its types from there, and an index would take both."""
+    """Install the wheel in a fresh environment, then check the CLI, type hints and metadata."""
     with tempfile.TemporaryDirectory() as scratch:
         python = Path(scratch, "venv", "bin", "python")
         run(sys.executable, ROOT / ".ci" / "make_venv.py", python.parents[1])
@@ -110,10 +109,7 @@ def check_installed(*made: Path) -> None:
 
 
 def check_extras(wheel: Path) -> None:
-    """With `[lambda]` the functions load, with `[infra]` the example of an app is synthesized and bundled.
-
-    Each is tried where nothing else is installed.
-    """
+    """Check that `[lambda]` can import the handlers and `[infra]` can synthesize the example app."""
     for extra, program in (("lambda", _FUNCTIONS), ("infra", _APP)):
         with tempfile.TemporaryDirectory() as scratch:
             python = Path(scratch, "venv", "bin", "python")
@@ -125,7 +121,7 @@ def check_extras(wheel: Path) -> None:
 
 
 def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
-    """What a command says; one that fails ends this program."""
+    """Run a command and return its standard output. Exit if it fails."""
     words = [str(part) for part in command]
     settings = {**os.environ, **environment}
     done = subprocess.run(  # noqa: S603

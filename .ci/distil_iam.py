@@ -1,6 +1,6 @@
-"""Which kinds of ARNs each writing action takes, distilled from the Service Authorization Reference.
+"""Generate the ARN formats of each write action from the Service Authorization Reference.
 
-Only the actions of declared writes are kept. `*` alone: the action takes no resource.
+The format `*` means that the action does not support resource-level permissions.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _SHORT = {"${Partition}": "{p}", "${Region}": "{r}", "${Account}": "{a}"}
 
 
 def arns_of(action: str) -> list[str]:
-    """The ARN formats of an action, sorted; variables but partition, region and account become `{}`."""
+    """Return an action's ARN formats. Variables other than partition, region and account become `{}`."""
     service, name = action.split(":")
     rows = (get_action_data(service, name) or {}).get(service, [])
     if service in _INCOMPLETE:
@@ -37,7 +37,7 @@ def _short(text: str) -> str:
 
 
 def document() -> str:
-    """The whole file."""
+    """Return the contents of `iam_arns.json`."""
     actions = sorted({*write_actions(each.name for each in all_types()), *CLOUD_CONTROL_WRITES})
     return json.dumps({action: arns_of(action) for action in actions}, indent=0) + "\n"
 

@@ -1,8 +1,7 @@
-"""Distil the CloudFormation registry schemas that cfn-lint carries into the package's one data file.
+"""Extract comparison metadata from the CloudFormation registry schemas bundled with cfn-lint.
 
-Run by `make schemas` with the development dependencies installed; writes
-`functions/driftwarden/schema/types.bin`. The format is described in `driftwarden/schema/store.py`, which
-reads it.
+`make schemas` runs this script to write `types.bin`. The module `driftwarden.schema.store` describes the
+format.
 """
 
 from __future__ import annotations
@@ -28,10 +27,10 @@ NAME = r"(?:(?:[A-Z][a-z]+)*[Nn]ames?|IDs?|identifiers?|alias(?:es)?)"
 BY_ARN_OR_NAME = re.compile(
     rf"\b{NAME}\b[^.\n]{{0,40}}\bor\b[^.\n]{{0,30}}\b{ARN}|\b{ARN}[^.\n]{{0,30}}\bor\b[^.\n]{{0,30}}\b{NAME}\b"
 )
-"""How descriptions say that a resource may be named in either way."""
+"""Matches descriptions of properties that accept either a name or an ARN."""
 
 ARN_FIRST = re.compile(rf"^\s*(?:(?:The|An?|One or more|[Ll]ist of|[Aa]rray of|the|full) )*{ARN}\b")
-"""How descriptions of ARNs begin."""
+"""Matches descriptions of ARN properties."""
 
 HEXADECIMAL = re.compile(
     r"\^?(?:\[(?=[^\]]*a-f)(?=[^\]]*A-F)(?:0-9|a-f|A-F)+\](?:\{\d+(?:,\d*)?\}|[+*])?[-:]?)+\$?"
@@ -45,26 +44,26 @@ JSON_TEXT = re.compile(
     r"|\bjson[- ](?:\w+[- ]){0,2}policy\b|\bin json\b|\bas a json\b|\bjson (?:to use as|representation)\b",
     re.IGNORECASE,
 )
-"""How descriptions say that a text is a JSON document."""
+"""Matches descriptions of strings that contain a JSON document."""
 
 
 READING = re.compile(
     r"[\w-]+:(?:Admin)?(?:BatchDescribe|BatchGet|Describe|Get|GET|List|Lookup|Search|View)\w*"
 )
-"""IAM actions that only read, each by its whole name."""
+"""Matches read-only IAM actions without wildcards."""
 
 CONTENTS = re.compile(r"\w+:Get(?:Object\w*|Item|SecretValue|Parameters?|WebIdentityToken)")
-"""Those among them that answer what people keep in a resource, and not how it is set up."""
+"""Matches read actions that return customer data rather than configuration."""
 
 DEFAULT = re.compile(
     r"(?:[Tt]he default(?: value| setting)?(?: for this \w+)?(?: is|:)|[Dd]efault(?: value)?\s?(?:is|:|=)"
     r"|[Dd]efaults to)\s+(?:set to )?[`\"']*([A-Za-z0-9_.\-]+?)[`\"']*(?=[\s.;)]|,\s|$)"
 )
-"""How descriptions say what holds where nobody declares anything."""
+"""Captures the default value stated in a description."""
 
 
 def schemas() -> dict[str, Json]:
-    """Every public resource type of every region, by name."""
+    """Load the schema of every public resource type, keyed by type name."""
     hashes: dict[str, str] = {}
     providers = sorted((SOURCE / "providers").glob("*.json"), key=lambda p: (p.stem != REGION_FIRST, p.stem))
     for provider in providers:
@@ -78,12 +77,12 @@ def schemas() -> dict[str, Json]:
 
 
 def steps(pointer: str) -> list[str]:
-    """`/properties/Rules/*/Id` -> `["Rules", "*", "Id"]`."""
+    """Split `/properties/Rules/*/Id` into `["Rules", "*", "Id"]`."""
     return [part for part in pointer.split("/") if part not in ("", "properties")]
 
 
 def branches(node: Json) -> list[Json]:
-    """The node and every alternative it allows."""
+    """Return the node and its nested `oneOf`, `anyOf` and `allOf` alternatives."""
     found = [node]
     for word in ("oneOf", "anyOf", "allOf"):
         for branch in node.get(word, ()):
@@ -101,7 +100,7 @@ def reference(node: Json) -> str | None:
 
 
 def map_values(node: Json) -> Any:
-    """The value schema of a free-form map, or None for an object with named properties only."""
+    """Return the value schema of a free-form map, or None if the object has only named properties."""
     for pattern in (node.get("patternProperties") or {}).values():
         return pattern
     extra = node.get("additionalProperties")
@@ -111,7 +110,7 @@ def map_values(node: Json) -> Any:
 
 
 def shape(node: Any) -> Json:
-    """What a comparison needs of one schema node: kind, members, element order, default, format."""
+    """Extract a node's type, fields, ordering, default and format."""
     if not isinstance(node, dict):
         return {}
     out = structure(node)
@@ -131,9 +130,7 @@ def shape(node: Any) -> Json:
 
 
 def documented(node: Json, out: Json) -> Any:
-    """The default that the description of a single value names, as the schema would write it; None without
-    one.
-    """
+    """Return the default stated in a scalar's description, or None."""
     match, kind = DEFAULT.search(node.get("description", "")), out.get("type")
     word = match.group(1) if match else ""
     if kind == "boolean":
@@ -145,7 +142,7 @@ def documented(node: Json, out: Json) -> Any:
 
 
 def meaning(node: Json, *, referring: bool) -> Json:
-    """What a text stands for, where format, pattern, relation or description say so."""
+    """Detect whether a string is a JSON document or a reference to a resource."""
     every, description = branches(node), node.get("description", "")
     if not referring and "format" not in node and JSON_TEXT.search(description):
         return {"format": "json"}
@@ -159,7 +156,7 @@ def meaning(node: Json, *, referring: bool) -> Json:
 
 
 def structure(node: Json) -> Json:
-    """Kind, members and elements of a node, over all the alternatives it allows."""
+    """Extract a node's type, fields and item schema across all of its alternatives."""
     out: Json = {}
     if (ref := reference(node)) is not None:
         out["ref"] = ref
@@ -180,7 +177,7 @@ def structure(node: Json) -> Json:
 
 
 def caseless(node: Json) -> bool:
-    """An enumeration of texts no two of which differ only in case: no edit can hide in the case."""
+    """Return whether the node is a string enum whose values stay distinct when case is ignored."""
     values = [
         value
         for branch in branches(node)
@@ -192,12 +189,12 @@ def caseless(node: Json) -> bool:
 
 
 def hexadecimal(node: Json) -> bool:
-    """A text of nothing but hexadecimal digits, in small or capital letters: it is a number."""
+    """Return whether the node accepts only hexadecimal digits, in either case."""
     return any(HEXADECIMAL.fullmatch(str(branch.get("pattern", ""))) for branch in branches(node))
 
 
 def reads(schema: Json) -> list[str]:
-    """What Cloud Control's handler reads the type with."""
+    """Return the IAM actions of the type's Cloud Control read handler."""
     handler = (schema.get("handlers") or {}).get("read") or {}
     named = {action for action in handler.get("permissions", ()) if READING.fullmatch(action)}
     split = (action.split(":") for action in named if not CONTENTS.fullmatch(action))
@@ -205,7 +202,7 @@ def reads(schema: Json) -> list[str]:
 
 
 def distil(schema: Json) -> Json:
-    """One type's entry in the data file."""
+    """Build one resource type's entry in the data file."""
     tagging = schema.get("tagging") or {}
     out: Json = {
         "properties": structure({word: schema.get(word) for word in ("properties", "required")}).get(
@@ -227,7 +224,7 @@ def distil(schema: Json) -> Json:
 
 
 def pack(entries: dict[str, Json]) -> bytes:
-    """Magic, length of the index, index, then one compressed entry per type (see store.py)."""
+    """Serialize the magic number, index length, index and one compressed entry per type."""
     blobs, index, offset = [], {}, 0
     for name, entry in entries.items():
         text = json.dumps(entry, separators=(",", ":"), sort_keys=True).encode()

@@ -19,7 +19,7 @@ from pathlib import Path
 
 @dataclass(frozen=True, kw_only=True)
 class LocalContext:
-    """As much of the Lambda context object as handlers and Powertools read."""
+    """The subset of the Lambda context object that the handlers and Powertools use."""
 
     function_name: str
     memory_limit_in_mb: int = 1024
@@ -42,7 +42,7 @@ def main() -> int:
     try:
         event = json.loads(args.event.read_text())
     except (OSError, ValueError) as error:
-        parser.error(f"{args.event} holds no event: {error}")
+        parser.error(f"{args.event} is not a valid event file: {error}")
     answer = handler(event, LocalContext(function_name=args.handler))
     json.dump(answer, sys.stdout, indent=2, default=str)
     print()

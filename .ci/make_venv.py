@@ -42,7 +42,7 @@ def _with_venv(folder: Path) -> str:
 
 
 def _with_virtualenv(folder: Path) -> str:
-    """`pip install --target` also works where the system's Python refuses other installs (PEP 668)."""
+    """Use virtualenv, installed with `--target` so that PEP 668 does not block it."""
     with tempfile.TemporaryDirectory() as aside:
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--target", aside, "virtualenv"]
         cause = _run(pip, "pip is missing or cannot install virtualenv")
@@ -53,7 +53,7 @@ def _with_virtualenv(folder: Path) -> str:
 
 
 def _run(command: list[str], what: str, env: dict[str, str] | None = None) -> str:
-    """Why the command failed, in one line; empty when it did not."""
+    """Run a command and return a one-line error, or an empty string on success."""
     done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)  # noqa: S603
     if done.returncode == 0:
         return ""

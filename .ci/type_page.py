@@ -1,4 +1,4 @@
-"""Writes the page of resource types."""
+"""Generate the resource type reference."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Findings of cdk-nag that are accepted, each with its reason beside the resource it concerns."""
+"""Helpers that suppress cdk-nag findings with a justification."""
 
 from __future__ import annotations
 
@@ -10,32 +10,34 @@ from constructs import IConstruct
 
 
 def accept(construct: IConstruct, reason: str, *findings: str) -> None:
-    """Accept `findings` (`AwsSolutions-S1`, `AwsSolutions-IAM5[Resource::*]`) on `construct` and below."""
+    """Suppress cdk-nag findings, such as `AwsSolutions-S1`, on a construct and its children."""
     for finding in findings:
         Validations.of(construct).acknowledge(Acknowledgment(id=finding, reason=reason))
 
 
 def accept_open(role: IConstruct, reasons: Mapping[str, str]) -> None:
-    """Accept statements on all resources (`*`) in the policies of `role`, each for a reason of its own.
+    """Suppress the cdk-nag finding for `Resource: *` statements.
 
-    `reasons`: beginning of a statement's Sid, or `first action` where it has none -> why it takes `*`.
+    Args:
+        role: Role or policy that contains the statements.
+        reasons: Justification per statement, keyed by Sid prefix, or by first action if it has no Sid.
     """
     told = " ".join(f"[{statement}] {reason}" for statement, reason in reasons.items())
     accept(role, told, "AwsSolutions-IAM5[Resource::*]")
 
 
-TRACING = {"xray:PutTelemetryRecords": "X-Ray's actions take no resource."}
-"""The statement that the CDK grants to whatever is traced."""
+TRACING = {"xray:PutTelemetryRecords": "X-Ray does not support resource-level permissions."}
+"""Justification for the statement that the CDK adds when tracing is enabled."""
 
 
 def accept_wildcards(construct: IConstruct, reason: str, *arns: str) -> None:
-    """Accept exactly these ARNs with a wildcard in the policies of `construct`."""
+    """Suppress the cdk-nag wildcard finding for exactly these ARN patterns."""
     stack = Stack.of(construct)
     accept(construct, reason, *(f"AwsSolutions-IAM5[Resource::{_spelt(stack.resolve(arn))}]" for arn in arns))
 
 
 def _spelt(value: Any) -> str:
-    """An ARN as cdk-nag writes it: `<LogicalId.Arn>` and `<AWS::Partition>` for what deployment fills in."""
+    """Format an ARN as cdk-nag does, with placeholders such as `<LogicalId.Arn>` for intrinsics."""
     if isinstance(value, str):
         return value
     if "Fn::Join" in value:

@@ -1,4 +1,4 @@
-"""Who is told."""
+"""SNS topics for alerts, approvals, stack owners and chat channels."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from infra.permissions import chat_topic_name, owner_topics
 
 
 class Alerts(Construct):
-    """The alerts topic and its subscribers: e-mail addresses, https endpoints, ARNs of queues.
+    """Encrypted SNS topic with email, HTTPS and SQS subscriptions.
 
-    A queue must allow the topic `sqs:SendMessage` in a policy of its own: it belongs to somebody else.
+    Subscribed queues are not managed here; their own policy must allow `sqs:SendMessage` from the topic.
     """
 
     def __init__(
@@ -37,7 +37,10 @@ class Alerts(Construct):
         self._subscribe(subscribers, "Subscriber")
 
     def tell_also(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
-        """Have others told too, of these kinds alone. Nobody may be among them who is told everything."""
+        """Add SNS subscriptions filtered on the `kind` attribute.
+
+        `subscribers` must not already have an unfiltered subscription.
+        """
         self._subscribe(subscribers, "Also", {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
 
     def _subscribe(
@@ -47,7 +50,7 @@ class Alerts(Construct):
             self.topic.add_subscription(_subscription(self, f"{name}{number}", subscriber, only))
 
     def _let_alarms_publish(self) -> None:
-        """A topic with a policy of its own has lost the default one, which let the account's alarms in."""
+        """Restore CloudWatch's publish access, which is lost when the default topic policy is replaced."""
         self.topic.add_to_resource_policy(
             iam.PolicyStatement(
                 sid="Alarms",
@@ -60,10 +63,10 @@ class Alerts(Construct):
 
 
 class OwnerTopics(Construct):
-    """A topic for each owner of stacks, which gets their alerts in place of the one for all.
+    """One SNS topic per stack owner, which receives that owner's alerts instead of the shared topic.
 
-    Named by us: scanners, which lie in other CloudFormation stacks, find them by the owner's name, and owners
-    subscribe to them without a deployment of ours.
+    Names are fixed, so scanners in other CloudFormation stacks can derive them and owners can subscribe
+    without a redeployment.
     """
 
     def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: Defaults) -> None:
@@ -79,10 +82,10 @@ class OwnerTopics(Construct):
 
 
 class ChatTopic(Construct):
-    """The topic of chat channels, apart from the alerts: Amazon Q Developer drops what is not of its schema.
+    """SNS topic for chat channels.
 
-    Who connects a channel picks the topic there, which subscribes to it. Named by us: the last stack that
-    talks to it can be disconnected in one deployment.
+    It is separate because Amazon Q Developer drops messages that do not follow its schema. The name is fixed
+    rather than exported, so the topic and its last publisher can be removed in one deployment.
     """
 
     def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: Defaults) -> None:
@@ -91,7 +94,7 @@ class ChatTopic(Construct):
             self,
             "Topic",
             topic_name=chat_topic_name(defaults),
-            display_name="Driftwarden in chats",
+            display_name="Driftwarden chat",
             master_key=key,
             enforce_ssl=True,
         )

@@ -1,7 +1,7 @@
-"""Entry point of the CDK: `cdk synth` and `cdk deploy` run `python -m infra.app`.
+"""CDK entry point: `cdk synth` and `cdk deploy` run `python -m infra.app`.
 
-Context: `config`, the file that says what to watch; `target`, `lambda` (the default) or `local` for an
-emulator that runs the functions with this machine's Python.
+Context keys: `config` is the configuration file. `target` is `lambda` (default), or `local` for an emulator
+that runs the functions with the local Python.
 """
 
 from __future__ import annotations
@@ -26,9 +26,10 @@ DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"
 
 
 def build(app: cdk.App) -> DriftwardenStack:
-    """The stacks that the app's context describes; answers the one with what all share.
+    """Add all configured stacks to the app and return the main stack. Makes no AWS calls.
 
-    Raises `ConfigurationError`. Calls nothing in AWS.
+    Raises:
+        ConfigurationError: The context or the configuration file is invalid.
     """
     name = app.node.try_get_context("target") or "lambda"
     if name not in TARGETS:

@@ -1,4 +1,4 @@
-"""What all CloudFormation stacks of a deployment have in common."""
+"""Base class and helpers for the CloudFormation stacks of a deployment."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from infra.scanner import Common, Shared
 
 
 class DeploymentStack(cdk.Stack):
-    """Tagged, protected from deletion, bounded where the configuration says so; its template without spaces.
+    """Base stack with tags, termination protection and the optional permissions boundary.
 
-    The template may be as large as CloudFormation takes: `infra.limits` says when it is larger.
+    The CDK's resource limit is disabled because `infra.stacks.quotas` gives a more useful error.
     """
 
     def __init__(self, scope: cdk.App, construct_id: str, *, defaults: Defaults, description: str) -> None:
@@ -38,14 +38,14 @@ class DeploymentStack(cdk.Stack):
         )
         accept(
             self,
-            "infra.limits refuses the same, with the setting to change and without a traceback.",
+            "Driftwarden checks this quota itself and names the setting to change.",
             "CloudFormation-Validate::F0007",
         )
         self.node.set_context("@aws-cdk/core:stackResourceLimit", 0)
         tag_and_bound(self, defaults)
 
     def by_name(self, common: Common, arns: Mapping[str, str]) -> Common:
-        """What the deployment has once, by its ARNs, so that nothing here changes a policy there."""
+        """Import the main stack's resources by ARN, so that grants here cannot modify their policies."""
         return replace(
             common,
             key=kms.Key.from_key_arn(self, "Key", arns["Key"]),
@@ -56,7 +56,7 @@ class DeploymentStack(cdk.Stack):
 
 
 def tag_and_bound(scope: Construct, defaults: Defaults) -> None:
-    """Tag everything in `scope`, and put its roles under the boundary that the configuration names."""
+    """Apply the configured tags and permissions boundary to everything in `scope`."""
     for name, value in defaults.tags_of_everything.items():
         cdk.Tags.of(scope).add(name, value)
     if defaults.permissions_boundary:
@@ -65,7 +65,7 @@ def tag_and_bound(scope: Construct, defaults: Defaults) -> None:
 
 
 def within(scope: Construct) -> str:
-    """How all logical ids in `scope` begin, and with them the names that CloudFormation makes."""
+    """Return the prefix of the logical ids in `scope`, which also appears in generated resource names."""
     parts: list[str] = []
     for each in scope.node.path[len(cdk.Stack.of(scope).node.path) :].split("/"):
         part = re.sub(r"[^A-Za-z0-9]", "", each)
@@ -75,7 +75,7 @@ def within(scope: Construct) -> str:
 
 
 def with_code(scope: Construct, common: Common) -> Shared:
-    """The same with sources and dependencies of the stack of `scope`: an asset belongs to one stack."""
+    """Add the code asset and dependency layer to the stack of `scope`; stacks cannot share assets."""
     target = common.target
     layer = lambda_.LayerVersion(
         scope,

@@ -1,6 +1,6 @@
-"""Bundles for Lambda, made without Docker: the same input gives the same bytes on every build.
+"""Reproducible Lambda bundles, built without Docker.
 
-`python -m infra.bundling` makes the dependency layer for this machine's interpreter, which the emulator uses.
+Running this module builds the dependency layer for the local interpreter, which the emulator uses.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ from infra import trimming
 
 _HERE = Path(__file__).parent
 _PACKAGED = (_HERE / "functions").is_dir()
-"""Whether this is the installed package, which brings the functions along, and not a checkout."""
+"""True in the installed package, which contains the functions; False in a checkout."""
 FUNCTIONS = (_HERE if _PACKAGED else _HERE.parent) / "functions"
 LOCK = FUNCTIONS / "requirements.txt"
 CACHE = Path.home() / ".cache" / "driftwarden" if _PACKAGED else _HERE.parent / ".build"
-# Zip files know no earlier date; any fixed one will do.
+# Fixed modification time. The zip format cannot store dates before 1980.
 EPOCH = 315_619_200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Target:
-    """The interpreter and processor that a bundle is for. `platforms` are pip's; none: this machine's."""
+    """Python version and CPU architecture of a bundle. `platforms` are pip tags; empty means local."""
 
     version: str
     architecture: str
@@ -43,12 +43,12 @@ class Target:
 
     @property
     def runtime(self) -> lambda_.Runtime:
-        """The Lambda runtime of that interpreter."""
+        """The matching Lambda runtime."""
         return lambda_.Runtime(f"python{self.version}", lambda_.RuntimeFamily.PYTHON)
 
     @property
     def processor(self) -> lambda_.Architecture:
-        """The Lambda architecture of that processor."""
+        """The matching Lambda architecture."""
         arm = self.architecture == "arm64"
         return lambda_.Architecture.ARM_64 if arm else lambda_.Architecture.X86_64
 
@@ -56,7 +56,7 @@ class Target:
 LAMBDA = Target(
     version="3.13",
     architecture="arm64",
-    # Amazon Linux 2023, below that runtime, has glibc 2.34: newer wheel tags fit as well.
+    # The runtime uses Amazon Linux 2023 (glibc 2.34), so newer wheel tags also work.
     platforms=("manylinux2014_aarch64", "manylinux_2_28_aarch64"),
 )
 HERE = Target(
@@ -67,17 +67,16 @@ HERE = Target(
 
 @jsii.implements(cdk.ILocalBundling)
 class Dependencies:
-    """Puts the locked dependencies under `python/`, where a layer's imports are found.
+    """Bundler that puts the locked dependencies in a layer's `python/` directory.
 
-    An emulator on this machine imports them from where they lie: unpacking thousands of files took most of
-    each cold start.
+    For the local target it links to the cached directory, because unpacking dominates emulator cold starts.
     """
 
     def __init__(self, target: Target) -> None:
         self._target = target
 
     def try_bundle(self, output_dir: str, options: Any = None, **_: Any) -> bool:
-        """Called by the CDK; true says that no container is needed."""
+        """Write the layer to `output_dir` and return True so that the CDK skips Docker."""
         made = dependencies(self._target)
         if self._target == HERE:
             _point_to(made / "python", Path(output_dir))
@@ -88,13 +87,13 @@ class Dependencies:
 
 @jsii.implements(cdk.ILocalBundling)
 class Sources:
-    """The functions and the core package, which lie side by side in a checkout."""
+    """Bundler for the Lambda handlers and the core package."""
 
     def __init__(self, target: Target) -> None:
         self._target = target
 
     def try_bundle(self, output_dir: str, options: Any = None, **_: Any) -> bool:
-        """Called by the CDK; true says that no container is needed."""
+        """Write the sources to `output_dir` and return True so that the CDK skips Docker."""
         unwanted = shutil.ignore_patterns("__pycache__", "*.egg-info", "requirements.txt", ".*")
         shutil.copytree(FUNCTIONS, output_dir, ignore=unwanted, dirs_exist_ok=True)
         if _PACKAGED:
@@ -105,20 +104,19 @@ class Sources:
 
 
 def _point_to(packages: Path, layer: Path) -> None:
-    """Have whoever uses a layer import from a folder of this machine first."""
     site = layer / "python" / "lib" / f"python{HERE.version}" / "site-packages"
     site.mkdir(parents=True)
     (site / "driftwarden.pth").write_text(f"import sys; sys.path.insert(0, {str(packages)!r})\n")
 
 
 def code(bundler: cdk.ILocalBundling) -> lambda_.AssetCode:
-    """What `bundler` makes of `functions/`, as a Lambda asset named by the hash of its content."""
+    """Create a Lambda asset from a bundler's output, identified by content hash."""
     return lambda_.Code.from_asset(
         str(FUNCTIONS),
         asset_hash_type=cdk.AssetHashType.OUTPUT,
         bundling=cdk.BundlingOptions(
             image=cdk.DockerImage.from_registry("none"),
-            # Never run: the CDK keeps two bundles of one folder apart by their commands.
+            # Never executed. The CDK distinguishes bundles of the same directory by their command.
             command=[type(bundler).__name__],
             local=bundler,
         ),
@@ -126,7 +124,7 @@ def code(bundler: cdk.ILocalBundling) -> lambda_.AssetCode:
 
 
 def dependencies(target: Target) -> Path:
-    """The folder of a finished layer, made at the first call and kept while lock and recipe stay the same."""
+    """Build the dependency layer and return its directory, cached until the build inputs change."""
     facts = (target, bool(_compiler(target)), sorted(trimming.services_in_use()))
     recipe = LOCK.read_bytes() + _own_sources() + repr(facts).encode()
     family = f"layer-{target.version}-{target.architecture}-"
@@ -165,7 +163,7 @@ def install(folder: Path, target: Target, *what: str) -> None:
 
 
 def finish(folder: Path, target: Target, *, found_at: str) -> None:
-    """Compile, then drop or fix everything that differs from one build to the next."""
+    """Compile a bundle and normalize metadata, modes and timestamps so that it is reproducible."""
     for record in [*folder.rglob("*.dist-info/RECORD"), *folder.rglob("*.dist-info/INSTALLER")]:
         record.unlink()
     for extra in [*folder.rglob("*.dist-info/REQUESTED"), *folder.rglob("*.dist-info/direct_url.json")]:
@@ -179,9 +177,9 @@ def finish(folder: Path, target: Target, *, found_at: str) -> None:
 
 
 def _compile(folder: Path, target: Target, found_at: str) -> None:
-    """Byte code that Lambda takes without looking at the source: a start costs half as much.
+    """Precompile unchecked bytecode, which halves cold start time.
 
-    It needs an interpreter of the target's version; without one the bundle works and starts slower.
+    Without an interpreter of the target version, print a warning and skip this step.
     """
     python = _compiler(target)
     if not python:
@@ -197,20 +195,20 @@ def _compile(folder: Path, target: Target, found_at: str) -> None:
 
 @cache
 def _compiler(target: Target) -> str:
-    """An interpreter of the target's version, or empty: this one, one on PATH, or one that uv brings."""
+    """Return the path of a matching interpreter (current, on PATH or from uv), or an empty string."""
     if target.version == HERE.version:
         return sys.executable
     return _working(shutil.which(f"python{target.version}")) or _brought(target.version)
 
 
 def _working(python: str | None) -> str:
-    # A version manager may have a name on PATH that does not run.
+    # A version manager's shim can be on PATH without a working interpreter.
     runs = python and subprocess.run([python, "-c", ""], capture_output=True, check=False).returncode == 0  # noqa: S603
     return python if python and runs else ""
 
 
 def _brought(version: str) -> str:
-    """An interpreter that uv has, or downloads now: where UV_PYTHON_DOWNLOADS and the network allow it."""
+    """Find or download an interpreter with uv, subject to UV_PYTHON_DOWNLOADS; empty on failure."""
     uv = shutil.which("uv", path=os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]]))
     if not uv:
         return ""

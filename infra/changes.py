@@ -1,4 +1,4 @@
-"""Seeing changes within minutes: events about writes, a queue that folds them, and the watcher."""
+"""Infrastructure for scans triggered by CloudTrail write events."""
 
 from __future__ import annotations
 
@@ -24,14 +24,17 @@ from infra.settings import settings_layer
 from infra.trust import with_key
 
 MOST_SOURCES = 40
-"""In one rule: EventBridge takes a pattern of 2,048 characters."""
+"""Keeps an event pattern within EventBridge's limit of 2,048 characters."""
 MINUTES = 1
 _BATCH = 1000
 _TRIES = 5
 
 
 class Changes(Construct):
-    """Starts scans of what events say was written to, in the stacks that are watched so."""
+    """EventBridge rules, SQS queue and Lambda function that rescan a resource after a write event.
+
+    Applies to stacks with `watch_events = true`.
+    """
 
     def __init__(
         self,
@@ -42,7 +45,7 @@ class Changes(Construct):
         shared: Shared,
         scanners: Sequence[str],
     ) -> None:
-        """`scanners`: ARNs of the functions that scan them, or patterns of these."""
+        """Create the pipeline. `scanners` are ARNs or ARN patterns of the scanner functions."""
         super().__init__(scope, construct_id)
         self._stacks = stacks
         self._shared = shared
@@ -54,12 +57,12 @@ class Changes(Construct):
         self._feed()
 
     def leave_out(self, writers: Sequence[str]) -> None:
-        """Pass over what reverts write: with these roles (ARNs) here, with the configured ones elsewhere."""
+        """Ignore events from these roles and from the configured cross-account revert roles."""
         own = cdk.Stack.of(self).to_json_string([*writers, *_writers_elsewhere(self._stacks)])
         self.watcher.function.add_environment("OWN_ROLES", own)
 
     def _queue(self) -> sqs.Queue:
-        """Named by us: scanners, which lie in other CloudFormation stacks, put off what has to wait."""
+        """Create the queue with a fixed name, so that scanners in other stacks can requeue events."""
         return sqs.Queue(
             self,
             "Queue",
@@ -68,7 +71,7 @@ class Changes(Construct):
             encryption_master_key=self._shared.key,
             enforce_ssl=True,
             retention_period=cdk.Duration.days(1),
-            # Six times the function's time (Lambda Developer Guide, "Using Lambda with Amazon SQS").
+            # Six times the function's timeout (Lambda Developer Guide, "Using Lambda with Amazon SQS").
             visibility_timeout=cdk.Duration.minutes(6 * MINUTES),
             dead_letter_queue=sqs.DeadLetterQueue(queue=self._failures, max_receive_count=_TRIES),
         )
@@ -78,12 +81,11 @@ class Changes(Construct):
         return self._shared.failures
 
     def _rules(self) -> None:
-        """Management events that wrote something, of the services of the watched types alone."""
         for number, sources in enumerate(_chunks(sources_of(self._stacks)), 1):
             rule = events.CfnRule(
                 self,
                 f"Rule{number}",
-                description="Driftwarden: writes that CloudTrail tells",
+                description="Driftwarden: CloudTrail write events",
                 event_pattern=pattern(sources),
                 targets=[
                     events.CfnRule.TargetProperty(
@@ -116,7 +118,7 @@ class Changes(Construct):
             self,
             "Watcher",
             module="notice_changes",
-            what="starts scans of what was written to",
+            what="starts scans of changed resources",
             shared=self._shared,
             statements=self._statements(),
             environment={
@@ -131,7 +133,6 @@ class Changes(Construct):
         return made
 
     def _statements(self) -> Iterator[iam.PolicyStatement]:
-        """Read messages and names, and start scanners: nothing of any watched stack."""
         reports = self._shared.reports.bucket_arn
         names = sorted(f"{reports}/{names_key(stack_id(watched))}" for watched in self._stacks)
         yield iam.PolicyStatement(
@@ -146,7 +147,6 @@ class Changes(Construct):
         yield with_key(self._shared.key.key_arn, "s3", "sqs", write=False, sid="DecryptInput")
 
     def _feed(self) -> None:
-        """What comes within a while is looked at together."""
         lambda_.EventSourceMapping(
             self,
             "Feed",
@@ -159,14 +159,14 @@ class Changes(Construct):
 
 
 def sources_of(stacks: Sequence[WatchedStack]) -> list[str]:
-    """Where the events about the types of some stacks come from."""
+    """Return the sorted CloudTrail `eventSource` values for the resource types of the stacks."""
     return sorted({event_source(name) for watched in stacks for name in types_of(watched)})
 
 
 def pattern(sources: Sequence[str]) -> dict[str, object]:
-    """The events that a rule lets through, of whatever account and region reaches the bus.
+    """Build the EventBridge pattern for successful management writes in any account and region.
 
-    Only AWS itself can put an event there whose source begins with `aws.`.
+    Only AWS can publish events whose source starts with `aws.`.
     """
     return {
         "source": [{"prefix": "aws."}],
@@ -181,7 +181,7 @@ def pattern(sources: Sequence[str]) -> dict[str, object]:
 
 
 def settings(stacks: Sequence[WatchedStack], defaults: Defaults) -> dict[str, str]:
-    """What the watcher knows of the stacks: how a scan of each judges what nobody declared."""
+    """Map each `account/region/stack` to its `undeclared` mode."""
     return {"/".join(watched.identity): watched.undeclared or defaults.undeclared for watched in stacks}
 
 

@@ -1,4 +1,4 @@
-"""What a pattern cannot tell of a setting: whether AWS knows the region, the zone, the time."""
+"""Pydantic validators for settings that a regular expression cannot check."""
 
 from __future__ import annotations
 
@@ -13,14 +13,12 @@ from infra.cron import longest_gap
 
 SECONDS: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _LONGEST_WAIT_DAYS: Final = 89
-"""An approval counts while AWS can tell who asked: Step Functions forgets the request that opened a run after
-ninety days, and CloudTrail's event history who started it.
-"""
+"""Verifying the requester needs Step Functions and CloudTrail history, which is kept for 90 days."""
 
 
 @cache
 def regions() -> frozenset[str]:
-    """Every region that the installed botocore knows, of all partitions."""
+    """Return the regions of all partitions known to botocore."""
     session = get_session()
     partitions = session.get_available_partitions()
     return frozenset(
@@ -32,37 +30,37 @@ def regions() -> frozenset[str]:
 
 
 def known_region(value: str) -> str:
-    """The value. Raises ValueError for a region that AWS does not have."""
+    """Return `value`, or raise ValueError if it is not an AWS region."""
     if value not in regions():
         raise ValueError(f"AWS has no region {value}{_near(value, regions())}")
     return value
 
 
 def known_timezone(value: str) -> str:
-    """The value. Raises ValueError for what is no zone of the IANA database; without one, none is refused."""
+    """Return `value`, or raise ValueError if an IANA database is installed and lacks the zone."""
     zones = available_timezones()
     if zones and value not in zones:
-        raise ValueError(f"{value} is no time zone of the IANA database{_near(value, zones)}")
+        raise ValueError(f"{value} is not an IANA time zone{_near(value, zones)}")
     return value
 
 
 def possible_schedule(value: str) -> str:
-    """The value. Raises ValueError for an expression that EventBridge Scheduler refuses, or never fires."""
+    """Return `value`, or raise ValueError unless it is a recurring EventBridge Scheduler expression."""
     longest_gap(value)
     return value
 
 
 def possible_wait(value: str) -> str:
-    """A time span such as `24h`. Raises ValueError for one after which nobody could approve."""
+    """Return a duration such as `24h`, or raise ValueError if it exceeds 89 days."""
     if int(value[:-1]) * SECONDS[value[-1]] > _LONGEST_WAIT_DAYS * SECONDS["d"]:
         raise ValueError(
-            f"{_LONGEST_WAIT_DAYS}d is the longest: AWS forgets who asked, and nobody could approve any more"
+            f"{_LONGEST_WAIT_DAYS}d is the maximum: AWS keeps the requester's identity for only 90 days"
         )
     return value
 
 
 def not_reserved(value: str) -> str:
-    """A tag key. Raises ValueError for one of those that only AWS sets."""
+    """Return `value`, or raise ValueError if it has the reserved `aws:` prefix."""
     if value.lower().startswith("aws:"):
         raise ValueError("only AWS sets tags whose keys begin with aws:")
     return value

@@ -1,4 +1,4 @@
-"""What to watch: the TOML file behind the CDK app, validated, with errors that name file and line."""
+"""Pydantic models of the deployment's TOML configuration file."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ Subscriber = Annotated[
 
 OF_REVERTS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
 OF_OWN_ROLE = ("state_key", "secrets", "secret_keys", "resource_types", "extra_read_actions", "state_file")
-"""Settings of the scanner's own role, meaningless where it assumes another account's."""
+"""Settings of the scanner's execution role. They have no effect with `role_arn`."""
 
 
 class _Table(BaseModel):
@@ -93,68 +93,72 @@ class _Table(BaseModel):
 
 
 class Defaults(_Table):
-    """Settings of the deployment, and of every watched stack that does not say otherwise."""
+    """The `[defaults]` table: deployment-wide settings and defaults for watched stacks."""
 
     deployment: DeploymentName = "Driftwarden"
-    """How the deployment's CloudFormation stacks begin: two deployments in one account need two names."""
+    """Prefix of the CloudFormation stack names. Must be unique per account."""
     scanner_stacks: int = Field(default=10, ge=1, le=500)
-    """Over how many CloudFormation stacks scanners are spread; another number moves them once."""
+    """Number of CloudFormation stacks that hold the scanners. Changing it redistributes them."""
     state_bucket: BucketName | None = None
-    """Bucket of the deploy tool's state; `cdkd-state-{account}` when absent."""
+    """cdkd state bucket. Defaults to `cdkd-state-{account}`."""
     state_prefix: Prefix = "cdkd"
     state_key: KeyArn | None = None
-    """KMS key that encrypts the state bucket, when it is a customer's own."""
+    """Customer managed KMS key of the state bucket, if any."""
     schedule: ScheduleText = "rate(1 hour)"
     timezone: TimeZone = "UTC"
     undeclared: Literal["report", "drift", "ignore"] = "drift"
     alert_subscriptions: list[Subscriber] = []
-    """E-mail addresses, https endpoints, ARNs of queues."""
+    """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
-    """Who is told instead of them where a stack has an owner of that name: each owner has a topic."""
+    """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
     owner_tag: TagKey | None = None
-    """The tag that says whose a stack is; `owner` and `owners` speak for stacks without it."""
+    """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
     report_retention_days: int = Field(default=400, ge=1, le=3650)
     object_lock: Literal["governance", "compliance"] | None = None
-    """Whether versions in the reports bucket are locked for as long; else only the bucket policy guards."""
+    """S3 Object Lock mode of the reports bucket, applied for the retention period."""
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
     spread_minutes: int = Field(default=15, ge=0, le=1440)
-    """Scans start anywhere within so many minutes after their time, not all in the same second."""
+    """Flexible time window that staggers the start of scheduled scans."""
     metrics: Literal["stack", "deployment", "none"] = "stack"
-    """What CloudWatch keeps figures apart by. Five metrics a stack cost more than all else together."""
+    """Granularity of CloudWatch metrics. The five per-stack metrics are the largest cost."""
     alarms: Literal["stack", "deployment"] = "stack"
-    """Two alarms a stack, or one set for all of them."""
+    """Create two alarms per stack, or one set for the deployment."""
     reserved_concurrency: int | None = Field(default=None, ge=1)
-    """Reserved for each scanner out of the account's pool; nothing is reserved when absent."""
+    """Reserved Lambda concurrency per scanner. None is reserved by default."""
     fold_seconds: int = Field(default=60, ge=0, le=300)
-    """What is written to within so many seconds is looked at together, where `watch_events` is set."""
+    """Batching window for change events, for stacks with `watch_events`."""
     deployers: list[CallerPattern] = []
-    """ARN patterns of the sessions that deploy: what a deploy wrote itself is not looked at."""
+    """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
     tags: dict[TagKey, TagValue] = {}
-    """On everything that takes tags, beside `application = driftwarden`."""
+    """Tags for all resources, in addition to `application = driftwarden`."""
     extra_types: list[TypeName] = []
-    """Types that only Cloud Control reads: fleets' readers, here and in other accounts, may read them too."""
+    """Additional Cloud Control resource types that fleet reader roles may read."""
     external_id: ExternalId = "driftwarden"
-    """What roles of other accounts are assumed with, as their trust asks for it."""
+    """External id used to assume roles in other accounts."""
     permissions_boundary: PolicyArn | None = None
-    """A managed policy that bounds every role of the deployment, whatever else it is allowed."""
+    """Managed policy used as the permissions boundary of every role in the deployment."""
     approval_timeout: TimeSpan = "24h"
     """How long a requested revert waits for a decision."""
     four_eyes: bool = True
-    """Whether AWS itself must know, before anything is executed, that two people asked and approved; without
-    it, whoever may start both machines asks and approves alone."""
+    """Require CloudTrail to show that requester and approver are different people.
+
+    If disabled, anyone who can start both state machines can approve their own request.
+    """
     approvers: list[CallerPattern] = []
-    """ARN patterns of those whose approval counts then; everybody whom IAM lets decide when empty."""
+    """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
     approvals: int = Field(default=1, ge=1, le=10)
-    """How many people have to approve the same before it is executed."""
+    """Number of people who must approve the same selection."""
     approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
-    """ARN patterns by the name of a group: somebody of each has to be among those who approve."""
+    """ARN patterns by group name. At least one member of each group must approve."""
     personal_identities: list[CallerPattern] = []
-    """ARN patterns of roles and users of which each is one person's or programme's, who has no other way in.
-    Sessions of other roles than IAM Identity Center's are nobody's: whoever assumes them names them."""
+    """ARN patterns of roles and users that are each the only identity of one person or program.
+
+    Session names identify a person only for IAM Identity Center roles; otherwise the caller chooses them.
+    """
     approval_subscriptions: list[Subscriber] = []
-    """Who is asked to approve reverts; the subscribers of alerts when empty."""
+    """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
     outcome_subscriptions: list[Subscriber] = []
-    """Who else is told that a revert waits for a lock, and how it ended: those who ask for reverts."""
+    """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
 
     @model_validator(mode="after")
     def _approvers_are_known(self) -> Defaults:
@@ -166,12 +170,12 @@ class Defaults(_Table):
         }
         named = [name for name, is_set in wanted.items() if is_set]
         if named and not self.four_eyes:
-            raise ValueError(f"{', '.join(named)}: not looked at with four_eyes = false; leave one out")
+            raise ValueError(f"{', '.join(named)}: not used with four_eyes = false; remove one")
         return self
 
     @property
     def tags_of_everything(self) -> dict[str, str]:
-        """What every resource of the deployment is tagged with."""
+        """Tags applied to every resource of the deployment."""
         return {"application": "driftwarden", **self.tags}
 
     @property
@@ -181,7 +185,7 @@ class Defaults(_Table):
 
 
 class WatchedStack(_Table):
-    """One stack in one region, scanned on a schedule by a function and role of its own."""
+    """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName
     region: Region
@@ -191,42 +195,41 @@ class WatchedStack(_Table):
     state_prefix: Prefix | None = None
     state_key: KeyArn | None = None
     role_arn: RoleArn | None = None
-    """Role of another account that reads state and resources there."""
+    """Role to assume to read state and resources in another account."""
     undeclared: Literal["report", "drift", "ignore"] | None = None
     owner: OwnerName | None = None
-    """Whose stack it is, unless its tag says so: `alert_owners` says who is told."""
+    """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
     secrets: list[SecretArn] = []
     """Secrets and parameters whose values the scanner may read to resolve dynamic references."""
     secret_keys: list[KeyArn] = []
-    """Customer KMS keys that encrypt those."""
+    """Customer managed KMS keys that encrypt `secrets`."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
     extra_read_actions: list[ReadAction] = []
-    """What the handlers of types that only Cloud Control can read call with the scanner's permissions."""
+    """Additional IAM actions needed by Cloud Control read handlers."""
     batch_reads: bool = True
-    """Whether the scanner may ask for many resources at once, such as for all roles of the account."""
+    """Allow batch reads, such as listing all IAM roles of the account."""
     attribution: bool = False
-    """Whether alerts and reports tell who made a difference, by CloudTrail's event history."""
+    """Look up who made each change in CloudTrail event history."""
     watch_events: bool = False
-    """Whether writes that CloudTrail tells start a scan of what was written to, beside the schedule."""
+    """Also scan a resource whenever CloudTrail reports a write to it."""
     security_hub: bool = False
     """Whether findings are imported into Security Hub CSPM, in the stack's own account and region."""
     event_bus: EventBus | None = None
-    """Where an event is put for each finding that comes, changes or ends: a bus's name, or its ARN."""
+    """Name or ARN of the event bus that receives new, changed and resolved findings."""
     chat: bool = False
-    """Whether alerts go to the topic of chat channels too."""
+    """Also publish alerts to the chat topic."""
     shard_resources: int | None = Field(default=None, ge=100)
-    """With more, several invocations of the scanner look at so many each, at once; `reserved_concurrency`
-    has to leave room for them."""
+    """Resources per invocation when sharding a large stack. `reserved_concurrency` must cover the shards."""
     revert: bool = False
-    """Whether people may request that recorded values are pushed back into this stack."""
+    """Allow revert requests for this stack."""
     revert_role_arn: RoleArn | None = None
-    """Role of the other account that writes there; needed for reverts beside `role_arn`."""
+    """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
     extra_write_actions: list[WriteAction] = []
-    """What reverts need beside the writes of the types: for Cloud Control's handlers, or to pass a role."""
+    """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
     pass_roles: list[RoleArn] = []
-    """Roles that updates may hand to services; without, those that the state names, else every role."""
+    """Roles that reverts may pass, in addition to those in `state_file`. With neither, any role."""
     pass_roles_to: list[ServiceName] = []
-    """Services that take them; without, those of the stack's types."""
+    """Services that roles may be passed to. Defaults to those of the stack's resource types."""
     state_file: str | None = None
     """A copy of the stack's state record, relative to the configuration file, to derive the types from."""
 
@@ -248,7 +251,7 @@ class WatchedStack(_Table):
     @model_validator(mode="after")
     def _reverts_are_whole(self) -> WatchedStack:
         if self.revert and self.role_arn and not self.revert_role_arn:
-            raise ValueError("revert: needs revert_role_arn beside role_arn; the reader's role cannot write")
+            raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
         unused = [name for name in OF_REVERTS if getattr(self, name)]
         if unused and not self.revert:
             raise ValueError(f"{', '.join(unused)}: not used without revert = true")
@@ -272,22 +275,22 @@ class WatchedStack(_Table):
 
     @property
     def identity(self) -> tuple[str, str, str]:
-        """Account (empty: the deployment's own), region and name: what tells a stack from all others."""
+        """Unique (account, region, name). The account is empty for the deployment's own."""
         return self.role_arn.split(":")[4] if self.role_arn else "", self.region, self.name
 
     @property
     def passes_any_role(self) -> bool:
-        """Whether reverts may hand out roles, and nothing says which."""
+        """Whether reverts have `iam:PassRole` without a list of roles."""
         known = self.pass_roles or (self.state_file and recorded(Path(self.state_file)).roles)
         return "iam:PassRole" in self.extra_write_actions and not known
 
 
 class FleetTable(Fleet):
-    """Stacks that are found in their state buckets, at each run anew, and scanned by one function."""
+    """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
 
     name: FleetName
     role_arns: list[RoleArn] = Field(default=[])
-    """The reader roles of other accounts; the stacks of the deployment's own account where there are none."""
+    """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
     state_bucket: BucketName | None = None
     schedule: ScheduleText | None = None
     timezone: TimeZone | None = None
@@ -296,19 +299,19 @@ class FleetTable(Fleet):
     @model_validator(mode="after")
     def _runs_without_a_profile(self) -> FleetTable:
         if self.profile:
-            raise ValueError("profile: only the command line has profiles; leave it out")
+            raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:
-            raise ValueError("chat: takes alerts on single stacks; digest = true has none")
+            raise ValueError("chat: needs per-stack alerts, which digest = true disables")
         return self
 
     @property
     def places(self) -> dict[str, Any]:
-        """What its runs have to know of it."""
+        """The non-default settings that stack discovery needs, as JSON values."""
         return self.model_dump(mode="json", exclude_defaults=True, exclude={*RUN_BY})
 
 
 class Watch(_Table):
-    """What a deployment looks at."""
+    """The defaults, watched stacks and fleets of a deployment."""
 
     defaults: Defaults = Defaults()
     stacks: list[WatchedStack] = []
@@ -318,7 +321,7 @@ class Watch(_Table):
     def _each_fleet_once(self) -> Watch:
         for name, times in Counter(fleet.name for fleet in self.fleets).items():
             if times > 1:
-                raise ValueError(f"fleets: {name} names {times} of them; give each a name of its own")
+                raise ValueError(f"fleets: {name} is used {times} times; fleet names must be unique")
         return self
 
     @model_validator(mode="after")
@@ -331,25 +334,25 @@ class Watch(_Table):
 
     @model_validator(mode="after")
     def _requests_name_one_stack(self) -> Watch:
-        """Whoever asks for a revert names stack and region."""
+        """Reject ambiguous targets: a revert request names a stack and region, but no account."""
         revertible = Counter((stack.name, stack.region) for stack in self.stacks if stack.revert)
         for (name, region), times in revertible.items():
             if times > 1:
                 raise ValueError(
                     f"revert: stack {name} in {region} allows it in several accounts; "
-                    "have one of them reverted by a deployment of its own"
+                    "use a separate deployment for one of them"
                 )
         return self
 
     @model_validator(mode="after")
     def _deployers_are_looked_at(self) -> Watch:
         if self.defaults.deployers and not self.watching:
-            raise ValueError("deployers: not looked at where no stack has watch_events = true")
+            raise ValueError("deployers: not used unless a stack has watch_events = true")
         return self
 
     @property
     def has_members(self) -> bool:
-        """Whether other accounts are looked into."""
+        """Whether any stack or fleet is in another account."""
         return any(stack.role_arn for stack in self.stacks) or any(fleet.role_arns for fleet in self.fleets)
 
     @property
@@ -359,7 +362,7 @@ class Watch(_Table):
 
     @property
     def watching(self) -> list[WatchedStack]:
-        """The stacks in which changes are looked at as they happen."""
+        """The stacks with `watch_events` enabled."""
         return [stack for stack in self.stacks if stack.watch_events]
 
 
@@ -369,10 +372,14 @@ class _File(Watch):
     @model_validator(mode="after")
     def _watches_something(self) -> _File:
         if not self.stacks and not self.fleets:
-            raise ValueError("stacks: name at least one in a [[stacks]] table, or have [[fleets]] find them")
+            raise ValueError("stacks: add at least one [[stacks]] or [[fleets]] table")
         return self
 
 
 def load(path: Path) -> Watch:
-    """Read and validate `path`. Raises ConfigurationError: per fault file, line, key and what is wrong."""
+    """Read and validate a configuration file.
+
+    Raises:
+        ConfigurationError: The file is invalid. The message gives the file, line and key of each error.
+    """
     return read_toml(path, _File, example="infra/watched-stacks.example.toml")

@@ -1,7 +1,7 @@
-"""EventBridge Scheduler's schedule expressions: what AWS takes, and the longest time between two starts.
+"""Validate EventBridge Scheduler expressions and compute the longest interval between runs.
 
-Facts: EventBridge Scheduler User Guide, "Schedule types". Own code, because the packages that read this
-dialect check less than AWS does and know nothing of gaps.
+Source: EventBridge Scheduler User Guide, "Schedule types". Existing libraries for this dialect validate less
+than AWS does and do not compute intervals.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _DAY: Final = 24 * 60
 _MONTHS: Final = {name.upper(): n for n, name in enumerate(calendar.month_abbr) if name}
 _WEEKDAYS: Final = {name: n for n, name in enumerate(("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"), 1)}
 _OBSERVED: Final = (date(2027, 1, 1), 8 * 366)
-"""From when and for how many days starts are counted: every leap year and weekday comes up in between."""
+"""Start date and length in days of the simulated period, which includes leap years."""
 
 DayTest = Callable[[date], bool]
 
@@ -45,9 +45,10 @@ _FIELDS: Final = (
 
 @cache
 def longest_gap(expression: str) -> int:
-    """Minutes between two starts of `rate(...)` or `cron(...)`, at the most.
+    """Return the longest interval in minutes between runs of a `rate(...)` or `cron(...)` expression.
 
-    Raises ValueError, which says what AWS would refuse, or that the schedule never or only once starts.
+    Raises:
+        ValueError: AWS would reject the expression, or it runs fewer than two times.
     """
     rate = re.fullmatch(r"rate\(([1-9]\d{0,5}) (minute|hour|day)s?\)", expression)
     if rate:
@@ -73,7 +74,7 @@ def _gap_of(fields: list[str]) -> int:
     days = (first + timedelta(days=n) for n in range(count))
     chosen = [day for day in days if day.month in months and day.year in years and on_day(day)]
     if len(chosen) * len(starts) <= 1:
-        raise ValueError("it starts never or only once in the coming years")
+        raise ValueError("the schedule runs never or only once in the coming years")
     within = max((later - earlier for earlier, later in pairwise(starts)), default=0)
     if len(chosen) == 1:
         return within
@@ -83,7 +84,7 @@ def _gap_of(fields: list[str]) -> int:
 
 
 def _numbers(text: str, field: _Field) -> set[int]:
-    """What a field with `,` `-` `*` and `/` stands for."""
+    """Expand a field that may contain `,`, `-`, `*` and `/`."""
     return {number for part in text.split(",") for number in _range(part, field)}
 
 
@@ -142,12 +143,12 @@ def _by_weekday(text: str) -> DayTest:
 
 
 def _weekday(day: date) -> int:
-    """1 for Sunday, as AWS counts."""
+    """Return the day of the week, where Sunday is 1."""
     return day.isoweekday() % 7 + 1
 
 
 def _nearest_weekday(day: date, wanted: int) -> date | None:
-    """The working day of `day`'s month that is nearest to a day of the month; none where that day is not."""
+    """Return the working day nearest to `day_number` in the month of `day`; None if out of range."""
     last = calendar.monthrange(day.year, day.month)[1]
     if wanted > last:
         return None

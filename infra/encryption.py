@@ -9,7 +9,7 @@ from constructs import Construct
 
 
 class Encryption(Construct):
-    """A customer key with yearly rotation that the AWS services between our own resources may use too."""
+    """Customer managed KMS key with yearly rotation, usable by CloudWatch Logs and alarms."""
 
     def __init__(self, scope: Construct, construct_id: str) -> None:
         super().__init__(scope, construct_id)

@@ -1,4 +1,4 @@
-"""What could not be done is kept."""
+"""The deployment's dead-letter queue."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from infra.accepted import accept
 
 
 class Failures(Construct):
-    """The dead-letter queue of schedules and scanners: keeps the event of a scan that failed for 14 days."""
+    """SQS queue that retains failed schedule and scanner events for 14 days."""
 
     def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey) -> None:
         super().__init__(scope, construct_id)

@@ -1,4 +1,4 @@
-"""The state machine of a fleet, in Amazon States Language: find the stacks, scan them, sum up."""
+"""Amazon States Language definition of a fleet run: discover stacks, scan them, summarize."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ WRITE: Final = "arn:{partition}:states:::s3:putObject"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FleetRun:
-    """What a run needs: two functions (ARNs), what the first is told, and how many scans run at once.
+    """Parameters of a fleet's state machine.
 
-    `tolerated`: the percentage of scans that may fail. With more, something is wrong with all of them, and
-    the run stops; once that is mended, a redrive goes on with the scans that failed or did not come.
+    The run stops when more than `tolerated_failure_percentage` of the scans fail. A redrive then continues
+    with the failed and pending scans.
     """
 
     partition: str
@@ -30,9 +30,9 @@ class FleetRun:
 
 
 def fleet_definition(run: FleetRun) -> dict[str, Any]:
-    """The machine that a fleet's schedule starts."""
+    """Build the definition of the state machine that a fleet's schedule starts."""
     return {
-        "Comment": "Scans the stacks of a fleet. Takes no input; redrive it where it failed.",
+        "Comment": "Scans the stacks of a fleet. Takes no input; redrive it after a failure.",
         "StartAt": "Discover",
         "States": {
             "Discover": {
@@ -59,7 +59,7 @@ def _oversee(run: FleetRun, step: str, answer: tuple[str, ...]) -> State:
 
 
 def _scans(run: FleetRun) -> State:
-    """One child execution of one state a stack: each state is paid for."""
+    """Build the Distributed Map with a single state per stack, because transitions are billed."""
     return {
         "Type": "Map",
         "Label": "Scan",

@@ -1,4 +1,4 @@
-"""Fleets: stacks that are found and not listed. One scanner for all, one state machine for each fleet."""
+"""Fleet infrastructure: a shared scanner and coordinator, and one state machine per fleet."""
 
 from __future__ import annotations
 
@@ -27,40 +27,40 @@ from infra.stack import DriftwardenStack
 from infra.trust import on_our_behalf, with_key
 
 WRITTEN = ("reports", "pages", "latest", "running", "findings", "memory", "accounts")
-"""The kinds of documents that the scanner of all fleets writes, whatever the stack."""
+"""Reports bucket prefixes that the fleet scanner writes to."""
 
 
 DAY = 86_400
 FIGURES = {
-    "Stacks, and those with findings": ("StacksWatched", "StacksWithFindings"),
-    "Stacks by their worst finding": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
-    "Stacks and places that nobody could look at": ("StacksNotScanned", "PlacesNotRead"),
-    "Per cent of the resources that were compared": ("ComparedPercent",),
-    "Hours since the oldest finding came": ("OldestFindingHours",),
-    "Hours since the scan that is longest ago": ("OldestScanHours",),
+    "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
+    "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
+    "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
+    "Resources compared (%)": ("ComparedPercent",),
+    "Age of the oldest finding (hours)": ("OldestFindingHours",),
+    "Age of the oldest scan (hours)": ("OldestScanHours",),
 }
-"""What the dashboard shows of every fleet: see `oversee_fleet.metrics`."""
+"""Metric names by widget title. The fleet coordinator publishes them."""
 
 
 class FleetsStack(DeploymentStack):
-    """A CloudFormation stack of their own for all fleets."""
+    """CloudFormation stack that contains all fleets."""
 
     def __init__(self, scope: cdk.App, *, watch: Watch, shared: DriftwardenStack) -> None:
         super().__init__(
             scope,
             f"{watch.defaults.deployment}-fleets",
             defaults=watch.defaults,
-            description="Driftwarden: stacks that are found in their state buckets",
+            description="Driftwarden: fleet discovery and scanning",
         )
         here = with_code(self, self.by_name(shared.common, shared.exported_arns))
-        # This id leaves no trace in names.
+        # The CDK omits the id "Default" from logical ids.
         Fleets(self, "Default", watch=watch, shared=here, name=self.stack_name)
 
 
 class Fleets(Construct):
-    """What finds and scans the stacks of all fleets. It does not grow with them.
+    """Functions, state machines, schedules and alarms that discover and scan all fleets.
 
-    `name` is what the names of its state machines begin with.
+    The resource count is independent of the number of stacks. `name` prefixes the state machine names.
     """
 
     def __init__(
@@ -88,7 +88,7 @@ class Fleets(Construct):
         self._readers = [*readers, self._reader.role_arn]
         self._scanner = self._function("Scanner", "scan_stack", "scans the stacks of fleets", self._scans())
         self._overseer = self._function(
-            "Overseer", "oversee_fleet", "finds the stacks of fleets, and sums up", self._oversees()
+            "Overseer", "oversee_fleet", "discovers fleet stacks and summarizes runs", self._oversees()
         )
         self._let_read(watch)
         self._accept()
@@ -112,13 +112,13 @@ class Fleets(Construct):
                 "OWN_READER_ARN": self._reader.role_arn,
                 "MEMORY_KEY": self._shared.key.key_arn,
                 **owner_topics(self._shared.defaults),
-                # By stack they would cost more than everything else.
+                # Per-stack metrics would dominate the cost.
                 "METRICS": "none",
             },
         )
 
     def _scans(self) -> Iterator[iam.PolicyStatement]:
-        """Everything that is read is read in a session of a reader's role."""
+        """Yield the scanner's statements. It reads stacks only through an assumed reader role."""
         yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
@@ -162,9 +162,9 @@ class Fleets(Construct):
 
     @property
     def _itself(self) -> str:
-        """The scanner, which has parts of a large stack looked at by itself. CloudFormation names it.
+        """ARN pattern of the scanner, which invokes itself for shards.
 
-        In the stack of somebody else, the pattern covers the overseer too.
+        When used as a library construct, the pattern also matches the coordinator.
         """
         here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
         name = f"{cdk.Stack.of(self).stack_name}-{within(self) or 'Scanner'}*"
@@ -174,11 +174,10 @@ class Fleets(Construct):
         return [f"{self._reports}/{kind}/*" for kind in kinds]
 
     def _let_read(self, watch: Watch) -> None:
-        """What the stacks of this account take, where a fleet has any."""
         self._reader.add_to_policy(
             iam.PolicyStatement(sid="FindAccounts", actions=["organizations:ListAccounts"], resources=["*"])
         )
-        accept_open(self._reader, {"FindAccounts": "Listing the accounts of an organization takes none."})
+        accept_open(self._reader, {"FindAccounts": "ListAccounts has no resource-level permissions."})
         here = [fleet for fleet in watch.fleets if not fleet.role_arns]
         if here:
             default = watch.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
@@ -195,7 +194,7 @@ class Fleets(Construct):
             self,
             f"Failed-{fleet.name}",
             metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description=f"The run of fleet {fleet.name} failed. Its execution says why; redrive it then.",
+            description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
             alerts=self._shared.alerts,
         )
         shape = silence(longest_gap(expression(fleet, self._shared.defaults)))
@@ -215,13 +214,12 @@ class Fleets(Construct):
                 statistic="Maximum",
                 period=cdk.Duration.minutes(5),
             ),
-            description=f"The last run of fleet {fleet.name} left stacks out. In the reports bucket, "
-            f"fleets/{fleet.name}/latest.html says which, and why.",
+            description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
+            f"fleets/{fleet.name}/latest.html lists them with the reasons.",
             alerts=self._shared.alerts,
         )
 
     def _dashboard(self) -> None:
-        """One for all fleets, of totals: figures by stack would cost more than all else."""
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(30))
         for title, names in FIGURES.items():
             metrics = [
@@ -303,12 +301,12 @@ class Fleets(Construct):
         )
 
     def _accept(self) -> None:
-        keyed = "Which stacks there are is found at run time: the patterns cover one kind of document each."
+        keyed = "Stacks are discovered at run time. Each pattern covers one document type."
         accept_wildcards(self._scanner.role, keyed, *self._documents(*WRITTEN))
         digests = any(fleet.digest for fleet in self._fleets)
         for function in (self._scanner, *([self._overseer] if digests else [])):
             accept_wildcards(function.role, OWNERS_ARE_FOUND, *topics_of_owners(self._shared.defaults))
-        accept_wildcards(self._scanner.role, "A function's name ends as CloudFormation likes.", self._itself)
+        accept_wildcards(self._scanner.role, "CloudFormation generates the name suffix.", self._itself)
         kept = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
         accept_wildcards(self._overseer.role, keyed, *kept, *self._documents("latest", "findings"))
         for function in (self._scanner, self._overseer):
@@ -316,7 +314,6 @@ class Fleets(Construct):
 
 
 def _watched(watch: Watch) -> dict[str, list[str]]:
-    """Every state bucket and account that the configuration names: whatever else there is, nobody watches."""
     default = watch.defaults.state_bucket
     places: list[tuple[str | None, str | None]] = []
     for fleet in watch.fleets:

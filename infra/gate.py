@@ -1,4 +1,4 @@
-"""The approval gate: two state machines, four functions with a role each, and policies for people."""
+"""The approval gate: state machines, Lambda functions, roles, and requester and approver policies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from constructs import Construct
 from driftwarden.gate.documents import Ending
 from driftwarden.gate.notice import WAITING
 from driftwarden.gate.witness import STOPPED
-from infra import gate_permissions as may
+from infra import gate_permissions as approval_iam
 from infra.accepted import TRACING, accept_open, accept_wildcards
 from infra.alerts import Alerts
 from infra.config import WatchedStack
@@ -38,12 +38,11 @@ from infra.settings import settings_layer
 from infra.trust import on_our_behalf
 
 MOST_ENVIRONMENT = 2000
-"""Characters for the stacks in a function's environment, of which Lambda takes 4 KB altogether; more are a
-document of their own."""
+"""Larger stack settings go into a layer, because Lambda limits the whole environment to 4 KB."""
 
 
 class Gate(Construct):
-    """What a revert of the watched stacks that allow it goes through."""
+    """All resources needed to request, approve and execute reverts of the given stacks."""
 
     def __init__(
         self, scope: Construct, construct_id: str, *, stacks: Sequence[WatchedStack], shared: Shared
@@ -61,29 +60,29 @@ class Gate(Construct):
         self.recorder = self._function(
             "Recorder",
             "record_decision",
-            "takes the decision on a plan",
-            may.recorder_documents(self._of),
+            "records the decision on a plan",
+            approval_iam.recorder_documents(self._of),
             self._people(),
         )
         self.requester = self._function(
             "Requester",
             "request_approval",
-            "asks for approval, and tells how it ended",
-            may.requester_documents(self._of),
+            "publishes approval requests and outcomes",
+            approval_iam.requester_documents(self._of),
         )
-        reading = list(may.reading_statements(stacks, defaults))
+        reading = list(approval_iam.reading_statements(stacks, defaults))
         self.planner = self._function(
             "Planner",
             "plan_revert",
-            "plans reverts and proves their results; reads only",
-            [*reading, *may.planner_documents(self._of)],
+            "plans reverts and verifies their results (read-only)",
+            [*reading, *approval_iam.planner_documents(self._of)],
             self._settings("role_arn"),
         )
         self.executor = self._function(
             "Executor",
             "execute_revert",
-            "pushes back what was approved",
-            [*self._executor_reads(), *may.executor_documents(self._of)],
+            "executes approved reverts",
+            [*self._executor_reads(), *approval_iam.executor_documents(self._of)],
             self._settings("revert_role_arn") | self._people(),
         )
         for function, role_of in ((self.planner, "role_arn"), (self.executor, "revert_role_arn")):
@@ -92,7 +91,7 @@ class Gate(Construct):
                 layer = settings_layer(self, f"SettingsOf{function.node.id}", text)
                 function.function.add_layers(layer)
         own = Deployment(name=cdk.Stack.of(self).stack_name, reports=self._of.reports, key=self._of.key)
-        for statement in (*may.locking_statements(stacks, defaults), *hands_off(own)):
+        for statement in (*approval_iam.locking_statements(stacks, defaults), *hands_off(own)):
             self.executor.role.add_to_policy(statement)
         here = [watched for watched in stacks if not watched.role_arn]
         self.writer_arn: str | None = None
@@ -102,14 +101,16 @@ class Gate(Construct):
             self.writer_arn = writer.role.role_arn
         self.revert, self.run, self.remind, self.decide = self._machines()
         self._tell_of_stopped_runs()
-        self.requesters = self._policy("RevertRequester", "ask for", may.request_statement(self._of))
-        self.approvers = self._policy("RevertApprover", "decide on", may.approve_statement(self._of))
+        self.requesters = self._policy("RevertRequester", "request", approval_iam.request_statement(self._of))
+        self.approvers = self._policy(
+            "RevertApprover", "approve or reject", approval_iam.approve_statement(self._of)
+        )
         self._keep_records()
         GateAlarms(self, "Alarms", run=self.run, decide=self.decide, alerts=shared.alerts)
         self._accept()
 
     def _resources(self) -> GateResources:
-        """The machines have names of ours: the roles of the functions that they call refer to them."""
+        """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""
         stack = cdk.Stack.of(self)
 
         def machine(name: str) -> str:
@@ -152,7 +153,6 @@ class Gate(Construct):
         )
 
     def _everybodys(self) -> dict[str, str]:
-        """What every function knows of the gate: whose executions count, and where refused calls are told."""
         return {
             "APPROVALS_TOPIC_ARN": self.topic.topic_arn,
             "APPROVAL_SECONDS": str(self._shared.defaults.approval_seconds),
@@ -163,7 +163,7 @@ class Gate(Construct):
         }
 
     def _people(self) -> dict[str, str]:
-        """Who may ask and approve: the one who takes decisions and the one who writes both see to it."""
+        """Return the approver policy, which both the recorder and the executor enforce."""
         defaults = self._shared.defaults
         return {
             "FOUR_EYES": json.dumps(defaults.four_eyes),
@@ -173,12 +173,12 @@ class Gate(Construct):
         }
 
     def _executor_reads(self) -> Iterable[iam.PolicyStatement]:
-        """In another account, the executor has a role of its own; the reader's is the planner's."""
+        """Return read statements for this account. Elsewhere the executor reads with the revert role."""
         here = [watched for watched in self._stacks if not watched.role_arn]
-        return may.reading_statements(here, self._shared.defaults)
+        return approval_iam.reading_statements(here, self._shared.defaults)
 
     def _watched(self, role: str) -> str:
-        """Which stacks a function may work on: a member only where the stack differs from the defaults."""
+        """Serialize the revertible stacks as JSON, omitting settings that are not overridden."""
         stacks = {
             f"{watched.region}/{watched.name}": {
                 key: value
@@ -233,11 +233,11 @@ class Gate(Construct):
         )
 
     def _tell_of_stopped_runs(self) -> None:
-        """A machine whose execution is stopped cannot tell so itself."""
+        """Notify through EventBridge, because a stopped execution cannot report its own outcome."""
         rule = events.Rule(
             self,
             "RunStopped",
-            description="Driftwarden: tells that somebody stopped the run of a plan",
+            description="Driftwarden: reports stopped revert executions",
             event_pattern=events.EventPattern(
                 source=["aws.states"],
                 detail_type=["Step Functions Execution Status Change"],
@@ -272,12 +272,11 @@ class Gate(Construct):
         return state_machine(self, title, name=self._name(name), definition=definition, role=role, log=log)
 
     def _policy(self, name: str, what: str, statement: iam.PolicyStatement) -> iam.ManagedPolicy:
-        """What people need for one part in a revert."""
         policy = iam.ManagedPolicy(
             self,
             name,
             description=f"Driftwarden: {what} reverts",
-            statements=[statement, *may.people_statements(self._of)],
+            statements=[statement, *approval_iam.people_statements(self._of)],
         )
         accept_wildcards(
             policy,
@@ -287,11 +286,11 @@ class Gate(Construct):
             self._of.run_runs,
             self._of.decide_runs,
         )
-        accept_open(policy, {"states:ListStateMachines": "Listing state machines takes no resource."})
+        accept_open(policy, {"states:ListStateMachines": "The action has no resource-level permissions."})
         return policy
 
     def _keep_records(self) -> None:
-        """Nobody but the one role that writes a kind of document writes or deletes one."""
+        """Deny writes and deletes of each document type to all roles except its owner."""
         owners = {
             "plans": self.planner,
             "verifications": self.planner,
@@ -301,7 +300,7 @@ class Gate(Construct):
             "results": self.executor,
         }
         roles = {kind: function.role.role_arn for kind, function in owners.items()}
-        for statement in may.record_statements(self._of, roles, reader=self.recorder.role.role_arn):
+        for statement in approval_iam.record_statements(self._of, roles, reader=self.recorder.role.role_arn):
             self._shared.reports.add_to_resource_policy(statement)
 
     def _accept(self) -> None:
@@ -323,15 +322,15 @@ class Gate(Construct):
         for function in (self.recorder, self.executor):
             accept_wildcards(function.role, named, of.decide_runs)
         accept_open(self.planner.role, OPEN_READS | TRACING)
-        accept_open(self.requester.role, may.OPEN_CALLS | TRACING)
-        accept_open(self.recorder.role, may.OPEN_TOKENS | may.OPEN_CALLS | TRACING)
-        accept_open(self.executor.role, may.OPEN_CALLS | OPEN_READS | TRACING)
+        accept_open(self.requester.role, approval_iam.OPEN_CALLS | TRACING)
+        accept_open(self.recorder.role, approval_iam.OPEN_TOKENS | approval_iam.OPEN_CALLS | TRACING)
+        accept_open(self.executor.role, approval_iam.OPEN_CALLS | OPEN_READS | TRACING)
         here = [watched for watched in self._stacks if not watched.role_arn]
         for watched in here:
             records = state_records(watched, self._shared.defaults)
             for function in (self.planner, self.executor):
                 accept_wildcards(
                     function.role,
-                    "The state record of a stack lies under its name, in one of two layouts.",
+                    "The state record of a stack is stored under its name, in one of two layouts.",
                     *records,
                 )

@@ -1,4 +1,4 @@
-"""Alarms of the approval gate: whoever misses a notice still hears of what failed and of what waits."""
+"""CloudWatch alarms for the approval gate, as a fallback for missed notifications."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from infra.scanner import METRICS_NAMESPACE
 
 
 class GateAlarms(Construct):
-    """One alarm each for a failed revert, a request that waits, a decision not taken and a refused call."""
+    """Alarms for failed reverts, pending approvals, failed decisions and rejected invocations."""
 
     def __init__(
         self,
@@ -28,22 +28,22 @@ class GateAlarms(Construct):
             (
                 "RevertFailed",
                 run.metric_failed(),
-                "A revert failed, at least in part. The execution says why.",
+                "A revert failed, at least in part. See the execution for the cause.",
             ),
             (
                 "ApprovalWaiting",
                 _own("ApprovalsWanted"),
-                "Somebody wants a revert approved. The approvals topic has the details.",
+                "A revert is awaiting approval. The approvals topic has the details.",
             ),
             (
                 "DecisionFailed",
                 decide.metric_failed(),
-                "A decision on a revert was not taken. The execution says why.",
+                "A decision on a revert was not recorded. See the execution for the cause.",
             ),
             (
                 "CallRefused",
                 _own("CallsRefused"),
-                "Somebody went round the state machines of the gate, and was refused. CloudTrail says who.",
+                "An invocation that bypassed the approval gate was rejected. See CloudTrail for the caller.",
             ),
         ):
             alarm(

@@ -1,4 +1,4 @@
-"""A function of the approval gate, and the logs of the gate."""
+"""Reusable Lambda function and log group constructs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from infra.trust import on_our_behalf
 
 
 class GateFunction(Construct):
-    """One function of the gate, its role and its log."""
+    """Lambda function for one handler package, with its own role and log group."""
 
     def __init__(
         self,
@@ -68,13 +68,13 @@ class GateFunction(Construct):
         settle_for_the_cdk(self.function)
         accept(
             self.function,
-            "The bundled wheels and byte code are made for this runtime; it is raised together with them.",
+            "The bundled wheels and bytecode target this runtime; they are upgraded together.",
             "AwsSolutions-L1",
         )
 
 
 def log_group(scope: Construct, shared: Shared, name: str = "Log", *, prefix: str = "") -> logs.LogGroup:
-    """An encrypted log that ends with the retention."""
+    """Create an encrypted log group with the configured retention."""
     return logs.LogGroup(
         scope,
         name,
@@ -88,7 +88,7 @@ def log_group(scope: Construct, shared: Shared, name: str = "Log", *, prefix: st
 
 
 def settle_for_the_cdk(construct: Construct) -> None:
-    """The CDK lets functions and state machines wait for their role twice, which cfn-lint finds redundant."""
+    """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
     resource = construct.node.default_child
     if isinstance(resource, cdk.CfnResource):
         resource.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})

@@ -1,4 +1,4 @@
-"""What the roles of the approval gate may do. Only the executor's holds a write to watched resources."""
+"""IAM statements for the approval gate's functions and users."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from infra.permissions import compact, scanner_statements, state_bucket
 from infra.trust import with_key
 
 OPEN_TOKENS = {
-    "AnswerTokens": "The action takes no resource: the token, which nobody else can read, names it."
+    "AnswerTokens": "The action has no resource-level permissions. Only this role can read task tokens."
 }
-OPEN_CALLS = {"WhoCalled": "Looking up CloudTrail's events takes no resource."}
-"""Why statements of the gate's roles take `*`, by the beginning of their Sids."""
+OPEN_CALLS = {"WhoCalled": "cloudtrail:LookupEvents has no resource-level permissions."}
+"""Justifications for `Resource: *`, by Sid prefix."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GateResources:
-    """ARNs that the gate's roles are bound to. `revert`, `run`, `remind`, `decide` are the state machines."""
+    """ARNs used in the gate's policies. `revert`, `run`, `remind` and `decide` are state machines."""
 
     reports: str
     topic: str
@@ -33,32 +33,32 @@ class GateResources:
 
     @property
     def revert_runs(self) -> str:
-        """All executions of `revert`."""
+        """ARN pattern of all `revert` executions."""
         return f"{self.revert.replace(':stateMachine:', ':execution:')}:*"
 
     @property
     def run_runs(self) -> str:
-        """All executions of `run`."""
+        """ARN pattern of all `run` executions."""
         return f"{self.run.replace(':stateMachine:', ':execution:')}:*"
 
     @property
     def decide_runs(self) -> str:
-        """All executions of `decide`."""
+        """ARN pattern of all `decide` executions."""
         return f"{self.decide.replace(':stateMachine:', ':execution:')}:*"
 
     def documents(self, *kinds: str) -> list[str]:
-        """ARN patterns of the gate's documents of some kinds."""
+        """Return S3 ARN patterns for the given prefixes of the reports bucket."""
         return [f"{self.reports}/{kind}/*" for kind in kinds]
 
 
 def reading_statements(stacks: Sequence[WatchedStack], defaults: Defaults) -> Iterator[iam.PolicyStatement]:
-    """What it takes to look at these stacks: each the scanner's own reads."""
+    """Yield the merged read permissions of the scanners of these stacks."""
     found = (statement for watched in stacks for statement in scanner_statements(watched, defaults))
     yield from compact(found, "Read")
 
 
 def planner_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
-    """The planner keeps plans and proofs, and asks which run of a plan is open."""
+    """Allow the planner to store plans and verifications and to find open executions."""
     yield _allow(["s3:PutObject"], of.documents("plans", "verifications"))
     yield _allow(["s3:GetObject"], of.documents("decisions"))
     yield from _asking(of, of.revert_runs, of.run_runs)
@@ -66,18 +66,18 @@ def planner_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
 
 
 def requester_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
-    """The function that talks to people stores questions, tokens included, which it cannot read again."""
+    """Allow the notification function to store outcomes and requests, but not to read task tokens."""
     yield _who_called()
     yield _allow(["s3:PutObject"], of.documents("approvals", "outcomes"))
     yield _allow(["s3:GetObject"], of.documents("plans", "decisions", "results", "verifications"))
-    # A finding that a revert ended is noted as reverted.
+    # To mark findings as reverted in the history.
     yield _allow(["s3:GetObject", "s3:PutObject"], of.documents("findings"))
     yield from _asking(of, of.revert_runs, of.run_runs)
     yield with_key(of.key, "s3", "sns")
 
 
 def recorder_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
-    """The function that takes decisions is the only one that reads and uses task tokens."""
+    """Allow the recorder to store decisions. It is the only role that can read and use task tokens."""
     yield _allow(["s3:GetObject"], of.documents("approvals", "plans", "decisions"))
     yield _allow(["s3:PutObject"], of.documents("decisions"))
     yield iam.PolicyStatement(
@@ -92,7 +92,7 @@ def recorder_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
 
 
 def executor_documents(of: GateResources) -> Iterator[iam.PolicyStatement]:
-    """The executor reads what was approved, and notes what became of it."""
+    """Allow the executor to read approved plans and store results."""
     yield _allow(["s3:GetObject"], of.documents("plans", "decisions", "results"))
     yield _allow(["s3:PutObject"], of.documents("results"))
     yield _who_called()
@@ -105,7 +105,7 @@ def _who_called() -> iam.PolicyStatement:
 
 
 def _asking(of: GateResources, *executions: str) -> Iterator[iam.PolicyStatement]:
-    """A function asks Step Functions about whoever calls it, and tells the approvers when it is nobody."""
+    """Allow verifying the calling execution and notifying approvers if verification fails."""
     yield _allow(["states:DescribeExecution", "states:GetExecutionHistory"], list(executions))
     yield _allow(["sns:Publish"], [of.topic])
 
@@ -113,10 +113,15 @@ def _asking(of: GateResources, *executions: str) -> Iterator[iam.PolicyStatement
 def record_statements(
     of: GateResources, owners: Mapping[str, str], *, reader: str
 ) -> Iterator[iam.PolicyStatement]:
-    """What the bucket itself denies, whatever a role allows. `owners` are role ARNs by kind of document.
+    """Yield bucket policy statements that protect the audit records.
 
-    The patterns hold what S3 adds to writing and deleting: ACLs, tags, versions, retention, replicas. No
-    role is allowed to delete, the owner's neither.
+    The action patterns also cover ACLs, tags, versions, retention and replication. No role is granted
+    deletes, not even the owner.
+
+    Args:
+        arns: The gate's ARNs.
+        owners: ARN of the only role that may write, by document prefix.
+        reader: ARN of the only role that may read task tokens.
     """
     writing = ["s3:PutObject*", "s3:DeleteObject*", "s3:Replicate*", "s3:BypassGovernanceRetention"]
     for kind, owner in owners.items():
@@ -125,7 +130,7 @@ def record_statements(
 
 
 def _deny(sid: str, denied: list[str], resources: list[str], owner: str) -> iam.PolicyStatement:
-    """Denies everybody but the role `owner`."""
+    """Deny the actions to every principal except the role `owner`."""
     return iam.PolicyStatement(
         sid=sid,
         effect=iam.Effect.DENY,
@@ -137,7 +142,7 @@ def _deny(sid: str, denied: list[str], resources: list[str], owner: str) -> iam.
 
 
 def locking_statements(stacks: Sequence[WatchedStack], defaults: Defaults) -> Iterator[iam.PolicyStatement]:
-    """Locks of these stacks; in other accounts the role that locks and writes there."""
+    """Allow locking the stacks, or assuming the revert role for stacks in other accounts."""
     found = (statement for watched in stacks for statement in _locks(watched, defaults))
     yield from compact(found, "Lock")
 
@@ -153,14 +158,14 @@ def _locks(watched: WatchedStack, defaults: Defaults) -> Iterator[iam.PolicyStat
 
 
 def own_lock(watched: WatchedStack, defaults: Defaults) -> str:
-    """ARN of a stack's lock: a revert locks the stack as a deploy does, and leaves its record alone."""
+    """Return the S3 ARN of the stack's cdkd lock object."""
     prefix = watched.state_prefix or defaults.state_prefix
     bucket = state_bucket(watched, defaults)
     return f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}/{prefix}/{watched.name}/{watched.region}/lock.json"
 
 
 def people_statements(of: GateResources) -> Iterator[iam.PolicyStatement]:
-    """What requesters and approvers have in common: finding the machines, and reading the record."""
+    """Allow requesters and approvers to find the state machines and read the audit records."""
     yield _allow(["s3:GetObject"], of.documents("plans", "decisions", "results", "verifications", "outcomes"))
     yield iam.PolicyStatement(
         actions=["s3:ListBucket"],
@@ -169,8 +174,7 @@ def people_statements(of: GateResources) -> Iterator[iam.PolicyStatement]:
     )
     yield with_key(of.key, "s3", write=False)
     yield _allow(["cloudformation:DescribeStacks"], [cdk.Aws.STACK_ID])
-    # The history of a run holds its task token, so only the summary of runs is for people; what leads to a
-    # run and what decides on it can be looked at step by step.
+    # The history of a `run` execution contains the task token, so users may only describe it.
     yield _allow(
         ["states:DescribeExecution", "states:DescribeStateMachineForExecution"],
         [of.revert_runs, of.run_runs, of.decide_runs],
@@ -181,12 +185,12 @@ def people_statements(of: GateResources) -> Iterator[iam.PolicyStatement]:
 
 
 def request_statement(of: GateResources) -> iam.PolicyStatement:
-    """Asking for a revert."""
+    """Allow requesting a revert."""
     return _allow(["states:StartExecution"], [of.revert])
 
 
 def approve_statement(of: GateResources) -> iam.PolicyStatement:
-    """Deciding on one."""
+    """Allow approving or rejecting a revert."""
     return _allow(["states:StartExecution"], [of.decide])
 
 

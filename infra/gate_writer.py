@@ -1,4 +1,4 @@
-"""The role that writes to watched resources. It is not the executor's own."""
+"""The role that writes to watched resources, separate from the executor's execution role."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ from collections.abc import Iterable, Sequence
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra import gate_writes as may
+from infra import gate_writes as revert_iam
 from infra.accepted import accept_open, accept_wildcards
 from infra.config import WatchedStack
 from infra.gate_function import GateFunction
 
 
 class Writer(Construct):
-    """Assumed by the executor alone, for one resource at a time, in a session that may do no more than that.
+    """IAM role that only the executor can assume, with a session policy scoped to one resource.
 
-    Whatever `denied` says stays denied.
+    `denied` are explicit deny statements to add to the role.
     """
 
     def __init__(
@@ -32,26 +32,26 @@ class Writer(Construct):
         self.role = iam.Role(
             self,
             "Role",
-            description="Driftwarden: updates what was approved, one session a resource",
+            description="Driftwarden: applies approved reverts, one session per resource",
             assumed_by=iam.ArnPrincipal(executor.role.role_arn),
         )
-        for statement in (*may.writing_statements(stacks), *denied):
+        for statement in (*revert_iam.writing_statements(stacks), *denied):
             self.role.add_to_policy(statement)
         executor.role.add_to_policy(
             iam.PolicyStatement(actions=["sts:AssumeRole"], resources=[self.role.role_arn])
         )
         executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
-        accept_open(self.role, may.OPEN_WRITES)
+        accept_open(self.role, revert_iam.OPEN_WRITES)
         accept_wildcards(
             self.role,
-            "An update that names two kinds of resources takes effect on none without the grant on the "
-            "stack's own one, which is spelled out; or the ARN goes on as the service likes (log streams).",
-            *may.beside(stacks),
+            "The action also requires access to the stack's own resource, which is named exactly, "
+            "or the service generates the ARN suffix (log streams).",
+            *revert_iam.beside(stacks),
         )
         if any(watched.passes_any_role for watched in stacks):
             accept_wildcards(
                 self.role,
-                "Which roles a stack hands to services is not known without its state or pass_roles: they "
-                "are handed to the services of its types alone, and none of Driftwarden's own is.",
-                may.ANY_ROLE,
+                "The roles are unknown without state_file or pass_roles. They can be passed only to the "
+                "services of the stack's resource types, and Driftwarden's own roles are denied.",
+                revert_iam.ANY_ROLE,
             )

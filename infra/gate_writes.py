@@ -1,4 +1,4 @@
-"""What the gate may write to watched resources: the updates of a stack's types, on its resources if known."""
+"""IAM statements that let the revert role update watched resources."""
 
 from __future__ import annotations
 
@@ -24,22 +24,19 @@ PASSING = "iam:PassRole"
 ANY_ROLE = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/*"
 
 OPEN_WRITES = {
-    "Revert": "Which resources there are to write is known from the state at run time only, unless the "
-    "configuration has a copy of it: the actions are those of the declared updates, named one by one and "
-    "bound to the region; what is Driftwarden's own is denied."
+    "Revert": "Without state_file, the resources are known only at run time. The update actions are listed "
+    "individually and restricted by region, and Driftwarden's own resources are denied."
 }
-"""Why statements of the writer's role take `*`, by the beginning of their Sids."""
+"""Justification for `Resource: *`, by Sid prefix."""
 
 MOST_KNOWN = 20_000
-"""Characters of ARNs with which a role's policies stay within the quotas of IAM, other statements included:
-a larger stack's writes are bound to its resources by the session policies alone.
-"""
+"""Total ARN length that fits within IAM quotas. Larger stacks are scoped by session policies only."""
 
 _ACCOUNT = "000000000000"
 
 
 def writing_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
-    """The writes to watched resources: the updates of the types of these stacks, in their regions."""
+    """Yield statements that allow updating the stacks' resource types in their regions."""
     found = (statement for watched in stacks for statement in _writes(watched))
     yield from compact(found, "Revert")
 
@@ -63,10 +60,10 @@ def _writes(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
 
 
 def _known_resources(watched: WatchedStack) -> Mapping[str, Sequence[str]]:
-    """The ARNs of the stack's resources by action, as far as the copy of its state tells them.
+    """Derive resource ARNs per action from `state_file`.
 
-    Only what follows from a record's identity counts: an update that touches what a property names may have
-    to touch what it names by then.
+    Only ARNs that follow from a resource's identity are used. ARNs found in properties can change with the
+    next deployment.
     """
     if watched.state_file is None:
         return {}
@@ -87,7 +84,7 @@ def _known_resources(watched: WatchedStack) -> Mapping[str, Sequence[str]]:
 
 
 def beside(stacks: Sequence[WatchedStack]) -> list[str]:
-    """The known ARNs with a wildcard: resources of other kinds that an action needs as well."""
+    """Return the derived ARNs that contain a wildcard, for cdk-nag suppression."""
     known = (_known_resources(watched) for watched in stacks)
     return sorted({arn for found in known for arns in found.values() for arn in arns if EVERYTHING in arn})
 
@@ -99,20 +96,19 @@ def _records(watched: WatchedStack) -> Iterator[Record]:
 
 
 def _path_of(record: Record) -> dict[str, str]:
-    """The part of a property that is part of the ARN."""
+    """Keep only `Path`, which is part of IAM ARNs."""
     path = record.properties.get("Path")
     return {"Path": path} if isinstance(path, str) else {}
 
 
 def _here(arn: str) -> str:
-    """An ARN of the account of the deployment."""
+    """Substitute the deployment's partition and account."""
     return arn.replace("arn:aws:", f"arn:{cdk.Aws.PARTITION}:", 1).replace(
         f":{_ACCOUNT}:", f":{cdk.Aws.ACCOUNT_ID}:"
     )
 
 
 def _passing(watched: WatchedStack) -> iam.PolicyStatement:
-    """The roles that updates hand to services: the stack's own where they are known, and to whom."""
     services = watched.pass_roles_to or taken_by(types_of(watched))
     known = recorded(Path(watched.state_file)).roles if watched.state_file else ()
     arns = (role if ":" in role else f"{ANY_ROLE.removesuffix('*')}{role}" for role in known)

@@ -1,6 +1,6 @@
-"""Driftwarden as constructs, for CDK apps of others; `app.py` puts the same together from a file.
+"""Public constructs for adding Driftwarden to your own CDK app.
 
-Installed from the package, this module is `driftwarden_cdk.library`; `examples/in_your_app.py` shows its use.
+The installed module is `driftwarden_cdk.library`. See `examples/in_your_app.py`.
 """
 
 from __future__ import annotations
@@ -26,12 +26,15 @@ __all__ = ["ApprovalGate", "Defaults", "DriftScanner", "Fleet", "FleetTable", "W
 
 
 class DriftScanner(Construct):
-    """Scans stacks on their schedules, keeps reports, and tells of drift. One to a CloudFormation stack.
+    """Scheduled drift scanning with stored reports and alerts. Use one per CloudFormation stack.
 
-    `stacks` and `settings` are what a configuration file has under `[[stacks]]` and `[defaults]`. Everything
-    is named after the CloudFormation stack, so `deployment` and `scanner_stacks` have no meaning here.
-    Without `stacks` it is what a `Fleet` reports to. Raises pydantic's ValidationError for settings that make
-    no sense, such as two stacks that are one.
+    Args:
+        stacks: Equivalent to `[[stacks]]` in the configuration file. May be empty if only fleets are scanned.
+        settings: Equivalent to `[defaults]`. `deployment` and `scanner_stacks` are ignored, because resources
+            are named after the enclosing stack.
+
+    Raises:
+        pydantic.ValidationError: The settings are invalid, for example a stack is listed twice.
     """
 
     def __init__(
@@ -43,16 +46,16 @@ class DriftScanner(Construct):
         settings: Defaults | None = None,
     ) -> None:
         super().__init__(scope, construct_id)
-        # As new apps have it; in older ones, S3 would deliver access logs by an ACL, which buckets lack.
+        # The default in new CDK apps. Older apps deliver access logs through ACLs, which are disabled here.
         self.node.set_context("@aws-cdk/aws-s3:serverAccessLogsUseBucketPolicy", True)
         watch = Watch(defaults=settings or Defaults(), stacks=list(stacks))
         defaults = watch.defaults.model_copy(update={"deployment": cdk.Stack.of(self).stack_name})
         tag_and_bound(self, defaults)
         common = shared_parts(self, watch.model_copy(update={"defaults": defaults}), LAMBDA)
         self.reports = common.reports
-        """The bucket of the reports."""
+        """The reports bucket."""
         self.alerts = common.alerts
-        """The topic that tells of drift."""
+        """The SNS topic for drift alerts."""
         self.stacks = tuple(watch.stacks)
         self.shared = with_code(self, common)
         scanners = Scanners(self, self.shared) if stacks else None
@@ -60,7 +63,6 @@ class DriftScanner(Construct):
         self.changes = self._changes([one for one in made if one.watched.watch_events])
 
     def _changes(self, scanners: Sequence[Scanner]) -> Changes | None:
-        """What starts these scanners when their stacks are written to."""
         if not scanners:
             return None
         return Changes(
@@ -73,9 +75,10 @@ class DriftScanner(Construct):
 
 
 class ApprovalGate(Construct):
-    """What a revert of the scanner's stacks goes through, of those that say `revert=True`.
+    """Approval workflow for reverting the scanner's stacks that have `revert=True`.
 
-    Raises ConfigurationError when none does.
+    Raises:
+        ConfigurationError: No stack allows reverts.
     """
 
     def __init__(self, scope: Construct, construct_id: str, *, scanner: DriftScanner) -> None:
@@ -83,25 +86,28 @@ class ApprovalGate(Construct):
         stacks = [watched for watched in scanner.stacks if watched.revert]
         if not stacks:
             raise ConfigurationError(
-                f"No stack of {scanner.node.path} allows reverts: set revert=True for one, or leave out the "
+                f"No stack of {scanner.node.path} allows reverts: set revert=True for one, or remove the "
                 "gate."
             )
         tag_and_bound(self, scanner.shared.defaults)
         gate = Gate(self, "Gate", stacks=stacks, shared=scanner.shared)
         self.approvals = gate.topic
-        """The topic that asks for approval."""
+        """The SNS topic for approval requests."""
         self.requesters, self.approvers = gate.requesters, gate.approvers
-        """Managed policies: who has the first may ask for reverts, who has the second decide on them."""
+        """Managed policies to attach to requesters and approvers."""
         if scanner.changes and gate.writer_arn:
             scanner.changes.leave_out([gate.writer_arn])
 
 
 class Fleet(Construct):
-    """Finds the stacks of state buckets at each run anew, and scans them: those that nobody lists.
+    """Scheduled discovery and scanning of all stacks in state buckets. Use one per CloudFormation stack.
 
-    `fleets` are what a configuration file has under `[[fleets]]`; one function scans for them all. Reports
-    and alerts are the scanner's, which needs no stacks of its own. One to a CloudFormation stack.
-    Raises pydantic's ValidationError for two fleets of one name.
+    Args:
+        scanner: Provides the reports bucket and alerts topic.
+        fleets: Equivalent to `[[fleets]]` in the configuration file.
+
+    Raises:
+        pydantic.ValidationError: Two fleets have the same name.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""AWS's own limits, checked on what was synthesized: too much is refused before anything is deployed."""
+"""Check synthesized templates against AWS quotas before deployment."""
 
 from __future__ import annotations
 
@@ -26,21 +26,25 @@ _LENGTHS: Final = {
     "AWS::StackName": 32,
 }
 _LONGEST: Final = 100
-"""Characters of an ARN or name that is only known at deployment."""
+"""Assumed length of an ARN or name that is resolved at deployment."""
 
 _SPREAD: Final = "raise scanner_stacks in [defaults], which moves scanners once"
-_FEWER: Final = "let fewer stacks allow reverts, or deploy them with a configuration and a name of their own"
-_NAME: Final = "name resource_types, or point to fewer secrets and keys"
+_FEWER: Final = "enable reverts for fewer stacks, or move some to a separate deployment"
+_NAME: Final = "set resource_types, or list fewer secrets and keys"
 
 
 def check(assembly: Path) -> None:
-    """Look at every template in an assembly's folder. Raises ConfigurationError: one line a limit."""
+    """Check every template in a cloud assembly directory.
+
+    Raises:
+        ConfigurationError: A quota is exceeded. The message has one line per violation.
+    """
     templates = {path: json.loads(path.read_text()) for path in sorted(assembly.glob("*.template.json"))}
     faults = [fault for path, template in templates.items() for fault in _faults(path, template)]
     resources = (each for template in templates.values() for each in template.get("Resources", {}).values())
     roles = sum(resource["Type"] == "AWS::IAM::Role" for resource in resources)
     if roles > ROLES:
-        faults.append(_over("roles an account (IAM)", roles, ROLES, "watch fewer stacks from this account"))
+        faults.append(_over("roles per account (IAM)", roles, ROLES, "watch fewer stacks from this account"))
     if faults:
         raise ConfigurationError("\n".join(faults))
 
@@ -49,9 +53,9 @@ def _faults(path: Path, template: dict[str, Any]) -> Iterator[str]:
     where = f"{path.name.removesuffix('.template.json')}: "
     remedy = _SPREAD if "-scanners-" in where else _FEWER
     for what, found, limit in (
-        ("resources a template (CloudFormation)", len(template.get("Resources", {})), RESOURCES),
-        ("bytes a template (CloudFormation)", path.stat().st_size, BYTES),
-        ("outputs a template (CloudFormation)", len(template.get("Outputs", {})), OUTPUTS),
+        ("resources per template (CloudFormation)", len(template.get("Resources", {})), RESOURCES),
+        ("bytes per template (CloudFormation)", path.stat().st_size, BYTES),
+        ("outputs per template (CloudFormation)", len(template.get("Outputs", {})), OUTPUTS),
     ):
         if found > limit:
             yield where + _over(what, found, limit, remedy)
@@ -61,7 +65,7 @@ def _faults(path: Path, template: dict[str, Any]) -> Iterator[str]:
                 yield f"{where}{name}: " + _over(what, found, limit, advice)
     for role, count in _attached(template).items():
         if count > POLICIES:
-            yield f"{where}{role}: " + _over("managed policies a role (IAM)", count, POLICIES, _FEWER)
+            yield f"{where}{role}: " + _over("managed policies per role (IAM)", count, POLICIES, _FEWER)
 
 
 def _sizes(resource: dict[str, Any]) -> Iterator[tuple[str, int, int, str]]:
@@ -69,13 +73,13 @@ def _sizes(resource: dict[str, Any]) -> Iterator[tuple[str, int, int, str]]:
     if resource["Type"] in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
         size = len(rendered(properties["PolicyDocument"]))
         if resource["Type"] == "AWS::IAM::Policy":
-            yield "characters of inline policy a role (IAM)", size, INLINE, _NAME
+            yield "characters of inline policy per role (IAM)", size, INLINE, _NAME
         else:
-            yield "characters a managed policy (IAM)", size, MANAGED, _NAME
+            yield "characters per managed policy (IAM)", size, MANAGED, _NAME
     if resource["Type"] == "AWS::Lambda::Function":
         variables = properties.get("Environment", {}).get("Variables", {})
         yield (
-            "bytes of environment a function (Lambda)",
+            "bytes of environment per function (Lambda)",
             len(rendered(variables).encode()),
             ENVIRONMENT,
             _FEWER,
@@ -83,7 +87,7 @@ def _sizes(resource: dict[str, Any]) -> Iterator[tuple[str, int, int, str]]:
 
 
 def rendered(value: Any) -> str:
-    """A document as AWS counts it, without spaces, with something in place of what deployment fills in."""
+    """Serialize a value as compact JSON with placeholders for intrinsics, to estimate its deployed size."""
     return json.dumps(_filled(value), separators=(",", ":"))
 
 
@@ -109,4 +113,4 @@ def _attached(template: dict[str, Any]) -> Counter[str]:
 
 
 def _over(what: str, found: int, limit: int, remedy: str) -> str:
-    return f"{found} {what}, of at most {limit}; {remedy}"
+    return f"{found} {what} exceeds the quota of {limit}; {remedy}"

@@ -1,4 +1,4 @@
-"""A state machine as Driftwarden runs them: traced, and logged without the data."""
+"""Step Functions state machine with tracing and logging."""
 
 from __future__ import annotations
 
@@ -21,7 +21,11 @@ def state_machine(
     role: iam.Role,
     log: logs.ILogGroup,
 ) -> sfn.StateMachine:
-    """`definition` is JSON values, with tokens of the CDK; `name` is ours, because roles refer to it."""
+    """Create a traced state machine that logs without execution data.
+
+    `definition` is an Amazon States Language document that may contain CDK tokens. `name` is explicit because
+    IAM policies refer to it.
+    """
     machine = sfn.StateMachine(
         scope,
         construct_id,
@@ -29,12 +33,12 @@ def state_machine(
         definition_body=sfn.DefinitionBody.from_string(cdk.Stack.of(scope).to_json_string(definition)),
         role=role,
         tracing_enabled=True,
-        # Without the data: the input of a step that waits holds its task token.
+        # Execution data would expose task tokens.
         logs=sfn.LogOptions(destination=log, level=sfn.LogLevel.ALL, include_execution_data=False),
     )
     settle_for_the_cdk(machine)
     accept_open(
         role,
-        TRACING | {"logs:CreateLogDelivery": "The actions by which a machine's log is delivered take none."},
+        TRACING | {"logs:CreateLogDelivery": "Log delivery has no resource-level permissions."},
     )
     return machine

@@ -1,7 +1,7 @@
-"""What another account has for Driftwarden: a role that reads there and, if it is wanted, one that writes.
+"""Template for member accounts: a reader role and an optional revert role.
 
-A template of its own for StackSets: no assets, no bootstrapping, and roles, which belong to no region. Trust
-works one way: the deployment's roles may come in, each in the sessions it is for; nothing here may go out.
+It has no assets and needs no bootstrapping, so StackSets can deploy it. Trust is one-way: member roles have
+no access to the hub account.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ REVERTER: Final = "driftwarden-reverter"
 
 
 def member_template(app: cdk.App, defaults: Defaults) -> None:
-    """Synthesizes the template beside the deployment's own, in a stage: no `deploy --all` takes it up."""
+    """Add the member template in a separate stage, so that `cdk deploy --all` skips it."""
     MemberStack(cdk.Stage(app, "member"), "driftwarden-member", defaults=defaults)
 
 
 class MemberStack(cdk.Stack):
-    """The roles of one member account. Its parameters say whom they trust."""
+    """IAM roles of a member account. Template parameters identify the trusted hub account."""
 
     def __init__(self, scope: cdk.Stage, construct_id: str, *, defaults: Defaults) -> None:
         super().__init__(
             scope,
             construct_id,
-            description="Driftwarden: roles by which a deployment in another account reads this one",
+            description="Driftwarden: cross-account roles for a member account",
             suppress_template_indentation=True,
             synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
             tags=defaults.tags_of_everything,
@@ -66,17 +66,17 @@ class MemberStack(cdk.Stack):
         ).value_as_string
 
     def _state_buckets(self) -> str:
-        """A pattern, so that one value does for all accounts of a stack set."""
+        """Return an ARN pattern, so that one value works for all accounts of a stack set."""
         names = self._given(
             "StateBucket",
-            "The bucket of the deploy tool's state; * stands for any text.",
+            "Name of the cdkd state bucket; * matches any text.",
             r"^[a-z0-9][a-z0-9.*-]{1,61}[a-z0-9*]$",
             default="cdkd-state-*",
         )
         return f"arn:{cdk.Aws.PARTITION}:s3:::{names}"
 
     def _role(self, name: str, what: str, works: Iterable[str]) -> iam.Role:
-        """Opens for the deployment's own roles alone, in sessions named after the works that it is for."""
+        """Create a role that only the deployment's roles can assume, with session names for `purposes`."""
         hub = f"arn:{cdk.Aws.PARTITION}:iam::{self._hub}"
         return iam.Role(
             self,
@@ -93,11 +93,11 @@ class MemberStack(cdk.Stack):
         )
 
     def _let_people_in(self, role: iam.Role) -> None:
-        """Those who type commands, where the account names any: under whatever session name they have."""
+        """Also trust the principals in the `People` parameter, with any session name."""
         people = self._given(
             "People",
-            "ARN patterns of roles and users of the deployment's account who may read here by themselves, "
-            "with commas in between; nobody when empty.",
+            "Comma-separated ARN patterns of hub account roles and users that may assume the reader role "
+            "from the CLI. Leave empty to allow none.",
             r"^$|^arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+(,arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+)*$",
             default="",
         )
@@ -119,15 +119,14 @@ class MemberStack(cdk.Stack):
             made.add_property_override("AssumeRolePolicyDocument.Statement.1", statement)
 
     def _wanted(self, name: str, what: str) -> cdk.CfnCondition:
-        """What an account has to say yes to."""
         answer = cdk.CfnParameter(
             self, name, description=what, allowed_values=["yes", "no"], default="no"
         ).value_as_string
         return cdk.CfnCondition(self, f"{name}Wanted", expression=cdk.Fn.condition_equals(answer, "yes"))
 
     def _reverter(self, reads: Sequence[iam.ManagedPolicy]) -> None:
-        wanted = self._wanted("AllowReverts", "Whether approved reverts may write here, by a second role.")
-        role = self._role(REVERTER, "writes back what was approved", ("gate", "revert"))
+        wanted = self._wanted("AllowReverts", "Whether to create a role for approved reverts.")
+        role = self._role(REVERTER, "applies approved reverts", ("gate", "revert"))
         actions = {*of_all_types(write_actions), *CLOUD_CONTROL_WRITES} - {"iam:PassRole"}
         writing = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
         writes = policies(self, "Revert", [writing])
@@ -151,6 +150,6 @@ def _only_if(condition: cdk.CfnCondition, *constructs: Construct) -> None:
 
 
 def _hands_off_own_roles() -> iam.PolicyStatement:
-    """Whoever may update roles must not be able to let himself into these."""
+    """Prevent privilege escalation through changes to Driftwarden's own roles."""
     own = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
     return iam.PolicyStatement(sid="OwnRoles", effect=iam.Effect.DENY, actions=["iam:*"], resources=[own])

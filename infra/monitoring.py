@@ -1,4 +1,4 @@
-"""How the operators notice that scanning itself is broken."""
+"""CloudWatch alarms and dashboard for the health of the scanners."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ from infra.schedule import expression, window_minutes
 
 HOUR, DAY = 60, 24 * 60
 LONGEST_WATCHED = 6 * DAY
-"""CloudWatch looks back seven days at most: longer pauses between scans cannot be told from silence."""
+"""CloudWatch evaluates at most seven days, so longer intervals get no missed-scan alarm."""
 
 FIGURES = {
     "Drifted": "Drifted resources",
     "Deleted": "Deleted resources",
     "NotCompared": "Resources that could not be compared",
-    "ScanSeconds": "Seconds a scan takes",
+    "ScanSeconds": "Scan duration (seconds)",
 }
 IGNORE, UNKNOWN = cloudwatch.TreatMissingData.NOT_BREACHING, cloudwatch.TreatMissingData.MISSING
 
 
 class ScannerAlarms(Construct):
-    """The two alarms of one scanner: a scan that failed, and one that did not come."""
+    """Failed-scan and missed-scan alarms for one scanner."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class ScannerAlarms(Construct):
             self,
             "Failed",
             metric=scanner.function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description=f"A scan of {where} failed. Its log says why; the stack was not checked.",
+            description=f"A scan of {where} failed. The stack was not checked; see the scanner's log.",
             alerts=alerts,
         )
         shape = silence(pause_minutes(scanner.watched, defaults))
@@ -57,7 +57,7 @@ class ScannerAlarms(Construct):
 
 
 class Monitoring(Construct):
-    """The deployment's own alarms, and one dashboard for however many stacks."""
+    """Deployment-wide alarms and dashboard."""
 
     def __init__(
         self,
@@ -76,7 +76,7 @@ class Monitoring(Construct):
             metric=failures.metric_approximate_number_of_messages_visible(
                 period=cdk.Duration.minutes(5), statistic="Maximum"
             ),
-            description="Scans that could not be started or that failed wait in the dead-letter queue.",
+            description="The dead-letter queue contains scans that failed or could not be started.",
             alerts=alerts,
         )
         if defaults.alarms == "deployment" and defaults.metrics == "deployment":
@@ -84,7 +84,7 @@ class Monitoring(Construct):
         self._dashboard(defaults, failures)
 
     def _silent_places(self, stacks: Sequence[WatchedStack], defaults: Defaults, alerts: sns.ITopic) -> None:
-        """One alarm an account and region, for the stack there that is scanned most often."""
+        """Create one missed-scan alarm per account and region, based on its most frequent schedule."""
         pauses: dict[tuple[str, str], int] = {}
         for watched in stacks:
             place = stack_id(watched).account, watched.region
@@ -99,7 +99,7 @@ class Monitoring(Construct):
                 )
 
     def _dashboard(self, defaults: Defaults, failures: sqs.IQueue) -> None:
-        """Searches instead of lists: a graph takes 500 metrics, and no template grows with the stacks."""
+        """Create the dashboard from search expressions, because a graph can list only 500 metrics."""
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(7))
         dimensions = {"stack": "account,region,stack", "deployment": "account,region"}.get(defaults.metrics)
         for name, title in FIGURES.items() if dimensions else ():
@@ -114,17 +114,20 @@ class Monitoring(Construct):
 
 
 def pause_minutes(watched: WatchedStack, defaults: Defaults) -> int:
-    """The longest time between two scans of a stack, the spread of their starts included."""
+    """Return the maximum minutes between two scans of a stack, including the flexible time window."""
     when = expression(watched, defaults)
     return longest_gap(when) + window_minutes(when, defaults)
 
 
 def silence(pause: int) -> tuple[int, int] | None:
-    """Length in minutes and number of the periods after which silence is told; None where that is never.
+    """Choose the evaluation periods of a missed-scan alarm, covering two scan intervals.
 
-    Two pauses, in short periods: before it says that data is missing, CloudWatch looks back some periods
-    further than it was asked to ("How alarm state is evaluated when data is missing", User Guide). All
-    periods together last a day at most, or seven where one is an hour or longer.
+    Periods are short because CloudWatch looks back extra periods before it treats data as missing (User
+    Guide, "How alarm state is evaluated when data is missing"). They may total one day, or seven days if each
+    is at least an hour.
+
+    Returns:
+        (period in minutes, number of periods), or None if `interval` minutes is too long to monitor.
     """
     if pause > LONGEST_WATCHED:
         return None
@@ -141,17 +144,17 @@ def no_scan(
     what: str,
     alerts: sns.ITopic,
 ) -> None:
-    """Told when data stops coming: OK turns into INSUFFICIENT_DATA.
+    """Create an alarm that notifies when the scan metric changes to INSUFFICIENT_DATA.
 
-    A new alarm begins in that state, so the first deployment is quiet, where "missing is breaching" alarms
-    at once. A scanner that never gets to its first scan is told by its errors and by the dead-letter queue.
+    New alarms start in that state, so the first deployment does not notify, as it would if missing data were
+    breaching. The error and dead-letter alarms cover a scanner that never completes its first scan.
     """
     period, periods = shape
     made = alarm(
         scope,
         name,
         metric=metric.with_(period=cdk.Duration.minutes(period)),
-        description=f"No scan {what}finished in twice the time. Is its schedule enabled?",
+        description=f"No scan {what}finished within two schedule intervals. Is its schedule enabled?",
         alerts=alerts,
         comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
         periods=periods,
@@ -173,7 +176,10 @@ def alarm(
     periods: int = 1,
     missing: cloudwatch.TreatMissingData = IGNORE,
 ) -> cloudwatch.Alarm:
-    """An alarm that tells the alerts topic. It does not tell OK, which every new alarm would do once."""
+    """Create an alarm with threshold 1 that notifies `alerts`.
+
+    It has no OK action, which every new alarm would trigger once.
+    """
     made = cloudwatch.Alarm(
         scope,
         name,
@@ -189,7 +195,7 @@ def alarm(
 
 
 def search(what: str, statistic: str, seconds: int) -> cloudwatch.MathExpression:
-    """All metrics that there are by then, so that no template grows with what it watches."""
+    """Create a CloudWatch SEARCH expression with a period of `seconds`."""
     return cloudwatch.MathExpression(
         expression=f"SEARCH('{what}', '{statistic}', {seconds})",
         using_metrics={},
@@ -199,5 +205,5 @@ def search(what: str, statistic: str, seconds: int) -> cloudwatch.MathExpression
 
 
 def graph(title: str, width: int, *metrics: cloudwatch.IMetric) -> cloudwatch.GraphWidget:
-    """One graph; a dashboard is 24 wide."""
+    """Create a graph widget. `width` is in grid units, of which a dashboard has 24."""
     return cloudwatch.GraphWidget(title=title, width=width, left=list(metrics))

@@ -1,4 +1,4 @@
-"""What belongs to a deployment itself, by name: nothing that works on watched resources may touch it."""
+"""Deny statements that stop reverts from modifying Driftwarden's own resources."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _NAMED = (
     "cloudformation:{here}:stack/{name}/*",
     "cloudformation:{here}:stack/{name}-*/*",
 )
-"""CloudFormation begins the names that it makes with the stack's, and every stack's is the deployment's."""
+"""Generated resource names start with the stack name, which starts with the deployment name."""
 
 _OTHERS_DOCUMENTS = (
     "plans",
@@ -50,10 +50,10 @@ class Deployment:
 
 
 def hands_off(own: Deployment) -> Iterator[iam.PolicyStatement]:
-    """What the executor is denied whatever else it is allowed: all of Driftwarden but its own few documents.
+    """Yield statements that deny access to the deployment's own resources.
 
-    Everything that it does need is spared by name: its documents, its log, the key that encrypts them,
-    looking at the execution that called it, and telling the approvers when it was none.
+    The exceptions are what the executor needs: its documents, logs and key, assuming the revert role,
+    verifying the calling execution and notifying approvers.
     """
     yield _deny("OwnResources", own, list(_NAMED), actions=["*"])
     yield _deny("OwnTopics", own, ["sns:{here}:{name}-*"], but=["sns:Publish"])

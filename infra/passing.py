@@ -1,7 +1,6 @@
-"""Handing roles to services: which roles, and to whom.
+"""Service principals for the `iam:PassedToService` condition.
 
-Facts: the service principals that take a role, in the user guides of the services. Most are the service's
-name in lower case; the others are listed.
+Source: each service's user guide. The principal is the lowercase service name unless listed here.
 """
 
 from __future__ import annotations
@@ -31,11 +30,10 @@ _PRINCIPALS: Final = {
     "StepFunctions": ("states",),
 }
 _NEVER: Final = frozenset({"CloudFormation", "DynamoDB", "IAM", "KMS", "Route53", "SQS", "SecretsManager"})
-"""Services whose updates take no role."""
 
 
 def taken_by(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """The service principals that resources of these CloudFormation types may be given a role for, sorted."""
+    """Return the sorted service principals that these resource types can pass a role to."""
     services = {name.split("::")[1] for name in resource_types if name.startswith("AWS::")} - _NEVER
     return tuple(
         sorted(

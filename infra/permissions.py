@@ -1,4 +1,4 @@
-"""What a scanner's role may do, and nothing more: reads of its stack's types, its own reports, its alerts."""
+"""Least-privilege IAM statements for scanner roles."""
 
 from __future__ import annotations
 
@@ -31,33 +31,33 @@ from infra.trust import with_key
 VALUE_READS = frozenset(
     {"ssm:GetParameter", "ssm:GetParameters", "ssm:GetParameterHistory", "secretsmanager:GetSecretValue"}
 )
-"""Reads that return values people keep secret: only allowed on resources that the configuration names."""
+"""Actions that return secret values. Granted only on configured resources."""
 
 MOST_ACTIONS = 100
 MOST_RESOURCES = 20
 
 SESSION = "s3express:CreateSession"
-"""Directory buckets are read inside a session, which can be opened for reading alone."""
+"""Required to read directory buckets. Granted for read-only sessions."""
 
 GLOBAL_REGIONS = ("us-east-1", "us-west-2")
-"""Where the global services of the `aws` partition answer (IAM, CloudFront, Route 53; Global Accelerator)."""
+"""Endpoint regions of global services in the `aws` partition; us-west-2 is for Global Accelerator."""
 
 GLOBAL_SERVICES = frozenset({"budgets", "cloudfront", "globalaccelerator", "iam", "organizations", "route53"})
-"""The IAM prefixes of those: all other services are written in the region of the stack alone."""
+"""IAM prefixes of global services. Writes to other services are limited to the stack's region."""
 
 OPEN_READS = {
-    "Read": "Which resources there are to read is known from the state at run time only, and actions that "
-    "list take no resource: the actions only read, are named one by one and bound to the region.",
-    "ReadDirectoryBuckets": "Which buckets there are is known from the state at run time only: the session "
-    "that is opened can only read, and only in the region.",
+    "Read": "The resources are known only at run time, and list actions have no resource-level permissions. "
+    "The actions are read-only, listed individually and restricted by region.",
+    "ReadDirectoryBuckets": "The buckets are known only at run time. "
+    "Sessions are read-only and restricted by region.",
 }
-"""Why a scanner's statements take `*`, by Sid."""
-OWNERS_ARE_FOUND = "Whose a stack is, its tag may say: the pattern covers the topics of owners alone."
-ASK_WHO = {"AskWho": "CloudTrail's event history has no resources to name: the action reads one page of it."}
+"""Justifications for `Resource: *`, by Sid prefix."""
+OWNERS_ARE_FOUND = "A tag can set the owner at run time. The pattern covers only owner topics."
+ASK_WHO = {"AskWho": "cloudtrail:LookupEvents has no resource-level permissions."}
 
 
 def stack_id(watched: WatchedStack) -> StackId:
-    """The identity of a watched stack; the deployment's own account is known to CloudFormation alone."""
+    """Return the id of a watched stack, using a CDK token for the deployment's own account."""
     account, region, name = watched.identity
     return StackId(account=account or cdk.Aws.ACCOUNT_ID, region=region, name=name)
 
@@ -65,7 +65,13 @@ def stack_id(watched: WatchedStack) -> StackId:
 def scanner_statements(
     watched: WatchedStack, defaults: Defaults, *, types: bool = True
 ) -> Iterator[iam.PolicyStatement]:
-    """The statements by which a scanner reaches the recorded state and, with `types`, the live resources."""
+    """Yield the statements needed to read a stack's state, secrets and live resources.
+
+    Args:
+        watched: The stack. If it has a `role_arn`, only `sts:AssumeRole` is granted.
+        defaults: Deployment defaults.
+        include_resource_reads: False if shared managed policies already grant the resource reads.
+    """
     if watched.role_arn:
         yield _allow("AssumeReader", ["sts:AssumeRole"], [watched.role_arn])
         return
@@ -90,7 +96,7 @@ class Outputs:
 
 
 def output_statements(watched: WatchedStack, outputs: Outputs) -> Iterator[iam.PolicyStatement]:
-    """The statements by which a scanner says what it found: only under the keys of its own stack."""
+    """Yield the statements needed to store and publish results, limited to the stack's own S3 keys."""
     stack = stack_id(watched)
     latest, running = f"{outputs.reports}/{latest_key(stack)}", f"{outputs.reports}/{running_key(stack)}"
     names = [f"{outputs.reports}/{names_key(stack)}"] if watched.watch_events else []
@@ -114,45 +120,46 @@ def output_statements(watched: WatchedStack, outputs: Outputs) -> Iterator[iam.P
 
 
 def own_product(region: str) -> str:
-    """As what Security Hub knows the findings that an account imports by itself."""
+    """Return the ARN of the account's default Security Hub product, used for custom findings."""
     own = f"{region}:{cdk.Aws.ACCOUNT_ID}:product/{cdk.Aws.ACCOUNT_ID}/default"
     return f"arn:{cdk.Aws.PARTITION}:securityhub:{own}"
 
 
 def bus_arn(bus: str) -> str:
-    """The ARN of a bus that is named so, or by its ARN."""
+    """Return the ARN for an event bus name. An ARN is returned unchanged."""
     here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
     return bus if bus.startswith("arn:") else f"arn:{cdk.Aws.PARTITION}:events:{here}:event-bus/{bus}"
 
 
 def owner_topics(defaults: Defaults) -> dict[str, str]:
-    """What a function that alerts has to know of the topics of owners, as its environment."""
+    """Return the environment variable with the owner topic prefix; empty if there are no owners."""
     return {"OWNER_TOPICS": f"{defaults.deployment}-alerts-"} if defaults.alert_owners else {}
 
 
 def topics_of_owners(defaults: Defaults) -> list[str]:
-    """An ARN pattern of them: known without the stack that they lie in."""
+    """Return a list with the ARN pattern of the owner topics; empty if there are no owners."""
     here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
     return [f"arn:{cdk.Aws.PARTITION}:sns:{here}:{name}*" for name in owner_topics(defaults).values()]
 
 
 def chat_topic(defaults: Defaults) -> str:
-    """The ARN of the topic of chat channels: known without the stack that it lies in."""
+    """Return the chat topic's ARN without creating a cross-stack reference."""
     here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
     return f"arn:{cdk.Aws.PARTITION}:sns:{here}:{chat_topic_name(defaults)}"
 
 
 def chat_topic_name(defaults: Defaults) -> str:
+    """Return the fixed name of the chat topic."""
     return f"{defaults.deployment}-chat"
 
 
 def changes_queue(defaults: Defaults) -> str:
-    """The name of the queue of changes: known without the stack that it lies in."""
+    """Return the fixed name of the change event queue."""
     return f"{defaults.deployment}-changes"
 
 
 def _seal_memory(watched: WatchedStack, outputs: Outputs) -> iam.PolicyStatement:
-    """The key of the digests of secrets in the memory of this stack, which nothing else can ask for."""
+    """Allow use of the data key that hashes secrets in this stack's snapshot."""
     stack = stack_id(watched)
     purpose = {
         "driftwarden": "memory",
@@ -170,21 +177,21 @@ def _seal_memory(watched: WatchedStack, outputs: Outputs) -> iam.PolicyStatement
 
 
 def report_history(watched: WatchedStack, outputs: Outputs) -> tuple[str, ...]:
-    """ARN patterns of all reports of the stack, and of the pages that show them."""
+    """Return the S3 ARN patterns of the stack's JSON and HTML reports."""
     latest = latest_key(stack_id(watched))
     place = latest.removeprefix("latest/").removesuffix(".json")
     return tuple(f"{outputs.reports}/{folder}{place}/*" for folder in (REPORTS, PAGES))
 
 
 def state_records(watched: WatchedStack, defaults: Defaults) -> list[str]:
-    """ARN patterns of what a scan reads beside the stack: its state, its ancestors' and the ignore rules."""
+    """Return the S3 ARN patterns of the stack's state, its parent stacks' state and the ignore rules."""
     prefix = watched.state_prefix or defaults.state_prefix
     bucket = _state_bucket_arn(watched, defaults)
     return [f"{bucket}/{prefix}/{name}/*" for name in (*_lineage(watched.name), "_driftwarden")]
 
 
 def state_bucket(watched: WatchedStack, defaults: Defaults) -> str:
-    """The bucket of the deploy tool's state: the stack's, else the default, else the tool's own."""
+    """Return the stack's state bucket, falling back to the deployment's default and then to cdkd's."""
     return watched.state_bucket or defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
 
 
@@ -202,19 +209,19 @@ def _state(watched: WatchedStack, defaults: Defaults) -> Iterator[iam.PolicyStat
 
 
 def _lineage(name: str) -> list[str]:
-    """The stack and its ancestors (`{parent}~{logicalId}`): what those import decides on its references."""
+    """Expand `{parent}~{logicalId}`. Ancestors' imports determine how references are resolved."""
     parts = name.split("~")
     return ["~".join(parts[: depth + 1]) for depth in range(len(parts))]
 
 
 def reads_everything(watched: WatchedStack) -> bool:
-    """Whether nothing says which types a stack has, so that its reads are those of every such stack."""
+    """Return whether the stack has no read overrides and can share the policy for all types."""
     named = (watched.role_arn, watched.resource_types, watched.state_file, watched.extra_read_actions)
     return watched.batch_reads and not any(named)
 
 
 def read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    """The reads of a stack's types, in its region."""
+    """Yield statements that allow reading the stack's resource types in its region and global regions."""
     types = types_of(watched)
     actions = {*read_actions(types), *watched.extra_read_actions, CLOUD_CONTROL_READ}
     if watched.batch_reads:
@@ -225,7 +232,10 @@ def read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
 def reading(
     actions: AbstractSet[str], where: Mapping[str, list[str]] | None = None
 ) -> Iterator[iam.PolicyStatement]:
-    """These reads, but for those that return values; `where` says in which regions."""
+    """Yield statements that allow `actions` on all resources, except those that return secrets.
+
+    `conditions` become a `StringEquals` block.
+    """
     where = where or {}
     yield iam.PolicyStatement(
         sid="ReadResources",
@@ -243,7 +253,7 @@ def reading(
 
 
 def types_of(watched: WatchedStack) -> tuple[str, ...]:
-    """The resource types of a stack: as configured, as recorded, or all that have a reader."""
+    """Return the types from `resource_types` or `state_file`, or else all types that have a reader."""
     if watched.resource_types is not None:
         return tuple(watched.resource_types)
     if watched.state_file is not None:
@@ -275,10 +285,10 @@ def _allow(sid: str, actions: list[str], resources: list[str]) -> iam.PolicyStat
 
 
 def compact(statements: Iterable[iam.PolicyStatement], name: str) -> Iterator[iam.PolicyStatement]:
-    """The same permissions, each granted once, in statements that are small enough for a policy of their own.
+    """Merge and deduplicate allow statements, then split them so that each fits a managed policy.
 
-    What is granted on the same resources becomes one statement, and so do the same actions on several. A
-    managed policy holds 6,144 characters (IAM quotas). Named, the CDK does not merge them again.
+    IAM limits a managed policy to 6,144 characters. Each statement gets a numbered Sid, which stops the CDK
+    from merging them again.
     """
     number = 0
     for (actions, where), resources in _merged(statements).items():
@@ -291,7 +301,7 @@ def compact(statements: Iterable[iam.PolicyStatement], name: str) -> Iterator[ia
 
 
 def _merged(statements: Iterable[iam.PolicyStatement]) -> dict[tuple[frozenset[str], str], set[str]]:
-    """Resources by actions and conditions."""
+    """Group resources by (actions, conditions)."""
     by_resource: dict[tuple[str, str], set[str]] = {}
     for statement in statements:
         where = json.dumps(statement.conditions, sort_keys=True)

@@ -1,4 +1,4 @@
-"""What reads every stack of an account: the parts of a role that a scan's session is narrowed from."""
+"""Policies for roles that read all stacks of an account. Session policies narrow them per scan."""
 
 from __future__ import annotations
 
@@ -14,27 +14,27 @@ from infra.accepted import accept_open, accept_wildcards
 from infra.permissions import ASK_WHO, compact, own_product, reading
 
 _OPEN: Final = {
-    "Read": "The role reads every stack of the account: the actions only read, and are named one by one.",
+    "Read": "The role reads every stack of the account: the actions are read-only and listed individually.",
     "Revert": "The role updates every stack that may be reverted: the actions are those of the declared "
     "updates. Each update has a session of its own, and Driftwarden's own roles are denied.",
 }
 _BESIDE: Final = {
-    "FindBuckets": "Listing buckets takes no resource: a state bucket that nobody watches has to be found.",
-    "DecryptState": "The key of the state bucket is the account's own choice: it is used for that bucket's "
-    "objects alone, and through S3.",
+    "FindBuckets": "Needed to find unwatched state buckets. The action has no resource-level permissions.",
+    "DecryptState": "The state bucket's key is not known in advance. "
+    "Use is restricted to that bucket's objects, through S3.",
 }
 
 
 def policies(
     scope: Construct, name: str, statements: Iterable[iam.PolicyStatement]
 ) -> list[iam.ManagedPolicy]:
-    """One policy a statement: together they are longer than IAM takes."""
+    """Create one managed policy per compacted statement, to stay within IAM's policy size quota."""
     made = []
     for statement in compact(statements, name):
         policy = iam.ManagedPolicy(
             scope,
             str(statement.sid),
-            description="Driftwarden: a part of what a role for all stacks may do",
+            description="Driftwarden: part of an account-wide role's permissions",
             statements=[statement],
         )
         accept_open(policy, _OPEN)
@@ -43,14 +43,14 @@ def policies(
 
 
 def reading_policies(scope: Construct, extra_types: Iterable[str] = ()) -> list[iam.ManagedPolicy]:
-    """The reads of all types that have a reader, and of `extra_types`."""
+    """Create managed policies for reading all types that have a reader, plus `extra_types`."""
     actions = {*of_all_types(read_actions), *of_all_types(batch_actions), CLOUD_CONTROL_READ}
     actions |= {*read_actions(extra_types)}
     return policies(scope, "Read", reading(actions))
 
 
 def allow_reading(role: iam.Role, reads: Iterable[iam.ManagedPolicy], *states: str) -> None:
-    """Has `role` read resources, and the records in the buckets `states` (ARNs), whatever their key."""
+    """Attach the read policies to `role` and allow it to read and decrypt the state buckets."""
     for policy in reads:
         role.add_managed_policy(policy)
     records = [f"{bucket}/*" for bucket in states]
@@ -75,14 +75,14 @@ def allow_reading(role: iam.Role, reads: Iterable[iam.ManagedPolicy], *states: s
 
 
 def allow_importing(scope: Construct, role: iam.Role) -> iam.Policy:
-    """Has `role` import findings into the Security Hub of its account, in every region."""
+    """Allow `role` to import findings into its account's Security Hub in any region."""
     product = own_product("*")
     statement = iam.PolicyStatement(actions=["securityhub:BatchImportFindings"], resources=[product])
     policy = iam.Policy(scope, "TellSecurityHub", statements=[statement], roles=[role])
-    accept_wildcards(policy, "Findings are imported where their stack is: in any region.", product)
+    accept_wildcards(policy, "Findings are imported in the stack's region, which can be any region.", product)
     return policy
 
 
 def of_all_types(actions: Callable[[Iterable[str]], Sequence[str]]) -> Sequence[str]:
-    """What `actions` names for every type that has a reader."""
+    """Call `actions` with the names of all resource types that have a reader."""
     return actions(each.name for each in all_types() if each.has_reader)

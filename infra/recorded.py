@@ -1,4 +1,4 @@
-"""What a copy of a state record says about the permissions that its stack needs."""
+"""Read a local copy of a cdkd state file to derive IAM permissions."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ ROLE: Final = r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recorded:
-    """What a state record says about the permissions its stack needs."""
+    """Resource types, SSM parameters and IAM roles found in a state file."""
 
     types: tuple[str, ...]
     parameters: tuple[str, ...]
     """Names of the SSM parameters that the stack owns."""
     roles: tuple[str, ...]
-    """Names of the roles that the stack owns, and ARNs of all that its resources were given."""
+    """Names or ARNs of the roles that the stack owns or references."""
 
 
 def recorded(path: Path) -> Recorded:
-    """Read a copy of a state record. Raises `ValueError` when it is none."""
+    """Summarize a state file. Raise ValueError if it is unreadable or malformed."""
     try:
         rows = json.loads(path.read_text(encoding="utf-8"))["resources"].values()
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
@@ -45,7 +45,7 @@ def recorded(path: Path) -> Recorded:
 
 
 def _role(row: dict[str, Any]) -> str:
-    """The ARN, which holds the role's path, where the deploy tool recorded it."""
+    """Return the role's ARN, which includes its path, or its name if no ARN was recorded."""
     arns = [text for text in _texts(row.get("attributes")) if re.match(ROLE, text)]
     return arns[0] if arns else str(row.get("physicalId") or "")
 

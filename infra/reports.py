@@ -1,4 +1,4 @@
-"""Where reports are kept."""
+"""The S3 bucket for reports and audit records."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from infra.accepted import accept
 
 LockMode: TypeAlias = Literal["governance", "compliance"]
 RECORDS: Final = ("plans", "approvals", "decisions", "results", "verifications", "outcomes")
-"""The kinds of documents that the approval gate keeps."""
+"""Prefixes of the approval gate's audit records."""
 _WRITTEN_BY_SCANS: Final = (
     "reports",
     "pages",
@@ -30,7 +30,7 @@ _REPLACED_DAYS: Final = 30
 
 
 class Reports(Construct):
-    """The reports bucket: versioned, encrypted, TLS only, private, access-logged, emptied by age."""
+    """The reports bucket: versioned, encrypted, TLS only, private, access-logged, with lifecycle rules."""
 
     def __init__(
         self,
@@ -76,16 +76,16 @@ class Reports(Construct):
         )
         accept(
             logs,
-            "This is the bucket that access logs go to; logging itself would never end.",
+            "This is the access log bucket; logging its own access would loop.",
             "AwsSolutions-S1",
         )
         return logs
 
 
 def _by_age(days: int) -> list[s3.LifecycleRule]:
-    """Reports end with the retention. The newest report of a stack stays until the next one replaces it.
+    """Expire reports after `days`, except each stack's latest report.
 
-    What was replaced or deleted of a revert's record is evidence, and is kept as long as the reports.
+    Noncurrent versions of audit records are evidence, so they are kept at least as long as reports.
     """
     return [
         s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
@@ -108,7 +108,6 @@ def _replaced(kind: str, days: int) -> s3.LifecycleRule:
 
 
 def _lock(mode: LockMode | None, days: int) -> s3.ObjectLockRetention | None:
-    """For so long no version can be deleted: by nobody in compliance mode, by few in governance mode."""
     if mode is None:
         return None
     retention = s3.ObjectLockRetention

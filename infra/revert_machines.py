@@ -1,9 +1,9 @@
-"""The definitions of the state machines, in Amazon States Language. Pure: ARNs in, JSON values out.
+"""Amazon States Language definitions of the approval gate's four state machines.
 
-People start `revert` with stack, region and reason. It plans, and opens a run: an execution of `run` under a
-name that derives from the plan. That one asks, waits, executes, proves and tells. So the same plan cannot be
-open twice, the request ends within seconds with the plan's id, the run of a plan is found by that id, and no
-input of a person ever passes for the step of a run. `decide` takes decisions, `remind` waits beside a run.
+A requester starts `revert`, which creates a plan and starts `run` under a name derived from the plan. `run`
+requests approval, waits, executes, verifies and notifies. Because of this split a plan cannot be open twice,
+requests return within seconds, executions can be found by plan id, and user input is never mistaken for
+workflow state. `decide` records decisions and `remind` sends a reminder.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from infra.states import (
 )
 
 SILENT = "NotAnswered"
-"""Step Functions itself did not answer the function that it called."""
+"""Raised by a function when its own call to Step Functions fails."""
 NO_REQUEST = ["UsageError", "GateError"]
-"""A request that is none, or for a stack that allows no reverts. On AWS, an error has its class's name."""
+"""The request is malformed or the stack allows no reverts. Lambda reports errors by class name."""
 REFUSALS = [
     "ForgedCall",
     "GateError",
@@ -40,12 +40,12 @@ REFUSALS = [
     "RoleNotAssumed",
 ]
 SELF = {"execution.$": "$$.Execution.Id"}
-"""All that a function is told of its caller; it asks Step Functions for the rest."""
+"""Functions receive only the execution ARN and fetch everything else from Step Functions."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Functions:
-    """ARNs of the functions that the machines call, and of the machines that machines start."""
+    """ARNs of the Lambda functions and nested state machines that the definitions invoke."""
 
     partition: str
     plan: str
@@ -56,15 +56,15 @@ class Functions:
     remind: str
 
     def call(self, function: str) -> Target:
-        """One of the functions."""
+        """Return the invocation target for a function ARN."""
         return Target(partition=self.partition, function=function)
 
 
 def revert_definition(functions: Functions) -> dict[str, Any]:
-    """The machine that people start: it plans and opens a run, or takes a request back."""
+    """Build the state machine that plans a revert and starts its run, or cancels a request."""
     return {
-        "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to take it back. "
-        "Nothing changes unless somebody approves the plan.",
+        "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to cancel. "
+        "Nothing changes until the plan is approved.",
         "StartAt": "Taken back?",
         "States": {
             "Taken back?": choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
@@ -87,9 +87,9 @@ def revert_definition(functions: Functions) -> dict[str, Any]:
 
 
 def run_definition(functions: Functions, *, approval_seconds: int, four_eyes: bool = False) -> dict[str, Any]:
-    """The machine that takes a plan from the question to its end. `revert` alone starts it.
+    """Build the state machine that takes a plan from approval request to outcome.
 
-    With `four_eyes`, nothing is executed before AWS has said that two people asked and approved.
+    With `four_eyes`, execution waits until CloudTrail shows that requester and approver differ.
     """
     return {
         "Comment": "Started by the state machine revert, once for each plan; others are refused.",
@@ -120,16 +120,16 @@ def run_definition(functions: Functions, *, approval_seconds: int, four_eyes: bo
 
 
 def decide_definition(functions: Functions) -> dict[str, Any]:
-    """The machine by whose start a person decides. What was decided is the input of the execution."""
+    """Build the state machine that records the decision given as its execution input."""
     return {
-        "Comment": "Start with {planId, decision, resources?, removals?, reason}, as the notice has it.",
+        "Comment": "Start with {planId, decision, resources?, removals?, reason}, as in the notification.",
         "StartAt": "RecordDecision",
         "States": {"RecordDecision": {**_deciding(functions, "decide"), "End": True}},
     }
 
 
 def remind_definition(functions: Functions, *, approval_seconds: int) -> dict[str, Any]:
-    """The machine that waits beside a run, and reminds of it when a quarter of the time is left."""
+    """Build the state machine that sends a reminder after three quarters of the approval timeout."""
     return {
         "Comment": "Started by each run of a plan.",
         "StartAt": "Wait",
@@ -210,7 +210,7 @@ def _deciding(functions: Functions, step: str) -> State:
 
 
 def _reminding(functions: Functions) -> State:
-    """Nothing waits for the reminder, and a run without one is still a run."""
+    """Start the reminder asynchronously. A failure does not affect the run."""
     return {
         "Type": "Task",
         "Resource": START.format(partition=functions.partition),
@@ -227,7 +227,7 @@ def _reminding(functions: Functions) -> State:
 
 
 def _identifying(functions: Functions) -> dict[str, State]:
-    """CloudTrail has a call within minutes; after half an hour it is not waited for any longer."""
+    """Wait up to 30 minutes for CloudTrail, which normally delivers events within minutes."""
     return {
         "Identify": {
             **invoke(
@@ -273,9 +273,9 @@ def _approval(functions: Functions, seconds: int, approved: str) -> dict[str, St
 def _doing(functions: Functions) -> dict[str, State]:
     failed = catch(["States.ALL"], "NotifyFailed")
     lasting = [
-        # What was refused once is refused again; the next retriers know any error.
+        # Listed first because the last retrier matches any error.
         retry(REFUSALS, 1, 0),
-        # Each try finishes some resources.
+        # Each attempt completes some resources.
         retry(["OutOfTime"], 1, 100, backoff=1),
         retry(["PublishError", SILENT, *OF_LAMBDA], 2, 5),
         retry(CRASHED, 10, 3),
@@ -300,7 +300,7 @@ def _doing(functions: Functions) -> dict[str, State]:
         },
         "ExecuteOnceUnlocked": {
             **execute,
-            # The lock of a try that died is taken over after half an hour.
+            # The lock of a crashed attempt expires after 30 minutes.
             "Retry": [retry(["LockHeld"], 60, 6), *lasting],
             "Catch": [failed],
         },
@@ -308,7 +308,7 @@ def _doing(functions: Functions) -> dict[str, State]:
             **invoke(functions.call(functions.plan), {"step": "verify", **SELF}, ("inSync",)),
             "ResultPath": "$.verified",
             "Retry": [retry(REFUSALS, 1, 0), retry([SILENT, *OF_LAMBDA, *CRASHED], 5, 3)],
-            # What could not be proved is told as not proved.
+            # If verification fails, the outcome is reported as unverified.
             "Catch": [catch(["States.ALL"], "NotifyOutcome")],
             "Next": "NotifyOutcome",
         },
@@ -316,12 +316,12 @@ def _doing(functions: Functions) -> dict[str, State]:
 
 
 def _telling(functions: Functions, endings: dict[str, str]) -> dict[str, State]:
-    """States that tell how it ended; which one it is tells the function what to say."""
+    """Build the outcome states. The function derives the message from the state's name."""
     told = {
         **invoke(functions.call(functions.ask), {"step": "tell", **SELF}, ("ending", "outcome", "cause")),
         "ResultPath": "$.told",
         "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA, *CRASHED[:3]], 5, 5)],
-        # Of a run that nobody opened, nothing is told but that somebody tried.
+        # For an unverified execution, only the rejected attempt is reported.
         "Catch": [catch(["ForgedCall"], "Refused"), catch(["States.ALL"], "NobodyTold", "$.notTold")],
     }
     return {name: {**told, "Next": then} for name, then in endings.items()}
@@ -330,12 +330,12 @@ def _telling(functions: Functions, endings: dict[str, str]) -> dict[str, State]:
 def _ends() -> dict[str, State]:
     return {
         "Failed": _failed("$.error"),
-        # Whoever asked for what cannot be is answered here; nobody else has anything to do with it.
+        # An invalid request fails without notifying subscribers.
         "Refused": _failed("$.error"),
         "NobodyTold": {
             "Type": "Fail",
             "Error": "NobodyTold",
-            "Cause": "The run is over, but the notice how it ended could not be sent. Read the outcome "
+            "Cause": "The run finished, but the outcome notification could not be sent. Read the outcome "
             "document or the steps of this execution.",
         },
     }

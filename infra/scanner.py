@@ -1,4 +1,4 @@
-"""One scanner per watched stack: its function, its role, its log."""
+"""The scanner Lambda function of a watched stack."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ RETENTIONS = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Common:
-    """What a deployment has once."""
+    """Settings and resources shared by the whole deployment."""
 
     defaults: Defaults
     target: Target
@@ -66,14 +66,14 @@ class Common:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shared(Common):
-    """What all functions of one CloudFormation stack share."""
+    """Deployment resources plus the code assets of one CloudFormation stack."""
 
     sources: lambda_.Code
     dependencies: lambda_.ILayerVersion
 
 
 class Scanner(Construct):
-    """Scans one stack when asked, writes its report, publishes its alert."""
+    """Lambda function, least-privilege role and log group for scanning one stack."""
 
     def __init__(
         self,
@@ -84,7 +84,7 @@ class Scanner(Construct):
         shared: Shared,
         reads: Sequence[iam.ManagedPolicy] = (),
     ) -> None:
-        """`reads` are policies that hold the reads of the stack's types, where it shares them with others."""
+        """Create the scanner. `reads` are shared policies that replace its inline resource reads."""
         super().__init__(scope, construct_id)
         self.watched = watched
         self._reads = reads
@@ -118,7 +118,7 @@ class Scanner(Construct):
 
     @property
     def finished(self) -> cloudwatch.Metric:
-        """How many scans of this stack finished; how many began, where there are no metrics by stack."""
+        """Count of completed scans, or of invocations if per-stack metrics are disabled."""
         if self._by != "stack":
             return self.function.metric_invocations(statistic="SampleCount")
         stack = stack_id(self.watched)
@@ -151,7 +151,6 @@ class Scanner(Construct):
         )
 
     def _connections(self, shared: Shared) -> dict[str, str]:
-        """The other systems that are told."""
         watched = self.watched
         hub = {"SECURITY_HUB": "true"} if watched.security_hub else {}
         bus = {"EVENT_BUS": watched.event_bus} if watched.event_bus else {}
@@ -184,7 +183,7 @@ class Scanner(Construct):
         return role
 
     def _let_call_itself(self) -> None:
-        """For the parts of a large stack. A policy by itself: the function waits for those of its role."""
+        """Allow shard invocations. A separate policy avoids a dependency cycle with the function."""
         statement = iam.PolicyStatement(
             sid="LookAtParts", actions=["lambda:InvokeFunction"], resources=[self.function.function_arn]
         )
@@ -204,7 +203,7 @@ class Scanner(Construct):
         )
 
     def _lint_as_written_by_the_cdk(self) -> None:
-        """The CDK lets a function wait for its role twice, which cfn-lint finds redundant."""
+        """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
         function = self.function.node.default_child
         if isinstance(function, cdk.CfnResource):
             function.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})
@@ -222,18 +221,18 @@ class Scanner(Construct):
         if not self.watched.role_arn:
             accept_wildcards(
                 self._role,
-                "The state record of a stack lies under its name, in one of two layouts, and nothing else.",
+                "The state record of a stack is stored under its name, in one of two layouts.",
                 *state_records(self.watched, shared.defaults),
             )
         accept(
             self.function,
-            "The bundled wheels and byte code are made for this runtime; it is raised together with them.",
+            "The bundled wheels and bytecode target this runtime; they are upgraded together.",
             "AwsSolutions-L1",
         )
 
 
 def finished_scans(**dimensions: str) -> cloudwatch.Metric:
-    """A count of what every finished scan writes, and a crashed one does not."""
+    """Create a metric that counts completed scans; only those publish `ScanSeconds`."""
     return cloudwatch.Metric(
         namespace=METRICS_NAMESPACE,
         metric_name="ScanSeconds",

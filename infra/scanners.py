@@ -20,10 +20,9 @@ from infra.stack import DriftwardenStack
 
 
 def assigned(watch: Watch) -> dict[int, list[WatchedStack]]:
-    """Which watched stacks go into which of the deployment's scanner stacks, by number.
+    """Group watched stacks by the number of the CloudFormation stack that holds their scanner.
 
-    The place follows from account, region and name alone: whatever is added or removed, no other scanner
-    moves. Only another `scanner_stacks` moves them.
+    The number is a hash of account, region and name, so scanners move only when `scanner_stacks` changes.
     """
     places: dict[int, list[WatchedStack]] = {}
     for watched in watch.stacks:
@@ -33,7 +32,7 @@ def assigned(watch: Watch) -> dict[int, list[WatchedStack]]:
 
 
 class Scanners:
-    """Scanners in one scope, which share the role that starts them and the policies of equal reads."""
+    """Scanners that share a scheduler role and read policies."""
 
     def __init__(self, scope: Construct, shared: Shared) -> None:
         self._scope = scope
@@ -42,7 +41,7 @@ class Scanners:
         self._starter = SchedulerRole(scope, "Starter", shared=shared)
 
     def add(self, watched: WatchedStack) -> Scanner:
-        """A scanner with its schedule and alarms."""
+        """Add a scanner with its schedule and alarms."""
         defaults = self._shared.defaults
         account, region, name = watched.identity
         place = "-".join(filter(None, (name, region, account)))
@@ -67,7 +66,6 @@ class Scanners:
         return scanner
 
     def _reading_everything(self, watched: WatchedStack) -> Sequence[iam.ManagedPolicy]:
-        """The same policies for all stacks of a region that say nothing of their types."""
         if not reads_everything(watched):
             return ()
         region = watched.region
@@ -87,7 +85,7 @@ class Scanners:
 
 
 class ScannersStack(DeploymentStack):
-    """Some of the scanners: each with role, log and schedule, all started by one role."""
+    """CloudFormation stack that contains one group of scanners."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""When a scanner runs."""
+"""EventBridge Scheduler schedules and roles."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from infra.trust import on_our_behalf, with_key
 
 
 class SchedulerRole(Construct):
-    """May start the scanners of one CloudFormation stack, and nothing else."""
+    """Role that EventBridge Scheduler uses to invoke the scanners of one CloudFormation stack."""
 
     def __init__(self, scope: Construct, construct_id: str, *, shared: Common) -> None:
         super().__init__(scope, construct_id)
         self.role = starting_role(self, "Role", "starts the scans", shared)
 
     def may_start(self, scanner: lambda_.IFunction) -> iam.Role:
-        """The role, which may start this scanner too from now on."""
+        """Allow the role to invoke a scanner, and return the role."""
         self.role.add_to_policy(
             iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[scanner.function_arn])
         )
@@ -32,7 +32,7 @@ class SchedulerRole(Construct):
 
 
 class ScanSchedule(Construct):
-    """Starts one scanner for its stack. What cannot be delivered goes to the dead-letter queue."""
+    """Schedule that invokes one scanner. Undeliverable events go to the dead-letter queue."""
 
     def __init__(
         self,
@@ -58,7 +58,7 @@ class ScanSchedule(Construct):
 
 
 class Timed(Protocol):
-    """What may have a schedule of its own."""
+    """A stack or fleet configuration that can override the default schedule."""
 
     @property
     def schedule(self) -> str | None: ...
@@ -68,7 +68,7 @@ class Timed(Protocol):
 
 
 def starting_role(scope: Construct, construct_id: str, what: str, shared: Common) -> iam.Role:
-    """A role for EventBridge Scheduler, which so far may only keep what cannot be delivered."""
+    """Create an EventBridge Scheduler role with access to the dead-letter queue only."""
     role = iam.Role(
         scope, construct_id, description=f"Driftwarden: {what}", assumed_by=on_our_behalf("scheduler")
     )
@@ -90,7 +90,7 @@ def repeat(
     given: str,
     role: iam.Role,
 ) -> None:
-    """Have `arn` started with the input `given` whenever it is time."""
+    """Create a recurring schedule that invokes `arn` with `input_json`."""
     defaults = shared.defaults
     when = expression(timed, defaults)
     schedule = scheduler.CfnSchedule(
@@ -110,12 +110,12 @@ def repeat(
             ),
         ),
     )
-    # Else its first start may come before the role is allowed to.
+    # Otherwise the first invocation can happen before the role has its policy.
     schedule.node.add_dependency(role.node.find_child("DefaultPolicy"))
 
 
 def event(watched: WatchedStack, defaults: Defaults) -> dict[str, Any]:
-    """What the scanner is started with."""
+    """Build the Lambda event for a scheduled scan."""
     return {
         "stack": watched.name,
         "region": watched.region,
@@ -127,20 +127,20 @@ def event(watched: WatchedStack, defaults: Defaults) -> dict[str, Any]:
 
 
 def expression(timed: Timed, defaults: Defaults) -> str:
-    """Its own schedule, else the default."""
+    """Return the schedule of a stack or fleet, falling back to the default."""
     return timed.schedule or defaults.schedule
 
 
 def window_minutes(schedule: str, defaults: Defaults) -> int:
-    """Within how many minutes EventBridge Scheduler starts a scan: spread, scans do not share quotas at once.
+    """Return the flexible time window in minutes, capped at half the schedule interval.
 
-    Half the time between two scans at the most, and 15 minutes where nobody chose.
+    Staggered scans compete less for API quotas.
     """
     return min(defaults.spread_minutes, longest_gap(schedule) // 2)
 
 
 def window(schedule: str, defaults: Defaults) -> scheduler.CfnSchedule.FlexibleTimeWindowProperty:
-    """The same as EventBridge Scheduler takes it."""
+    """Build the `FlexibleTimeWindow` property for a schedule expression."""
     minutes = window_minutes(schedule, defaults)
     if not minutes:
         return scheduler.CfnSchedule.FlexibleTimeWindowProperty(mode="OFF")

@@ -1,6 +1,6 @@
-"""Settings that are too large for a function's environment: a document in a layer of their own.
+"""Lambda layer for settings that are too large for environment variables.
 
-Nothing has to be allowed to read it, and a deployment replaces it together with the function's version of it.
+A layer needs no read permission and is updated together with the function.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ DOCUMENT = "stacks.json"
 
 
 def settings_layer(scope: Construct, name: str, text: str) -> lambda_.LayerVersion:
-    """A layer with `text` as a document of the package that functions look for (see `runtime.gate`)."""
+    """Create a layer that contains `text` as `driftwarden_settings/stacks.json`."""
     folder = Path(tempfile.mkdtemp(prefix="driftwarden-"))
     package = folder / "python" / PACKAGE
     package.mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""What a deployment has once: bucket, topic, queue, key, gate, alarms and dashboard."""
+"""The main CloudFormation stack of a deployment."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from infra.scanner import Common
 
 
 def shared_parts(scope: Construct, watch: Watch, target: Target) -> Common:
-    """What all scanners share, and what tells that they work."""
+    """Create the shared key, reports bucket, topics, dead-letter queue and monitoring."""
     defaults = watch.defaults
     key = Encryption(scope, "Encryption").key
     common = Common(
@@ -53,9 +53,7 @@ def shared_parts(scope: Construct, watch: Watch, target: Target) -> Common:
 
 
 class DriftwardenStack(DeploymentStack):
-    """Everything but the scanners: the approval gate too, where a stack allows reverts, and what watches
-    events, where one has them watched.
-    """
+    """Stack with the shared resources and, if configured, the approval gate and change event pipeline."""
 
     def __init__(self, scope: cdk.App, *, watch: Watch, target: Target) -> None:
         defaults = watch.defaults
@@ -67,7 +65,7 @@ class DriftwardenStack(DeploymentStack):
         )
         self.common = shared_parts(self, watch, target)
         self.exported_arns = self._exported()
-        """ARNs for the other stacks. What they hold on to here is never replaced."""
+        """ARNs imported by the other stacks. These resources must never be replaced."""
         self._tell()
         revertible = [watched for watched in watch.stacks if watched.revert]
         if not revertible and not watch.watching:
@@ -82,7 +80,7 @@ class DriftwardenStack(DeploymentStack):
             )
             accept_wildcards(
                 changes.watcher.role,
-                "CloudFormation names scanners after the stacks that they lie in: the pattern covers these.",
+                "CloudFormation names scanners after their stacks; the pattern covers only those.",
                 self._scanners,
             )
             if gate and gate.writer_arn:
@@ -90,7 +88,7 @@ class DriftwardenStack(DeploymentStack):
 
     @property
     def _scanners(self) -> str:
-        """An ARN pattern: scanners lie in stacks that are deployed after this one."""
+        """ARN pattern of the scanners, whose stacks are deployed after this one."""
         here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
         return f"arn:{cdk.Aws.PARTITION}:lambda:{here}:function:{self.stack_name}-scanners-*"
 

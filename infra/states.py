@@ -1,4 +1,4 @@
-"""Pieces of state machines in Amazon States Language. Pure: JSON values."""
+"""Builders for Amazon States Language fragments."""
 
 from __future__ import annotations
 
@@ -13,9 +13,8 @@ OF_LAMBDA = [
     "Lambda.SdkClientException",
     "Lambda.TooManyRequestsException",
 ]
-"""Failures of the service itself, before or beside the function's own work."""
 CRASHED = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError", "States.TaskFailed"]
-"""A function that died. The last one is any failed task, so it belongs behind the names of our own errors."""
+"""`States.TaskFailed` matches any task failure, so list these after more specific errors."""
 NAME_TAKEN = ["StepFunctions.ExecutionAlreadyExistsException", "ExecutionAlreadyExists"]
 
 State = dict[str, Any]
@@ -23,14 +22,14 @@ State = dict[str, Any]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Target:
-    """A function to call, by ARN."""
+    """Partition and ARN of a Lambda function to invoke."""
 
     partition: str
     function: str
 
 
 def invoke(target: Target, payload: State, answer: tuple[str, ...]) -> State:
-    """Calls a function; of its answer, the members named in `answer` are kept."""
+    """Build a Task state that invokes a function and keeps `result_keys` of its response."""
     return {
         "Type": "Task",
         "Resource": INVOKE.format(partition=target.partition),
@@ -40,7 +39,7 @@ def invoke(target: Target, payload: State, answer: tuple[str, ...]) -> State:
 
 
 def choice(variable: str, condition: State, then: str, otherwise: str) -> State:
-    """Two ways."""
+    """Build a Choice state with one condition and a default."""
     return {
         "Type": "Choice",
         "Choices": [{"Variable": variable, **condition, "Next": then}],
@@ -49,7 +48,7 @@ def choice(variable: str, condition: State, then: str, otherwise: str) -> State:
 
 
 def retry(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2) -> State:
-    """A retrier; the first one that knows an error's name is the one that counts it."""
+    """Build a `Retry` entry. Step Functions uses the first entry that matches an error."""
     return {
         "ErrorEquals": errors,
         "IntervalSeconds": seconds,
@@ -59,5 +58,5 @@ def retry(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2)
 
 
 def catch(errors: list[str], then: str, path: str = "$.error") -> State:
-    """A catcher that keeps the error at `path`."""
+    """Build a `Catch` entry that stores the error at `path`."""
     return {"ErrorEquals": errors, "ResultPath": path, "Next": then}

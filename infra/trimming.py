@@ -1,7 +1,6 @@
-"""Takes out of a layer what no function uses: botocore's data of other services, and its documentation.
+"""Remove unused services and documentation from botocore's data in the dependency layer.
 
-A Lambda function pays for it twice: the layer is fetched at a cold start, and a service model is parsed when
-its first client is made.
+This shortens cold starts: there is less to download and less to parse when a client is created.
 """
 
 from __future__ import annotations
@@ -31,14 +30,14 @@ CORE_SERVICES: Final = frozenset(
         "sts",
     }
 )
-"""Services that are called for state, secrets, reports, alerts, findings and approvals: a test finds them."""
+"""Services used outside resource readers. A test checks that the list is complete."""
 
 _KEPT: Final = ("service-2.", "paginators-1.", "endpoint-rule-set-1.")
-"""Neither examples nor waiters: a wait of ours looks at the resource that it wrote."""
+"""Examples and waiters are unused; reverts poll resources themselves."""
 
 
 def services_in_use() -> frozenset[str]:
-    """botocore's names of all services that a function may call."""
+    """Return the botocore names of all services that a function may call."""
     return CORE_SERVICES | services_called()
 
 
@@ -55,13 +54,12 @@ def trim(packages: Path) -> None:
 
 
 def _host(folder: Path) -> str:
-    """What the addresses of a service begin with."""
     model = max(folder.glob("*/service-2.json"))
     return str(json.loads(model.read_bytes())["metadata"]["endpointPrefix"])
 
 
 def _trim_endpoints(path: Path, hosts: Collection[str]) -> None:
-    """Read for the first client of every session, whatever service it is for."""
+    """Trim `endpoints.json`, which every session parses for its first client."""
     book = json.loads(path.read_bytes())
     for partition in book["partitions"]:
         partition["services"] = {name: at for name, at in partition["services"].items() if name in hosts}
@@ -79,16 +77,16 @@ def _trim_service(folder: Path) -> None:
 def _drop_documentation(path: Path) -> None:
     packed = path.suffix == ".gz"
     model = json.loads(gzip.decompress(path.read_bytes()) if packed else path.read_bytes())
-    # The zip of the layer packs it again; botocore parses plain JSON sooner than packed.
+    # Store plain JSON: it loads faster, and the layer is zipped anyway.
     plain = path.with_suffix("") if packed else path
     path.unlink()
     plain.write_text(json.dumps(_undocumented(model), separators=(",", ":")))
 
 
 def _undocumented(value: Any) -> Any:
-    """The model without its prose. A shape's member may itself be named `documentation`: that is a map.
+    """Remove documentation strings, but not shape members named `documentation`.
 
-    botocore asks for the prose of `clientContextParams` when it makes a client.
+    `clientContextParams` is kept intact because botocore reads its documentation when creating a client.
     """
     if isinstance(value, dict):
         return {

@@ -1,4 +1,4 @@
-"""Who may assume a role or use a key, and only on behalf of this account."""
+"""Service principals and KMS statements with confused-deputy conditions."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 _ALWAYS_SAYS_FOR_WHOM = frozenset({"scheduler", "states"})
-"""Services whose guides tell to check `aws:SourceAccount`. Lambda's does not say that it is always sent."""
+"""Services documented to send `aws:SourceAccount`. Lambda does not guarantee it."""
 
 
 def on_our_behalf(service: str) -> iam.ServicePrincipal:
-    """The principal of an AWS service, as long as it works for a resource of this account.
+    """Create a service principal restricted to this account by `aws:SourceAccount`.
 
-    Where a service may leave the account out, a role that it assumes still opens for it: Lambda passes on
-    no role of another account's anyway.
+    Services that may omit the key get `StringEqualsIfExists`. This is safe for Lambda, which cannot use an
+    execution role from another account.
     """
     check = "StringEquals" if service in _ALWAYS_SAYS_FOR_WHOM else "StringEqualsIfExists"
     return iam.ServicePrincipal(
@@ -22,13 +22,20 @@ def on_our_behalf(service: str) -> iam.ServicePrincipal:
 
 
 def through(*services: str, region: str = cdk.Aws.REGION) -> dict[str, dict[str, list[str]]]:
-    """The condition that a KMS key is used by these services for us, and not by us directly."""
+    """Build a `kms:ViaService` condition that allows key use only through these services."""
     where = [f"{service}.{region}.{cdk.Aws.URL_SUFFIX}" for service in services]
     return {"StringEquals": {"kms:ViaService": where}}
 
 
 def with_key(key: str, *services: str, write: bool = True, sid: str | None = None) -> iam.PolicyStatement:
-    """Using a key (an ARN) in its own region through these services; reading only where `write` is false."""
+    """Build a statement that allows using a KMS key through the given services.
+
+    Args:
+        key: Key ARN, which also determines the region.
+        *services: Service names such as `s3`.
+        write: Allow `kms:GenerateDataKey` in addition to `kms:Decrypt`.
+        sid: Statement id.
+    """
     region = cdk.Aws.REGION if cdk.Token.is_unresolved(key) else key.split(":")[3]
     return iam.PolicyStatement(
         sid=sid,

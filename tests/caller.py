@@ -1,4 +1,4 @@
-"""Who asks AWS in a test, and what the command line leaves behind when it runs in the test's own process."""
+"""Helpers for fake AWS credentials and for running the CLI in the test process."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import pytest
 
 
 def from_nowhere(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> None:
-    """Credentials that only an emulator takes, and no setting of whoever runs the tests."""
+    """Replace all AWS and cdkd environment variables with emulator credentials."""
     for name in [name for name in os.environ if name.startswith(("AWS_", "CDKD_"))]:
         monkeypatch.delenv(name)
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
@@ -27,7 +27,7 @@ def from_nowhere(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Done:
-    """What a run of the command line left behind."""
+    """The exit status and output of a CLI run."""
 
     status: int
     out: str
@@ -43,14 +43,14 @@ class Done:
 
 
 def command_line(capsys: pytest.CaptureFixture[str], *arguments: str) -> Done:
-    """Run it."""
+    """Run the CLI and capture its output with `capsys`."""
     status = _run(arguments)
     captured = capsys.readouterr()
     return Done(status=status, out=captured.out, err=captured.err)
 
 
 def command_line_of_a_story(*arguments: str) -> Done:
-    """Run it where no single test captures what is printed."""
+    """Run the CLI and capture its output, for fixtures that outlive a single test."""
     out, err = io.BytesIO(), io.BytesIO()
     with (
         redirect_stdout(io.TextIOWrapper(out, "utf-8", write_through=True)),
@@ -61,7 +61,7 @@ def command_line_of_a_story(*arguments: str) -> Done:
 
 
 def _run(arguments: Sequence[str]) -> int:
-    from driftwarden.cli.main import main  # most tests of AWS's answers do without
+    from driftwarden.cli.main import main  # Imported lazily: most tests do not need the CLI.
 
     with pytest.raises(SystemExit) as ended:
         main(arguments)

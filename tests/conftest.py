@@ -1,4 +1,4 @@
-"""What every test may use."""
+"""Fixtures and settings for all tests."""
 
 from __future__ import annotations
 
@@ -39,9 +39,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_finish() -> None:
-    """Thousands of tests and all service models stay to the end: a quarter of the time went into looking
-    through them for garbage, again and again.
-    """
+    """Exclude long-lived objects from garbage collection, which saves a quarter of the run time."""
     if "moto" in sys.modules:
         emulate_sooner()
     gc.collect()
@@ -56,9 +54,7 @@ REAL_ENDPOINTS = frozenset({"e2e", "faults", "benchmarks"})
 def nobody_waits_for_an_emulator_in_process(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Clients repeat what failed as often as ever, and scans ask no service for room in its quota: only a
-    real endpoint needs that time.
-    """
+    """Skip backoff and rate limit delays in tests that use an in-process emulator."""
     if not REAL_ENDPOINTS & {*request.path.parts}:
         hasty = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
         monkeypatch.setattr(botocore.endpoint, "time", hasty)
@@ -67,7 +63,7 @@ def nobody_waits_for_an_emulator_in_process(
 
 
 def unescaped(text: str) -> Iterator[str]:
-    """The text without each one way to escape characters."""
+    """Yield the text with HTML, URL and JSON escapes removed, one kind at a time."""
     yield html.unescape(text)
     yield unquote_plus(text)
     if "\\" in text:
@@ -76,9 +72,7 @@ def unescaped(text: str) -> Iterator[str]:
 
 @lru_cache(maxsize=2**18)
 def from_base64(run: str) -> tuple[str, ...]:
-    """What can be read in a run of letters, wherever in it the encoded text begins. The same words come again
-    in every output and in each of its decodings.
-    """
+    """Return the readable base64 decodings of `run` at each of the four alignments."""
     found = []
     for start in range(4):
         standard = run[start:].replace("-", "+").replace("_", "/")
@@ -91,7 +85,7 @@ def from_base64(run: str) -> tuple[str, ...]:
 
 
 def decoded(text: str) -> set[str]:
-    """The text, and whatever some decodings in a row make of it."""
+    """Return the text and its decodings, nested up to `DEPTH` levels."""
     seen, latest, runs = {text}, {text}, set[str]()
     for _ in range(DEPTH):
         new = {run for old in latest for run in BASE64_RUN.findall(old)} - runs

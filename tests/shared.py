@@ -1,4 +1,4 @@
-"""What takes long to make is made once for all processes of a test run."""
+"""Share expensive fixtures between pytest-xdist workers."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from _pytest.assertion import rewrite
 
 
 def made_once(factory: pytest.TempPathFactory, name: str, make: Callable[[Path], object]) -> Path:
-    """A folder that `make` fills, called by whichever process needs it first; the others wait meanwhile."""
+    """Return a folder that the first worker fills by calling `make`, while the others wait."""
     own = factory.getbasetemp()
     place = own.parent if "PYTEST_XDIST_WORKER" in os.environ else own
     folder, made = place / name, place / f"{name}-is-made"

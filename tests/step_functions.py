@@ -1,4 +1,4 @@
-"""Step Functions and CloudTrail as the approval gate asks them, moved on by tests in the machines' place."""
+"""Fakes of the Step Functions and CloudTrail APIs that the approval gate calls."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ MACHINES: Final = {
     f"{name}_ARN": executions.replace(":execution:", ":stateMachine:")
     for name, executions in {"REVERT": REVERT, "RUN": RUN, "DECIDE": DECIDE}.items()
 }
-"""The environment variables by which the functions of the gate know the machines."""
+"""Environment variables with the state machine ARNs."""
 NOW: Final = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
 LATER: Final = datetime(2999, 1, 1, tzinfo=UTC)
 
 
 class Missing(Exception):
-    """Step Functions' answer is an error with this code."""
+    """A Step Functions error. The message is the error code."""
 
     def told_by(self, client: Any, operation: str) -> Exception:
-        """The error as a client raises it."""
+        """Convert to the exception that the client would raise."""
         code = str(self)
         told = {"Error": {"Code": code, "Message": "gone"}}
         error: Exception = client.exceptions.from_code(code)(told, operation)
@@ -30,7 +30,7 @@ class Missing(Exception):
 
 
 class StepFunctions:
-    """Executions as Step Functions describes them, moved on by the tests in the place of the machines."""
+    """In-memory executions that tests advance manually."""
 
     def __init__(self) -> None:
         self.executions: dict[str, dict[str, Any]] = {}
@@ -38,7 +38,7 @@ class StepFunctions:
         self.used: list[str] = []
 
     def start(self, execution: str, given: dict[str, Any]) -> str:
-        """A new execution; one that is there stays as it is."""
+        """Start an execution unless it already exists."""
         machine, _, name = execution.replace(":execution:", ":stateMachine:").rpartition(":")
         made = {"executionArn": execution, "stateMachineArn": machine, "name": name, "status": "RUNNING"}
         known = {**made, "startDate": NOW, "input": json.dumps(given), "events": []}
@@ -46,7 +46,7 @@ class StepFunctions:
         return execution
 
     def enter(self, execution: str, name: str, at: datetime = NOW, **more: Any) -> dict[str, Any]:
-        """Let an execution enter a state; what it carries along grows by `more`."""
+        """Enter a state, adding `extra` to the execution's data."""
         found = self.executions[execution]
         given = {**self.carried(execution), **more}
         details = {"name": name, "input": json.dumps(given)}
@@ -55,18 +55,18 @@ class StepFunctions:
         return given
 
     def carried(self, execution: str) -> dict[str, Any]:
-        """What an execution carries along."""
+        """Return the input of the execution's current state."""
         found = self.executions[execution]
         last = found["events"][-1]["stateEnteredEventDetails"] if found["events"] else found
         carried: dict[str, Any] = json.loads(last["input"])
         return carried
 
     def end(self, execution: str, status: str, **more: Any) -> None:
-        """Let an execution end."""
+        """End an execution with the given status."""
         self.executions[execution].update(status=status, **more)
 
     def answer(self, operation: str, arguments: dict[str, Any]) -> Any:
-        """The answer to a call; None for a call of another service."""
+        """Return the response to an API call, or None if the operation is not faked."""
         if operation == "SendTaskSuccess":
             return self._woken(arguments["taskToken"], json.loads(arguments["output"]))
         if operation not in ("DescribeExecution", "GetExecutionHistory"):
@@ -89,6 +89,6 @@ class StepFunctions:
 
 
 def recorded(execution: str, user: str) -> str:
-    """An event of CloudTrail: who started an execution."""
+    """Return a CloudTrail StartExecution event by `user`, as JSON."""
     who = {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"}
     return json.dumps({"responseElements": {"executionArn": execution}, "userIdentity": who})

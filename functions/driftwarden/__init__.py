@@ -1,4 +1,4 @@
-"""Driftwarden: finds every change made to the live resources of a stack behind its recorded state."""
+"""Driftwarden detects drift between live AWS resources and cdkd state."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["__version__", "read_back"]
 
 
 def __getattr__(name: str) -> object:
-    # Importing boto3 costs 0.2 s; whoever only wants the version or the model does not pay for it.
+    # Imported lazily because loading the AWS SDK takes 0.2 s.
     if name == "read_back":
         from driftwarden.read.api import read_back
 

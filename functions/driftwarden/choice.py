@@ -1,4 +1,4 @@
-"""What a person chose to look at, accept or push back: resources, or single paths of them."""
+"""Select resources or property paths to scan, accept or revert."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ from driftwarden.ignore import path_of
 from driftwarden.model import Change, Finding, IgnoredChange, Outcome, Path
 from driftwarden.wording.paths import dotted
 
-NOT_CHOSEN: Final = "not chosen"
+NOT_CHOSEN: Final = "not selected"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Choice:
-    """Chosen paths by logical id; a resource without any is chosen whole. An empty choice is everything."""
+    """Selected paths by logical id. No paths selects the whole resource; no ids selects all resources."""
 
     paths: Mapping[str, tuple[Path, ...]] = field(default_factory=dict)
 
     @classmethod
     def of(cls, texts: Iterable[str]) -> Choice:
-        """From `LOGICAL_ID` and `LOGICAL_ID:PATH`. Raises UsageError for a text that is neither."""
+        """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` arguments. Raises UsageError for any other form."""
         found: dict[str, tuple[Path, ...]] = {}
         whole: set[str] = set()
         for text in texts:
             name, colon, path = text.partition(":")
             if not name or (colon and not path):
-                raise UsageError(f"{text!r} chooses nothing: write LOGICAL_ID or LOGICAL_ID:PATH.")
+                raise UsageError(f"{text!r} is not a valid selector: use LOGICAL_ID or LOGICAL_ID:PATH.")
             if not colon:
                 whole.add(name)
             found[name] = (*found.get(name, ()), *([read_path(path)] if colon else []))
@@ -39,18 +39,18 @@ class Choice:
         return bool(self.paths)
 
     def takes(self, logical_id: str) -> bool:
-        """Whether anything of a resource is chosen."""
+        """Return whether any part of a resource is selected."""
         return not self.paths or logical_id in self.paths
 
     def covers(self, logical_id: str, path: Path) -> bool:
-        """Whether a difference is chosen: by its own path, or by one above it."""
+        """Return whether a path or one of its ancestors is selected."""
         if not self.paths:
             return True
         chosen = self.paths.get(logical_id)
         return chosen is not None and (not chosen or any(path[: len(one)] == one for one in chosen))
 
     def narrowed(self, finding: Finding) -> Finding:
-        """The verdict with all that was not chosen set aside: no remedy touches it."""
+        """Move a finding's unselected changes to `ignored`, so that remediation skips them."""
         aside = [
             IgnoredChange(change=change, reason=NOT_CHOSEN)
             for change in (*finding.changes, *finding.appeared)
@@ -71,7 +71,7 @@ class Choice:
         )
 
     def missed(self, findings: Iterable[Finding]) -> Iterator[str]:
-        """What was chosen by path where nothing differs, as texts, with the difference that is near it."""
+        """Yield a message for each selected path without a change, suggesting a changed ancestor."""
         for finding in findings:
             differing = [change.path for change in (*finding.changes, *finding.appeared)]
             differing += [one.change.path for one in finding.ignored]
@@ -79,7 +79,7 @@ class Choice:
                 if any(found[: len(path)] == path for found in differing):
                     continue
                 above = [dotted(found) for found in differing if path[: len(found)] == found]
-                near = f"; the difference is told as a whole at {above[0]}: choose that" if above else ""
+                near = f"; the change is reported at {above[0]}: select that path" if above else ""
                 yield f"nothing differs at {finding.logical_id}:{dotted(path)}{near}"
 
     def _kept(self, finding: Finding, changes: Iterable[Change]) -> tuple[Change, ...]:
@@ -90,8 +90,8 @@ EVERYTHING: Final = Choice()
 
 
 def read_path(text: str) -> Path:
-    """A path as reports and rule files write it. Raises UsageError."""
+    """Parse a property path in report notation. Raises UsageError if it is invalid."""
     found = path_of(text)
     if not found:
-        raise UsageError(f"The path {text!r} cannot be read; quote a step that holds dots or brackets.")
+        raise UsageError(f"The path {text!r} is invalid; quote segments that contain dots or brackets.")
     return found

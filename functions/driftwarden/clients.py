@@ -1,10 +1,4 @@
-"""AWS clients: one session, one lazy client per service, region and purpose.
-
-They are botocore's. boto3 makes the same ones, and takes a tenth longer to start for what nothing here uses:
-its resources and its file transfers.
-
-Reads and writes are configured apart: a read may be retried ten times at no risk, a write may not.
-"""
+"""AWS clients, created lazily and cached per service, region and retry policy."""
 
 from __future__ import annotations
 
@@ -26,23 +20,26 @@ if TYPE_CHECKING:
     from botocore.session import Session
 
 MAX_CONNECTIONS = 32
-"""As many as the threads that may share one client: fewer would open throw-away connections."""
+"""One per thread that may share a client; a smaller pool would discard connections."""
 
 EXTERNAL_ID = "DRIFTWARDEN_EXTERNAL_ID"
-"""The variable with the external id that roles of other accounts ask for, if they do."""
+"""Environment variable with the optional external id for sts:AssumeRole."""
 
 _ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1}
-"""By purpose. The first call of all says within seconds that nothing answers."""
+"""By client purpose. The identity call comes first, so it fails fast if AWS is unreachable."""
 _PATIENCE = {"call": 900}
-"""Seconds without an answer, where it is another than 30."""
+"""Seconds, by client purpose. The default is 30."""
 
 
 class Clients:
-    """Makes and keeps the clients of one set of credentials. Safe to share between threads.
+    """A thread-safe cache of the clients for one set of credentials.
 
-    `role_arn` is assumed once, before the first client is made; `session_policy` (JSON) takes away from what
-    it may do, and CloudTrail knows it by `session_name`. `region` is the default for calls that no stack
-    gives a region to.
+    Args:
+        region: Default region.
+        profile: AWS profile name.
+        role_arn: Role to assume before the first client is created.
+        session_policy: JSON policy that restricts the assumed role.
+        session_name: Role session name, shown in CloudTrail.
     """
 
     def __init__(
@@ -66,28 +63,28 @@ class Clients:
         self._lock = threading.RLock()
 
     def reader(self, service: str, region: str | None = None) -> Any:
-        """The client that reads `service` in `region`: standard retries, ten attempts."""
+        """Return a client for requests that are safe to retry (standard mode, ten attempts)."""
         return self._client("read", service, region or self.region)
 
     def writer(self, service: str, region: str | None = None) -> Any:
-        """The client that writes: one attempt, because the caller decides what is safe to repeat."""
+        """Return a client that never retries, for writes that may not be idempotent."""
         return self._client("write", service, region or self.region)
 
     def caller(self, service: str, region: str | None = None) -> Any:
-        """The client that waits for a function to end: one attempt, as long as Lambda lets one run."""
+        """Return a client for synchronous Lambda invocations (one attempt, 900-second timeout)."""
         return self._client("call", service, region or self.region)
 
     def hang_up(self) -> None:
-        """End the connections, and forget what was throttled.
+        """Close all connections and reset the throttle counts.
 
-        While Lambda lets a process sleep connections die, and a write is not repeated.
+        Connections can die while Lambda freezes the process, which would fail a single-attempt write.
         """
         for client in [*self._clients.values()]:
             client.close()
         self._throttled.clear()
 
     def throttled(self, service: str, operation: str, region: str) -> int:
-        """How often AWS has throttled an operation in `region`, repeated requests included."""
+        """Return the number of throttled responses for an operation, including retries."""
         return self._throttled[service, operation, region]
 
     def _watch(self, service: str, region: str, parsed_response: Any, event_name: str, **_: Any) -> None:
@@ -96,9 +93,9 @@ class Clients:
             self._throttled[service, event_name.rpartition(".")[2], region] += 1
 
     def paginator(self, service: str, operation: str, region: str | None = None) -> Any:
-        """The paginator of a reading client for a method name such as `list_role_policies`.
+        """Return the retrying client's paginator for a method such as `list_role_policies`.
 
-        Made once: the first one of a session lists botocore's whole data folder, in every thread that asks.
+        Created under a lock because a session's first paginator lists botocore's whole data directory.
         """
         key = (service, operation, region or self.region)
         found = self._paginators.get(key)
@@ -110,20 +107,20 @@ class Clients:
 
     @property
     def region(self) -> str:
-        """The default region: given, else the environment's or the profile's, else us-east-1."""
+        """The default region: the argument, then the environment or profile, then us-east-1."""
         return self._region or self._session.get_config_variable("region") or "us-east-1"
 
     @cached_property
     def account_id(self) -> str:
-        """The account of the credentials (STS GetCallerIdentity, which needs no permission)."""
+        """The caller's account id. Raises ConfigurationError if sts:GetCallerIdentity fails."""
         from botocore.exceptions import BotoCoreError, ClientError
 
         try:
             return str(self._client("identity", "sts", self.region).get_caller_identity()["Account"])
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
             raise ConfigurationError(
-                f"AWS did not say whose credentials these are ({type(error).__name__}: {error}). "
-                "Check the credentials, the profile and the endpoint, then run again."
+                f"sts:GetCallerIdentity failed ({type(error).__name__}: {error}). "
+                "Check your credentials, profile and endpoint."
             ) from error
 
     def _client(self, purpose: str, service: str, region: str) -> Any:
@@ -165,7 +162,7 @@ class Clients:
         session.set_config_variable("profile", self._profile)
         session.set_config_variable("region", self._region)
         try:
-            # The first look at the profile: one that does not exist is told here, not by the first client.
+            # Fail here, with a clear message, if the profile does not exist.
             session.get_scoped_config()
         except BotoCoreError as error:
             raise ConfigurationError(
@@ -202,14 +199,17 @@ class Clients:
 
 
 def own_clients(region: str | None = None) -> Clients:
-    """Clients with the credentials of this process: a warm Lambda function finds those of its last call."""
+    """Return the clients for the process's own credentials, cached across Lambda invocations."""
     if region not in _own:
         _own[region] = Clients(region=region)
     return _own[region]
 
 
 def hang_up_own() -> None:
-    """Before a function's work begins: nobody makes calls with them yet."""
+    """Close connections left from the previous Lambda invocation.
+
+    Call this before any thread uses the shared clients.
+    """
     for clients in _own.values():
         clients.hang_up()
 
@@ -218,7 +218,7 @@ _own: dict[str | None, Clients] = {}
 
 
 def session_name(*parts: str) -> str:
-    """What CloudTrail shows of a session: `driftwarden-revert-Shop-Queue`, in STS's alphabet and length."""
+    """Build a valid STS role session name, such as `driftwarden-revert-Shop-Queue`."""
     return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
 
 
@@ -232,9 +232,9 @@ def _config(session: Session, *, max_attempts: int, patience: int = 30) -> Confi
         max_pool_connections=MAX_CONNECTIONS,
         connect_timeout=5,
         read_timeout=patience,
-        # Whoever waits for minutes must not be taken for gone by what lies in between.
+        # Stops NAT gateways and proxies from dropping the connection during a long invocation.
         tcp_keepalive=True,
-        # One that is given is not made anew, with what each request makes use of, for every request.
+        # An explicit user agent is not rebuilt for every request.
         user_agent=session.user_agent(),
         user_agent_extra=f"driftwarden/{__version__}",
         s3={"addressing_style": "path"} if _endpoint_is_an_address() else None,
@@ -242,7 +242,7 @@ def _config(session: Session, *, max_attempts: int, patience: int = 30) -> Confi
 
 
 def _endpoint_is_an_address() -> bool:
-    """Bucket names cannot become host names in front of an IP address or localhost."""
+    """Detect an IP or localhost endpoint, where virtual-hosted S3 addressing cannot work."""
     host = urlsplit(os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL", "")).hostname
     if host is None:
         return False

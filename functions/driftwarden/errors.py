@@ -1,33 +1,4 @@
-"""The one exception family. Every message says what happened, to what, and what to do about it.
-
-DriftwardenError
-├── UsageError             the command line or a caller asked for something that cannot be done
-├── ConfigurationError     a configuration file, environment variable or ignore rule is wrong
-│   └── RoleNotAssumed     another account's role does not open: none of its stacks can be looked at
-├── StateError             the recorded state cannot be used
-│   ├── StateBucketError   the bucket is missing, denied, or owned by another account
-│   ├── StateNotFound      no record under that stack name and region
-│   ├── StateUnreadable    the record is there but is not a state this tool understands
-│   ├── StateConflict      the record changed since it was read; nothing was written
-│   └── LockHeld           another deploy, accept or revert holds the stack's lock
-├── ReadError              one resource could not be read; the scan turns it into `notCompared`
-├── UpdateFailed           AWS did not take a value that was pushed back; other resources go on
-│   ├── UpdateNotSupported AWS cannot change it in place
-│   └── UpdateWithheld     it was not sent, because it would destroy a secret
-├── SecretError            a dynamic reference could not be resolved
-├── GateError              a revert request or a decision was refused; nothing was changed
-│   ├── UnknownPlan        nothing waits for a decision on that plan
-│   ├── PlanMismatch       a stored plan is not the one that its id names
-│   ├── NotInPlan          a decision names a resource that the plan does not push back
-│   ├── AlreadyDecided     the plan was decided on before
-│   ├── ApprovalExpired    the time to decide is over
-│   ├── ForgedCall         a function of the gate was not called by the execution that it was told of
-│   ├── NotAllowed         who approved may not, or is who asked
-│   ├── IdentityUnknown    CloudTrail does not say yet who asked or approved
-│   ├── NotAnswered        Step Functions did not say what a decision rests on; it can be asked again
-│   └── OutOfTime          the time of one invocation is over; the next one goes on
-└── PublishError           a report or an alert could not be delivered
-"""
+"""Driftwarden's exceptions. Every message says what failed, where, and what to do next."""
 
 from __future__ import annotations
 
@@ -36,11 +7,11 @@ from collections.abc import Iterator
 
 
 class DriftwardenError(Exception):
-    """Base of every error this package raises on purpose; its text is safe to show once redacted."""
+    """Base class of expected errors. The message is safe to show after redaction."""
 
 
 class UsageError(DriftwardenError):
-    """The request itself is wrong: unknown stack, contradictory flags, nothing to work on."""
+    """The request is invalid, such as an unknown stack or conflicting flags."""
 
 
 class ConfigurationError(DriftwardenError):
@@ -48,15 +19,15 @@ class ConfigurationError(DriftwardenError):
 
 
 class RoleNotAssumed(ConfigurationError):
-    """A role of another account does not open, or is not there."""
+    """sts:AssumeRole failed."""
 
 
 class StateError(DriftwardenError):
-    """Base of everything that goes wrong with the recorded state."""
+    """Base class of errors in reading or writing cdkd state."""
 
 
 class StateBucketError(StateError):
-    """The state bucket cannot be used: missing, access denied, or another account's."""
+    """The state bucket is missing, denies access, or belongs to another account."""
 
 
 class StateNotFound(StateError):
@@ -64,7 +35,7 @@ class StateNotFound(StateError):
 
 
 class StateUnreadable(StateError):
-    """The state record exists but cannot be understood."""
+    """The state file exists but is invalid or unsupported."""
 
 
 class StateConflict(StateError):
@@ -72,7 +43,7 @@ class StateConflict(StateError):
 
 
 class LockHeld(StateError):
-    """The stack's lock is held by somebody else."""
+    """Another deploy, accept or revert holds the stack's lock."""
 
 
 class ReadError(DriftwardenError):
@@ -90,7 +61,7 @@ class ReadError(DriftwardenError):
 
 
 class UpdateFailed(DriftwardenError):
-    """A write to a live resource failed, or got no answer. `operation` is `service:Operation`."""
+    """A write to a resource failed or got no response. `operation` is `service:Operation`."""
 
     def __init__(self, message: str, *, operation: str = "", code: str = "") -> None:
         super().__init__(message)
@@ -99,11 +70,11 @@ class UpdateFailed(DriftwardenError):
 
 
 class UpdateNotSupported(UpdateFailed):
-    """AWS offers no update in place; only a replacement would do."""
+    """The change requires replacing the resource."""
 
 
 class UpdateWithheld(UpdateFailed):
-    """A request was not made: it would have written a mask or a reference where a value belongs."""
+    """A write was blocked because it contained a secret mask or an unresolved reference."""
 
 
 class SecretError(DriftwardenError):
@@ -119,49 +90,51 @@ class GateError(DriftwardenError):
 
 
 class UnknownPlan(GateError):
-    """Nothing waits for a decision on the plan."""
+    """No approval is pending for the plan."""
 
 
 class PlanMismatch(GateError):
-    """A stored plan is not the one that its id names, or not of the stack it is used for."""
+    """A stored plan does not match its id or belongs to a different stack."""
 
 
 class NotInPlan(GateError):
-    """A decision names a resource that the plan does not push back."""
+    """A decision names a resource that the plan does not revert."""
 
 
 class AlreadyDecided(GateError):
-    """The plan was decided on before."""
+    """The plan has already been approved or rejected."""
 
 
 class ApprovalExpired(GateError):
-    """The time to decide is over."""
+    """The approval deadline has passed."""
 
 
 class ForgedCall(GateError):
-    """Step Functions does not confirm what a function of the gate was told."""
+    """An approval function's input does not match a Step Functions execution."""
 
 
 class NotAllowed(GateError):
-    """Who approved may not, or is the person who asked."""
+    """The approver is not authorised, or is also the requester."""
 
 
 class IdentityUnknown(GateError):
-    """CloudTrail does not say, or not yet, who started an execution."""
+    """CloudTrail has no record yet of who started an execution."""
 
 
 class NotAnswered(GateError):
-    """Step Functions could not be asked; nothing was done, and the call can be repeated."""
+    """A Step Functions request failed. Nothing was changed, so it is safe to retry."""
 
 
 class OutOfTime(GateError):
-    """An invocation has no time left for another resource; what it finished is on record."""
+    """The invocation has no time for another resource. Progress is saved for the next one."""
 
 
 def in_words(error: BaseException) -> str:
-    """What may be printed of any error, once redacted: the text of this package's own, else class and place.
+    """Describe an error in a form that is safe to print after redaction.
 
-    The text of a foreign error may quote anything: a key, a request, a whole answer of AWS.
+    Returns:
+        The message of a DriftwardenError. For other errors, only `ClassName at module:line`, because their
+        messages may quote secrets.
     """
     if isinstance(error, DriftwardenError):
         return str(error)
@@ -171,19 +144,25 @@ def in_words(error: BaseException) -> str:
 
 
 def noted(log: logging.Logger, what: str, error: BaseException) -> str:
-    """Leave a trace of a fault of this package in the log, and answer what `in_words` says of it.
+    """Log the stack locations of an unexpected error and its causes, without any values.
 
-    The trace names the places that the error and its causes went through, and no value.
+    Args:
+        log: Logger to write to, at INFO level.
+        message: What failed; prefixes each line.
+        error: The exception.
+
+    Returns:
+        The result of `summarize_error`.
     """
     cause: BaseException | None = error
     while cause is not None:
-        log.info("%s: %s, by way of %s", what, in_words(cause), ", ".join(_places(cause)) or "nowhere")
+        log.info("%s: %s, call stack: %s", what, in_words(cause), ", ".join(_places(cause)) or "none")
         cause = cause.__cause__ or (None if cause.__suppress_context__ else cause.__context__)
     return in_words(error)
 
 
 def _places(error: BaseException) -> Iterator[str]:
-    """`module:line` of each frame, innermost last."""
+    """Yield `module:line` for each frame, innermost last."""
     trace = error.__traceback__
     while trace is not None:
         yield f"{trace.tb_frame.f_globals.get('__name__')}:{trace.tb_lineno}"

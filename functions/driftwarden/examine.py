@@ -1,4 +1,4 @@
-"""The verdict on one resource: read it, resolve its baseline, compare, conceal what no report may show."""
+"""Scan one resource: resolve its baseline, read it, compare, and mask secrets."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ Undeclared: TypeAlias = Literal["report", "drift", "ignore"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Examination:
-    """A verdict with what it was made of, secrets included: for deciding on a remedy, in memory only.
+    """A finding with the data behind it, for remediation. Contains secrets: never store it.
 
-    Where nothing was compared there is no `bound` and no `live`. `reading` holds AWS's answers.
+    `resolved_baseline`, `live` and `read_context` are None if nothing was compared.
     """
 
     record: Record
@@ -49,11 +49,11 @@ class Examination:
     live: Properties | None = field(default=None, repr=False)
     reading: Reading | None = field(default=None, repr=False)
     secondhand: bool = False
-    """Whether it rests on what AWS was not asked for this resource alone."""
+    """Whether the result relies on prefetched or inferred responses."""
 
     @property
     def shows_no_change(self) -> bool:
-        """Whether AWS answered everything that was recorded, and nothing else than that."""
+        """Whether AWS returned every recorded value unchanged, and no undeclared ones."""
         found = self.finding
         said = found.changes or found.appeared or found.unanswered
         return self.bound is not None and found.cause is self.bound.cause and not said
@@ -61,9 +61,9 @@ class Examination:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Examiner:
-    """Reads and compares the resources of one stack. Safe to share between threads.
+    """Reads and compares the resources of one stack. Thread-safe.
 
-    `undeclared`: what becomes of values that came up where neither template nor capture had any.
+    `undeclared` sets how to treat values added outside the template.
     """
 
     state: StackState
@@ -73,15 +73,20 @@ class Examiner:
     undeclared: Undeclared
 
     def examine(self, record: Record, told: Told | None = None) -> Finding:
-        """The verdict on one resource. A fault in reading or comparing it stays with it.
-
-        `told`: what batches said of it. That is believed where it shows no change, and so is what one answer
-        shows of others; without, AWS is asked for everything.
-        """
+        """Scan a resource like `scan_resource`, but return only the finding."""
         return self.look_into(record, told).finding
 
     def look_into(self, record: Record, told: Told | None = None) -> Examination:
-        """The same, with everything that the verdict was made of."""
+        """Read a resource and compare it with its baseline.
+
+        Args:
+            record: The resource's state.
+            prefetched: Batch responses, trusted only if they show no change. If None, every call is sent
+                directly.
+
+        Returns:
+            The finding and the data behind it. Any exception becomes a `notCompared` finding.
+        """
         try:
             examination = self._examine(record, told)
         except Exception as error:
@@ -89,7 +94,7 @@ class Examiner:
             finding = _not_compared(
                 record,
                 Cause.READ_FAILED,
-                f"the comparison failed, a fault of driftwarden itself ({fault}); report it if it stays",
+                f"the comparison failed with an internal error ({fault}); report a bug if this persists",
             )
             examination = Examination(record=record, finding=finding)
         outcome = examination.finding.outcome
@@ -145,7 +150,7 @@ class Examiner:
         return Examination(record=record, finding=finding, bound=bound, live=live, reading=reading)
 
     def compare(self, record: Record, baseline: Properties, live: Properties) -> Comparison:
-        """What differs, with undeclared values where this scan wants them."""
+        """Compare properties, treating undeclared values according to `undeclared`."""
         found = compare(record, baseline, live, self.context)
         if self.undeclared == "drift":
             return Comparison(changes=(*found.changes, *found.appeared))
@@ -153,12 +158,12 @@ class Examiner:
 
 
 def _incomplete(bound: Bound, live: Properties) -> tuple[Cause | None, str]:
-    """Why a comparison does not cover the whole resource. A refusal outranks the rest: somebody can act."""
+    """Return the cause and reason of an incomplete comparison. A denial wins because it is fixable."""
     untold = [dotted(path) for path in _untold(live, ())]
     if not untold:
         return bound.cause, bound.reason
     said = (
-        f"AWS holds {', '.join(untold)} and does not tell it to the caller; grant what reading it takes, "
+        f"AWS withheld {', '.join(untold)}; grant the permission needed to read it, "
         "such as kms:Decrypt on the key that encrypts it"
     )
     return Cause.REFUSED, "; ".join(filter(None, (bound.reason, said)))

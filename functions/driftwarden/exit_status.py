@@ -1,4 +1,4 @@
-"""The exit status of a detection, in one place for the command line, the scanner and the alert."""
+"""Exit codes of drift detection, shared by the CLI, the scanner and alerts."""
 
 from __future__ import annotations
 
@@ -9,15 +9,20 @@ from driftwarden.model import Cause, Finding, Level, Outcome, StackReport
 
 CLEAN: Final = 0
 DRIFTED: Final = 1
-"""Something drifted or is gone; a crash has the same status."""
+"""A resource drifted or was deleted. A crash exits with the same code."""
 INCOMPLETE: Final = 2
-"""Nothing drifted as far as anybody looked, and something that could have been compared was not."""
+"""No drift was found, but a supported resource could not be compared."""
 
 
 def detection_status(reports: Iterable[StackReport], fail_on: Level | None = None) -> int:
-    """The status of a whole run. A reference that nobody resolves is permanent, so it never counts.
+    """Compute the exit code of a scan.
 
-    With `fail_on` drift below that level does not count, and whatever came up undeclared at that level does.
+    Args:
+        reports: The stack reports.
+        fail_on: If set, only findings of at least this severity count as drift, including undeclared values.
+
+    Returns:
+        CLEAN, DRIFTED or INCOMPLETE. Unresolved tokens are permanent, so they never cause INCOMPLETE.
     """
     incomplete = False
     for report in reports:
@@ -29,7 +34,7 @@ def detection_status(reports: Iterable[StackReport], fail_on: Level | None = Non
 
 
 def joint_status(*statuses: int) -> int:
-    """The status of several detections as that of one: drift outranks what was not compared."""
+    """Combine exit codes; DRIFTED takes precedence over INCOMPLETE."""
     return next((status for status in (DRIFTED, INCOMPLETE) if status in statuses), CLEAN)
 
 
@@ -37,14 +42,14 @@ def _counts(finding: Finding, fail_on: Level | None) -> bool:
     drifted = finding.outcome in (Outcome.DRIFTED, Outcome.DELETED)
     if fail_on is None:
         return drifted
-    # What nobody judged counts: it must not pass a gate unseen.
+    # Unclassified drift counts, so that it cannot slip through a CI check.
     return finding.level.reaches(fail_on) if finding.level else drifted
 
 
 def uncompared_cause(finding: Finding) -> Cause | None:
-    """Why `finding` was not wholly compared; None when it was.
+    """Return why a resource was not fully compared, or None if it was.
 
-    A verdict of "not compared" that names no cause counts as a failed read: it must not look clean.
+    A `notCompared` finding without a cause counts as a failed read, so it never looks clean.
     """
     if finding.cause is None and finding.outcome is Outcome.NOT_COMPARED:
         return Cause.READ_FAILED

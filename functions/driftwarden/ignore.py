@@ -1,20 +1,20 @@
-"""Rules of a team's own: which differences it accepts for a while, and how bad others are to it.
+"""User-defined rules that ignore changes or override their severity.
 
-A rule file is TOML, one table a rule:
+A rule file is TOML, with one table per rule:
 
     [[ignore]]
-    stack = "Shop-*"                        # optional; `*` and `?` stand for any text and any character
-    logical_id = "Cache"                    # or type = "AWS::ElastiCache::*"; at least one of the two
-    path = 'Parameters."rds.force_ssl"'     # and everything below it; `*` is any one step, quotes keep dots
+    stack = "Shop-*"                        # optional; supports the wildcards `*` and `?`
+    logical_id = "Cache"                    # or type = "AWS::ElastiCache::*"; at least one is required
+    path = 'Parameters."rds.force_ssl"'     # includes nested paths; `*` matches one segment
     reason = "tuned during the migration"
     owner = "team-data"                     # optional
-    expires = 2026-03-31                    # optional; the last day on which the rule does anything
+    expires = 2026-03-31                    # optional; the last day on which the rule applies
 
     [[severity]]
     type = "AWS::SQS::Queue"                # stack, logical_id, type and path as above; each is optional
-    rule = "D-QUEUE"                        # optional; only what this rule of Driftwarden's judged
-    level = "critical"                      # what a match is instead: critical, high, medium or low
-    reason = "orders are in there"
+    rule = "D-QUEUE"                        # optional; only changes classified by this built-in rule
+    level = "critical"                      # the new severity: critical, high, medium or low
+    reason = "contains customer orders"
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ STEP = regex(r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileRule:
-    """One rule of a file. `number` counts from 1 within its kind, `line` is where its table starts."""
+    """A rule from a file. `number` is 1-based within its kind; `line` is the line of its table header."""
 
     number: int
     line: int
@@ -53,7 +53,7 @@ class FileRule:
     expires: date | None = None
 
     def concerns(self, stack: str, finding: Finding) -> bool:
-        """Whether the rule speaks of this resource."""
+        """Return whether the stack, logical id and type patterns all match."""
         return (
             fnmatchcase(stack, self.stack)
             and fnmatchcase(finding.logical_id, self.logical_id)
@@ -61,7 +61,7 @@ class FileRule:
         )
 
     def covers(self, path: Path) -> bool:
-        """Whether a change at this path is the rule's: the path itself or anything below, step by step."""
+        """Return whether `path` matches the rule's path or is nested in it."""
         return len(path) >= len(self.path) and all(
             wanted in ("*", step) for wanted, step in zip(self.path, path, strict=False)
         )
@@ -72,7 +72,7 @@ class FileRule:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IgnoreRule(FileRule):
-    """Hides differences."""
+    """A rule that ignores matching changes."""
 
     def __str__(self) -> str:
         return f"ignore rule {self.number} (line {self.line}: {self.reason})"
@@ -80,7 +80,7 @@ class IgnoreRule(FileRule):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SeverityRule(FileRule):
-    """Says how bad differences are. `rule`: only those that a rule of this id judged; empty for any."""
+    """A severity override. If `rule` is set, it applies only to changes classified by that rule id."""
 
     level: Level
     rule: str = ""
@@ -90,8 +90,12 @@ class SeverityRule(FileRule):
 
 
 def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, ...]:
-    """The rules of a file. Raises ConfigurationError that names the file, the rule and the line."""
-    # Only here: most deployments have no such file.
+    """Parse a TOML rule file. `source` names the file in error messages.
+
+    Raises:
+        ConfigurationError: The file is invalid. The message names the rule and line.
+    """
+    # Imported lazily, because most deployments have no rule file.
     import tomllib
 
     try:
@@ -110,7 +114,7 @@ def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, .
 
 def _rules_of(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iterator[FileRule]:
     if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
-        raise ConfigurationError(f"{source}: write each rule as a table of its own, under [[{kind}]]")
+        raise ConfigurationError(f"{source}: write each rule as a separate table under [[{kind}]]")
     header = re.compile(rf"^\s*\[\[\s*{kind}\s*\]\]")
     starts = [number for number, line in enumerate(lines) if header.match(line)][: len(tables)]
     starts += [0] * (len(tables) - len(starts))
@@ -124,29 +128,33 @@ def _rules_of(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iter
 
 
 class RuleUse:
-    """Which rules found something, where one run makes several scans that cannot tell alone."""
+    """Tracks which ignore rules matched across the scans of one run."""
 
     def __init__(self) -> None:
         self._of_use: dict[IgnoreRule, bool] = {}
 
     def note(self, rule: IgnoreRule, *, found: bool) -> None:
-        """A scan of stacks that the rule speaks of is over."""
+        """Record whether a rule matched in a scan of stacks that it applies to."""
         self._of_use[rule] = found or self._of_use.get(rule, False)
 
     def idle(self) -> list[str]:
-        """What to say about the rules that found nothing in any scan."""
+        """Return a warning for each rule that matched in no scan."""
         return [_idle(rule) for rule, found in self._of_use.items() if not found]
 
 
 def apply_rules(
     reports: Sequence[StackReport], file_rules: Sequence[FileRule], today: date, use: RuleUse | None = None
 ) -> tuple[StackReport, ...]:
-    """Move what the rules cover into `ignored`, with each rule's reason.
+    """Move the changes that ignore rules match to each finding's `ignored`.
 
-    A resource with nothing left to report is clean (or not compared, if that is what else is true of it).
-    An expired rule hides nothing; where it would have, the report's warnings say so. A rule that speaks of
-    one of these stacks and found nothing in any of them is named in the warnings of the first such stack, or
-    told to `use` where there are more scans.
+    A resource with no changes left becomes clean, or not compared if its comparison was incomplete.
+
+    Args:
+        reports: Reports to filter.
+        file_rules: Parsed rules. Severity rules are skipped.
+        today: Date for expiry checks. A matching expired rule only adds a warning.
+        usage: Collects matches across scans. Without it, an unused rule adds a warning to the first report
+            that it applies to.
     """
     rules = [rule for rule in file_rules if isinstance(rule, IgnoreRule)]
     used: set[int] = set()
@@ -163,7 +171,7 @@ def apply_rules(
 
 
 def _idle(rule: IgnoreRule) -> str:
-    return f"{rule} matches nothing that was found{_ask(rule, 'remove it, if unneeded')}"
+    return f"{rule} matches nothing in this scan{_ask(rule, 'remove it, if unneeded')}"
 
 
 def _under_rules(
@@ -179,7 +187,7 @@ def _under_rules(
                 continue
             used.add(rule.number)
             if rule.has_expired(today):
-                over = f"{rule} expired on {rule.expires} and hides nothing any more"
+                over = f"{rule} expired on {rule.expires} and no longer applies"
                 warnings[over + _ask(rule, "renew or remove it")] = None
             else:
                 hiding.append(rule)
@@ -211,7 +219,7 @@ def _sorted_out(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
 
 @dataclass(frozen=True, slots=True)
 class _Table:
-    """One table of the file, with where it stands for the error messages."""
+    """One TOML table, with its position for error messages."""
 
     source: str
     number: int
@@ -223,13 +231,13 @@ class _Table:
     def rule(self) -> IgnoreRule:
         self._check(KEYS)
         if "logical_id" not in self.table and "type" not in self.table:
-            raise self._error("say which resources it means: logical_id or type", "")
+            raise self._error("logical_id or type is required", "")
         return IgnoreRule(**self._common(), path=self._path())
 
     def severity(self) -> SeverityRule:
         self._check(SEVERITY_KEYS)
         if not {"logical_id", "type", "path", "rule"} & set(self.table):
-            raise self._error("say what it means: logical_id, type, path or rule", "")
+            raise self._error("one of logical_id, type, path or rule is required", "")
         level = self._text("level")
         if level not in tuple(Level):
             raise self._error(f"level must be one of {', '.join(Level)}", "level")
@@ -241,7 +249,7 @@ class _Table:
     def _check(self, known: Sequence[str]) -> None:
         for key in self.table:
             if key not in known:
-                raise self._error(f"unknown key {key!r}; known are {', '.join(known)}", key)
+                raise self._error(f"unknown key {key!r}; valid keys are {', '.join(known)}", key)
 
     def _common(self) -> dict[str, Any]:
         return {
@@ -258,13 +266,13 @@ class _Table:
     def _text(self, key: str, default: str | None = None) -> str:
         value = self.table.get(key, default)
         if not isinstance(value, str) or (not value.strip() and default is None):
-            raise self._error(f"{key} must be a text that is not empty", key)
+            raise self._error(f"{key} must be a non-empty string", key)
         return value
 
     def _reason(self) -> str:
         text = self._text("reason")
         if not says_something(text):
-            raise self._error("reason says nothing; write why the difference is meant to be there", "reason")
+            raise self._error("reason is not meaningful; explain why the difference is expected", "reason")
         return text
 
     def _path(self) -> Path:
@@ -272,7 +280,7 @@ class _Table:
         steps = path_of(text)
         if not steps:
             raise self._error(
-                f"the path {text!r} cannot be read; quote a step that holds dots or brackets", "path"
+                f"the path {text!r} is invalid; quote segments that contain dots or brackets", "path"
             )
         return steps
 
@@ -293,7 +301,7 @@ class _Table:
 
 
 def path_of(text: str) -> Path:
-    """The steps of a path as people write it; none where it cannot be read."""
+    """Split a path such as `Rules[0]."a.b"` into segments. Return () if it is invalid."""
     steps: list[str | int] = []
     position = 0
     for match in STEP.finditer(text):
@@ -312,7 +320,7 @@ def _unquoted(text: str) -> str:
 
 
 def _line_of(lines: Sequence[str], start: int, end: int, key: str) -> int:
-    """The line, from 1, on which a key is set; the first one of its table when it is not."""
+    """Return the 1-based line that sets `key`, or the table's first line."""
     pattern = re.compile(rf"""^\s*\[*["']?{re.escape(key)}["']?\s*(=|\]|\.)""")
     found = (number for number in range(start, end) if pattern.match(lines[number]))
     return next(found, start) + 1

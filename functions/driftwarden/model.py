@@ -1,4 +1,4 @@
-"""Values that flow through the pipeline: state -> read -> compare -> report. All frozen."""
+"""Immutable values passed through the pipeline: state -> read -> compare -> report."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from typing import Any, Final, TypeAlias
 from driftwarden.frozen import dataclass
 
 Path: TypeAlias = tuple[str | int, ...]
-"""Where a value stands inside a resource's properties: map keys and list positions, never dotted text."""
+"""A property path, as map keys and list indexes."""
 
 Properties: TypeAlias = Mapping[str, Any]
 
 
 class Marker(Enum):
-    """Values that no JSON document can hold."""
+    """Sentinels that are distinct from every JSON value."""
 
     ABSENT = "absent"
     UNKNOWN = "unknown"
@@ -26,12 +26,10 @@ class Marker(Enum):
 
 
 ABSENT: Final = Marker.ABSENT
-"""There is no value at this place."""
+"""The property has no value."""
 
 UNKNOWN: Final = Marker.UNKNOWN
-"""A value that nobody can tell. In a baseline it equals whatever AWS holds; in a read-back it is what AWS
-holds and does not tell the caller, and equals whatever was recorded.
-"""
+"""A value that is unresolved in a baseline, or that AWS hides from the caller. Matches any value."""
 
 
 class SecretText(str):
@@ -51,7 +49,7 @@ class SecretText(str):
 
 @dataclass(frozen=True, slots=True, order=True)
 class StackRef:
-    """A stack in a region: what tells the records of one state bucket apart."""
+    """Identifies a stack within one state bucket."""
 
     name: str
     region: str
@@ -59,7 +57,7 @@ class StackRef:
 
 @dataclass(frozen=True, slots=True, order=True)
 class StackId:
-    """A stack among those of all accounts: what reports, histories, memories and metrics know it by."""
+    """Identifies a stack across accounts, in reports, histories, snapshots and metrics."""
 
     account: str
     region: str
@@ -67,13 +65,13 @@ class StackId:
 
     @classmethod
     def of(cls, ref: StackRef, account: str) -> StackId:
-        """The stack of one of an account's state records."""
+        """Qualify a stack reference with its account id."""
         return cls(account=account, region=ref.region, name=ref.name)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Record:
-    """One resource as the state records it. `dependencies` are logical ids that its deploy waits for."""
+    """One resource in cdkd state. `dependencies` are the logical ids that it depends on."""
 
     logical_id: str
     resource_type: str
@@ -88,12 +86,12 @@ class Record:
 
     @property
     def baseline(self) -> Properties:
-        """What live values are held against: what AWS reported after the deploy, else what was sent."""
+        """The expected properties: those observed after the deploy, or else the template's."""
         return self.properties if self.observed is None else self.observed
 
 
 class Outcome(StrEnum):
-    """What became of one resource; the values are the group names of the JSON report."""
+    """The scan result for a resource. Values are the group names in the JSON report."""
 
     DRIFTED = "drifted"
     DELETED = "deleted"
@@ -104,7 +102,7 @@ class Outcome(StrEnum):
 
 
 class Cause(StrEnum):
-    """Why a resource was not, or not wholly, compared."""
+    """Why a resource was not fully compared."""
 
     REFUSED = "refused"
     UNRESOLVED_TOKEN = "unresolvedToken"  # noqa: S105 - a cause, not a credential
@@ -116,7 +114,7 @@ class Cause(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnreadableRow:
-    """A row of the state's resources map that is not a resource record."""
+    """An invalid entry in the state's `resources` map."""
 
     logical_id: str
     resource_type: str
@@ -126,7 +124,7 @@ class UnreadableRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateOrigin:
-    """Which object of the state bucket a record came from."""
+    """The S3 object from which a state was loaded."""
 
     bucket: str
     key: str
@@ -137,10 +135,10 @@ class StateOrigin:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackState:
-    """One stack's recorded state, ready to scan.
+    """One stack's cdkd state.
 
-    `foreign_regions` are the other regions this stack (or an ancestor) read outputs or imports from:
-    they make a secret reference without a region ambiguous.
+    `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
+    a secret reference without a region ambiguous.
     """
 
     ref: StackRef
@@ -155,26 +153,26 @@ class StackState:
 
 @dataclass(frozen=True, slots=True)
 class Live:
-    """The resource exists; `properties` is its read-back in CloudFormation shape."""
+    """Read result: the resource exists, with `properties` in CloudFormation shape."""
 
     properties: Properties
 
 
 @dataclass(frozen=True, slots=True)
 class Gone:
-    """AWS itself says that the resource does not exist."""
+    """Read result: AWS confirmed that the resource does not exist."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unsupported:
-    """Nothing can read this resource back."""
+    """Read result: no reader supports the resource."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Unreadable:
-    """The read failed, so nothing is known. `empty_answer`: AWS answered, but without the resource in it."""
+    """Read result: the read failed. `empty_response` marks a success response without the resource."""
 
     reason: str
     operation: str = ""
@@ -187,10 +185,13 @@ ReadResult: TypeAlias = Live | Gone | Unsupported | Unreadable
 
 
 class Level(StrEnum):
-    """How bad a finding is.
+    """The severity of a finding.
 
-    `critical`: open to the world, or full control, now. `high`: a guard is off or access is wider. `medium`:
-    behaviour, availability or evidence is weaker. `low`: wording, or stricter than the template.
+    Attributes:
+        CRITICAL: Public access or full control is granted.
+        HIGH: A protection is disabled or access is broader.
+        MEDIUM: Behaviour, availability or auditing is affected.
+        LOW: The change is cosmetic or stricter than the template.
     """
 
     CRITICAL = "critical"
@@ -200,11 +201,11 @@ class Level(StrEnum):
 
     @property
     def rank(self) -> int:
-        """0 for the worst."""
+        """Sort order; 0 is the most severe."""
         return _LEVELS.index(self)
 
     def reaches(self, other: Level) -> bool:
-        """Whether this is at least as bad as `other`."""
+        """Return whether this level is at least as severe as `other`."""
         return self.rank <= other.rank
 
 
@@ -213,9 +214,9 @@ _LEVELS: Final = tuple(Level)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Severity:
-    """A judgement: how bad, why, and by which rule; `controls` are ids of Security Hub and CIS.
+    """A severity level and the rule that assigned it.
 
-    `reason` holds no value of any resource.
+    `controls` are Security Hub and CIS control ids. `reason` never contains a property value.
     """
 
     level: Level
@@ -226,7 +227,7 @@ class Severity:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """One difference. A side that holds nothing is ABSENT. A judgement on it is no part of what it is."""
+    """A difference at one path. A missing side is ABSENT; equality ignores `severity`."""
 
     path: Path
     state: Any = ABSENT
@@ -236,7 +237,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IgnoredChange:
-    """A difference that an ignore rule hides, with the rule's own reason."""
+    """A change suppressed by an ignore rule, with the rule's reason."""
 
     change: Change
     reason: str
@@ -244,7 +245,7 @@ class IgnoredChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Unanswered:
-    """A declared value that no read answers, and why."""
+    """A declared property that no read returns, and why."""
 
     path: Path
     reason: str
@@ -252,7 +253,7 @@ class Unanswered:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recalled:
-    """A value that nobody recorded, and that is not what a scan at `since` (ISO 8601, UTC) remembered."""
+    """A property outside the baseline that changed after the snapshot at `since` (ISO 8601, UTC)."""
 
     path: Path
     since: str
@@ -260,12 +261,15 @@ class Recalled:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """The verdict on one resource.
+    """The scan result for one resource.
 
-    `cause` is set for whatever was not wholly compared, a drifted resource included. `appeared` holds
-    values that the template never declared and the deploy captured empty, and that neither a sibling nor AWS
-    explains. `recalled` says which changes only memory shows. `deletion` tells how bad it is that the
-    resource is gone, `may_hide` what a change that nobody looked for could amount to.
+    Attributes:
+        cause: Set if the comparison was incomplete, even for a drifted resource.
+        appeared: Undeclared values that were empty after the deploy and that no sibling resource or AWS
+            default explains.
+        recalled: Changes detected only by comparison with a snapshot.
+        deletion: Severity of the deletion, for a deleted resource.
+        may_hide: Potential severity of drift in what was not compared.
     """
 
     logical_id: str
@@ -285,18 +289,19 @@ class Finding:
 
     @property
     def level(self) -> Level | None:
-        """The worst of what was found; None where nothing was, or nobody judged it."""
+        """The highest severity, or None if nothing was found or classified."""
         judged = [self.deletion, *(change.severity for change in (*self.changes, *self.appeared))]
         return min((one.level for one in judged if one), key=lambda level: level.rank, default=None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackReport:
-    """All verdicts on one stack, in order of logical id.
+    """The findings for one stack, sorted by logical id.
 
-    `during_deployment` says by what it is known that a deploy was under way; empty where none was.
-    `memory_lost`: what nobody recorded could not be held against the memory of it. `account`: told only where
-    there are reports on several.
+    Attributes:
+        during_deployment: Evidence that a deployment overlapped the scan, or "".
+        memory_lost: The previous snapshot could not be used.
+        account: Account id; set only when reporting on several accounts.
     """
 
     ref: StackRef

@@ -1,4 +1,4 @@
-"""The IAM actions that a scan and a revert need, derived from the declared calls and nothing else."""
+"""Derive the IAM actions for scans and reverts from the calls that resource types declare."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from driftwarden.resources.together import Batch
 from driftwarden.schema.store import schema_of
 
 MOST_CHARACTERS: Final = 2048
-"""Of a plain session policy (AWS STS API Reference, AssumeRole)."""
+"""Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""
 
 _BESIDE_TYPES: Final = (
     "cloudtrail:LookupEvents",
@@ -26,14 +26,14 @@ _BESIDE_TYPES: Final = (
     "ssm:GetParameter",
     "ssm:GetParameters",
 )
-"""What resolves references, says who made a change and tells Security Hub, where the role may."""
+"""Actions for resolving dynamic references, attributing changes and publishing to Security Hub."""
 
 
 def read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """Every IAM action that reading these CloudFormation types takes, sorted.
+    """Return the sorted IAM actions needed to read these CloudFormation types.
 
-    A type without a declaration needs `cloudformation:GetResource` and, besides, what its Cloud Control
-    handler calls with the caller's credentials.
+    An undeclared type needs `cloudformation:GetResource` plus the actions of its Cloud Control handler, which
+    uses the caller's credentials.
     """
     types = tuple(resource_types)
     actions = {action for name in through_cloud_control(types) for action in handler_reads(name)}
@@ -43,15 +43,15 @@ def read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
 
 
 def handler_reads(resource_type: str) -> tuple[str, ...]:
-    """What Cloud Control's handler for a type reads with, as far as the registry says."""
+    """Return the read handler's permissions from the type's registry schema, or () if unknown."""
     schema = schema_of(resource_type)
     return schema.reads if schema else ()
 
 
 def batch_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """The IAM actions of requests that answer for many resources of these types at once, sorted.
+    """Return the sorted additional IAM actions for batch reads of these types.
 
-    They are optional: where one is denied, every resource is read by itself, and the verdicts are the same.
+    They are optional: if one is denied, resources are read individually with the same results.
     """
     actions: set[str] = set()
     for spec in _readers(resource_types):
@@ -60,10 +60,9 @@ def batch_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
 
 
 def write_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """Every IAM action that pushing recorded values back takes beside `read_actions`, sorted.
+    """Return the sorted IAM actions that a revert needs in addition to `list_read_actions`.
 
-    Besides, a write may hand a role to a service (`iam:PassRole` on that role), and the handler of a type
-    without a declaration calls its service with the caller's credentials.
+    Excludes `iam:PassRole` and the actions that Cloud Control handlers call with the caller's credentials.
     """
     actions: set[str] = set()
     for spec in _readers(resource_types):
@@ -72,22 +71,29 @@ def write_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
 
 
 def through_cloud_control(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """The types among these that only Cloud Control can read, sorted."""
+    """Return the sorted types that only Cloud Control can read."""
     return tuple(sorted({name for name in resource_types if find(name) is None and is_read(name)}))
 
 
 def updated_by_cloud_control(resource_types: Iterable[str]) -> tuple[str, ...]:
-    """The types among these that their service reads and only Cloud Control updates, sorted."""
+    """Return the sorted types that are read through their service but updated through Cloud Control."""
     specs = {name: find(name) for name in resource_types}
     return tuple(sorted(name for name, spec in specs.items() if spec and PATCHED in spec.writes))
 
 
 def reading_session(resource_types: Iterable[str], by_cloud_control: Iterable[str] = ()) -> str:
-    """A session policy that leaves a reader's role the reads of these types: JSON, `""` where none can.
+    """Build an STS session policy that limits a read-only role to these types.
 
-    The widest services are named as a whole where the actions are too long to name: a session has no more
-    than its role, which only reads. So are those that the handlers of the types `by_cloud_control` call, who
-    may call more by now than the registry said; of some it says nothing.
+    The longest action lists are replaced by `service:*` until the policy fits. This is safe because a session
+    cannot exceed its role.
+
+    Args:
+        resource_types: CloudFormation type names.
+        by_cloud_control: Types read through Cloud Control. Their handlers' services always get a wildcard,
+            because the registry's permission lists can be outdated.
+
+    Returns:
+        The policy as JSON, or "" if it does not fit or a handler's permissions are unknown.
     """
     types, handled = tuple(resource_types), {name: handler_reads(name) for name in by_cloud_control}
     if not all(handled.values()):
@@ -110,7 +116,7 @@ def reading_session(resource_types: Iterable[str], by_cloud_control: Iterable[st
 
 
 def services_called() -> frozenset[str]:
-    """boto3's names of all services that reading and writing declared types may call."""
+    """Return the boto3 names of all services that declared types may call."""
     return frozenset(
         one.service or spec.service for spec in all_types() if spec.has_reader for one in _requests(spec)
     )

@@ -1,6 +1,6 @@
-"""What AWS says when it does not do as asked: the codes of the services, and how botocore's errors are read.
+"""AWS error codes and helpers for reading botocore errors.
 
-Any exception may be handed in, so that nobody has to load botocore to ask.
+The helpers accept any exception, so callers need not import botocore.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ THROTTLED: Final = frozenset(
         "TooManyRequestsException",
     }
 )
-"""The service was asked too often (botocore repeats the same ones)."""
+"""The request rate is too high. botocore retries these codes."""
 
 NOT_OFFERED: Final = (
     "InvalidAction",
@@ -50,31 +50,30 @@ NOT_OFFERED: Final = (
     "UnknownOperation",
     "UnknownOperationException",
 )
-"""The endpoint does not know the operation: a region that gets it later, or no endpoint of AWS."""
+"""The operation is not available in this region or on this endpoint."""
 
 NO_OBJECT: Final = frozenset({"NoSuchKey", "404"})
-"""S3 has no such object. It repeats the key in its answer: with a control character that is no XML, and only
-the status is left."""
+"""The S3 object does not exist. The code is "404" if the echoed key makes the error invalid XML."""
 
 NO_OBJECT_TO_SEE: Final = NO_OBJECT | {"AccessDenied", "403"}
-"""The same for a caller without s3:ListBucket, to whom S3 does not say which of the two it is."""
+"""Without s3:ListBucket, S3 reports a missing object as access denied."""
 
 NOT_THE_SAME: Final = frozenset({"PreconditionFailed", "ConditionalRequestConflict", "412", "409"})
-"""S3 holds another object than the one that a conditional write names, or somebody writes it just now."""
+"""An S3 conditional write failed because the object changed or is being written."""
 
 
 def code_of(error: BaseException | None) -> str:
-    """The service's error code; "" where the answer has none, or there was no answer."""
+    """Return the AWS error code, or "" if there is none."""
     return _detail(error).get("Code", "")
 
 
 def message_of(error: BaseException) -> str:
-    """What the service says beside its code; "" where it says nothing."""
+    """Return the AWS error message, or "" if there is none."""
     return _detail(error).get("Message", "").strip()
 
 
 def describe(error: BaseException) -> str:
-    """`AccessDenied: ...`, or the class and text of an error that is not an answer of AWS."""
+    """Format an AWS error as `Code: message`, and any other as `ClassName: text`."""
     if not hasattr(error, "response"):
         return f"{type(error).__name__}: {error}"
     return f"{code_of(error) or 'no code'}: {message_of(error) or 'no message'}"

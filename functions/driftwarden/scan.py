@@ -1,4 +1,4 @@
-"""The pipeline: state -> read -> compare -> report. Readable top to bottom."""
+"""The scan pipeline: state -> read -> compare -> report."""
 
 from __future__ import annotations
 
@@ -28,35 +28,35 @@ from driftwarden.severity import judged
 
 T = TypeVar("T")
 
-ONLY_A_PART: Final = "only what was chosen is told; nothing is known of the rest of the stack"
-"""The warning in the report on a choice."""
+ONLY_A_PART: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
 Progress: TypeAlias = Callable[[int, int], None]
-"""Told (finished, all) after each resource."""
+"""Called with (finished, total) after each resource."""
 
 Recall: TypeAlias = Callable[[Examiner, Sequence[Examination]], Sequence[Finding]]
-"""The verdicts on one stack, with what an earlier scan's memory adds to them."""
+"""Returns a stack's findings, extended with changes since the previous snapshot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScanSettings:
-    """How to judge what a scan finds.
+    """Options that select, filter and classify findings.
 
-    `undeclared`: what becomes of values that came up where neither template nor capture had any. `ignore`:
-    rules that accept differences for a while, or say how bad they are.
+    Attributes:
+        undeclared: How to treat values added outside the template.
+        ignore: Rules that suppress changes or override their severity.
     """
 
     undeclared: Undeclared = "report"
     ignore: tuple[FileRule, ...] = ()
     only: Choice = field(default_factory=Choice)
-    """Nothing else is read; differences beside the chosen paths are set aside as ignored."""
+    """Resources to read. Changes outside the selected paths are reported as ignored."""
     rule_use: RuleUse | None = None
-    """Told which rules found something, where this is one scan of several."""
+    """Tracks which rules matched across several scans."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackExamination:
-    """One stack's report, and the examinations behind it (none for what was not read)."""
+    """A stack's report, with the scan result of every resource that was read."""
 
     examiner: Examiner
     examinations: tuple[Examination, ...]
@@ -73,11 +73,22 @@ def scan(
     recall: Recall | None = None,
     limits: Limits | None = None,
 ) -> list[StackReport]:
-    """Compare every recorded resource of `states` with AWS; one report per state, in the same order.
+    """Compare the resources of each stack with AWS.
 
-    What cannot be read becomes `notCompared` for that resource alone. `redactor` learns the secrets that the
-    scan resolves; no report holds one. `limits`: the paces of other scans in the same
-    account. Raises ConfigurationError when the credentials do not work at all.
+    Args:
+        states: The stacks to scan.
+        clients: Clients for the stacks' account.
+        settings: Selection and ignore rules.
+        progress: Called with (finished, total) after each resource.
+        redactor: Collects the secrets that the scan resolves.
+        compare_snapshot: Adds changes since the previous snapshot.
+        rate_limiter: Shared with other scans in the same account.
+
+    Returns:
+        One redacted report per state, in order. A failed read marks only that resource as `notCompared`.
+
+    Raises:
+        ConfigurationError: The credentials do not work.
     """
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
@@ -92,7 +103,7 @@ def scan(
 
 
 def _recalled(recall: Recall, examiner: Examiner, stack: Sequence[Examination]) -> Sequence[Finding]:
-    """The verdicts with what an earlier scan's memory adds. What that shows is asked for first."""
+    """Add changes since the snapshot, confirming any prefetched ones with a direct read."""
     findings = recall(examiner, stack)
     doubts = [bool(finding.recalled) and one.secondhand for finding, one in zip(findings, stack, strict=True)]
     if not any(doubts):
@@ -111,7 +122,7 @@ def examine_all(
     progress: Progress | None = None,
     redactor: Redactor | None = None,
 ) -> list[StackExamination]:
-    """The same as `scan`, with what every verdict was made of. For remedies: it holds secrets."""
+    """Scan like `scan_stacks`, and also return the data for remediation, which contains secrets."""
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
     examiners = _examiners(states, clients, resolver, settings)
@@ -127,7 +138,7 @@ def examine_all(
 def examine_one(
     state: StackState, record: Record, clients: Clients, *, settings: ScanSettings, redactor: Redactor
 ) -> StackReport:
-    """The report on one resource of a stack, as a scan of the whole would judge it."""
+    """Return a redacted report on one resource, classified as in a full scan."""
     resolver = LiveResolver(clients, redactor)
     finding = examiner_of(state, clients, resolver, Limits(), settings).examine(record)
     (report,) = _judged([replace(state, unreadable=())], [[finding]], settings)
@@ -137,7 +148,7 @@ def examine_one(
 
 
 def unread(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
-    """The report on what nobody got to look at: none of it is compared, and `reason` says why."""
+    """Build a report that marks the selected resources as `notCompared` with `reason`."""
     findings = [
         Finding(
             logical_id=record.logical_id,
@@ -163,7 +174,7 @@ def _look(
     progress: Progress | None,
     only: Choice,
 ) -> list[list[T]]:
-    """What `look` finds for every comparable record that is chosen, by examiner."""
+    """Run `scan_one` concurrently on the selected resources; group the results by scanner."""
     readings: list[tuple[Reading, Told]] = []
     owners: list[int] = []
     for number, examiner in enumerate(examiners):
@@ -190,7 +201,7 @@ def _look(
 
 
 def _batches(readings: Iterable[tuple[Reading, Told]]) -> Mapping[int, Sequence[Job[None]]]:
-    """What is asked for many resources at once, by the `id` of what is told so."""
+    """Create the batch jobs, keyed by the `id()` of each cache that they fill."""
     found: dict[int, list[Job[None]]] = defaultdict(list)
     for fetch in fetches(readings):
         job = Job(service=fetch.service, region=fetch.access.region, calls=1, run=fetch.run)
@@ -202,7 +213,7 @@ def _batches(readings: Iterable[tuple[Reading, Told]]) -> Mapping[int, Sequence[
 def _judged(
     states: Sequence[StackState], found: Sequence[Sequence[Finding]], settings: ScanSettings
 ) -> list[StackReport]:
-    """One report per state, under the rules of the file, with a judgement on everything found."""
+    """Build one report per state, apply ignore rules and classify severity."""
     reports = [
         _report(state, (*_without_reading(state), *findings), settings.only)
         for state, findings in zip(states, found, strict=True)
@@ -249,7 +260,7 @@ def examiner_of(
     settings: ScanSettings,
     crew: Crew | None = None,
 ) -> Examiner:
-    """What reads and compares the resources of one stack."""
+    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached."""
     region = state.ref.region
     return Examiner(
         state=state,
@@ -266,7 +277,7 @@ def examiner_of(
 
 
 def under_rules(finding: Finding, state: StackState, settings: ScanSettings) -> Finding:
-    """The verdict on one resource of a stack as a report would hold it."""
+    """Apply the ignore rules and the path selection to one finding."""
     report = StackReport(ref=state.ref, findings=(finding,))
     (judged,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
     return settings.only.narrowed(judged.findings[0])
@@ -277,7 +288,7 @@ def _comparable(state: StackState, only: Choice) -> Iterable[Record]:
 
 
 def _without_reading(state: StackState) -> Iterable[Finding]:
-    """The verdicts that take no read: rows that cannot be understood, and types that nobody compares."""
+    """Yield the findings that need no read: invalid state entries and skipped types."""
     yield from map(_unreadable, state.unreadable)
     for record in state.records.values():
         if is_skipped(record.resource_type):

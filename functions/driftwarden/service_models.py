@@ -1,8 +1,7 @@
-"""botocore's descriptions of the services, found and read in less time.
+"""A faster loader for botocore's service models.
 
-It reads up to a megabyte for every client that it makes, with Python's own parser and into ordered
-dictionaries: a twentieth of what a small scan takes. Each session reads them again. Before it reads the first
-of a kind, it looks into the folders of all services, to see whether the one is there.
+By default, each session lists every service directory and parses up to 1 MB of JSON per client, about 5% of a
+small scan.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from botocore.session import Session
 
 class _Models(JSONFileLoader):  # type: ignore[misc]
     def load_file(self, file_path: str) -> Any:
-        """The content of a file that is named without its ending; None where there is none."""
+        """Load `file_path` plus `.json` or `.json.gz`; return None if neither exists."""
         plain, packed = Path(f"{file_path}.json"), Path(f"{file_path}.json.gz")
         if plain.is_file():
             return orjson.loads(plain.read_bytes())
@@ -29,7 +28,7 @@ class _Models(JSONFileLoader):  # type: ignore[misc]
 
 
 class _Described(Collection[str]):
-    """The services that have a description of a kind. To find one, only its own folder is looked into."""
+    """Services that have a model type. A membership test reads only that service's directory."""
 
     def __init__(self, loader: Loader, type_name: str) -> None:
         self._loader, self._kind = loader, type_name
@@ -48,14 +47,14 @@ class _Described(Collection[str]):
 
 
 def read_sooner(session: Session) -> Session:
-    """The session, which from now on finds descriptions by themselves, and reads them with orjson."""
+    """Install the shared orjson-based model loader and return the session."""
     session.register_component("data_loader", _loader(session.get_config_variable("data_path")))
     return session
 
 
 @cache
 def _loader(data_path: str | None) -> Loader:
-    """One for all sessions: it keeps what it read."""
+    """Return the loader whose model cache all sessions share."""
     loader = create_loader(data_path)
     loader.file_loader = _Models()
     loader.list_available_services = partial(_Described, loader)

@@ -1,4 +1,4 @@
-"""How a program starts: a cold function, and whoever types a command, waits for its imports."""
+"""Garbage collector tuning that shortens Lambda cold starts and CLI startup."""
 
 from __future__ import annotations
 
@@ -8,16 +8,15 @@ from contextlib import contextmanager
 from typing import Final
 
 _NEW_OBJECTS: Final = 20_000
-"""After so many Python looks for garbage."""
+"""Net allocations between collections."""
 
 
 @contextmanager
 def importing() -> Iterator[None]:
-    """Import a program's modules without a look for garbage, now or later.
+    """Disable garbage collection during imports, then freeze the imported objects.
 
-    Modules stay until the process ends. Python goes through all that they made again and again while it makes
-    more: a tenth of the time that a start takes. Afterwards it looks less often than by default: most of what
-    a scan makes is either kept, or gone without a look.
+    Modules live until the process exits, and traversing them takes about 10% of startup time. The threshold
+    is raised afterwards because a scan creates few reference cycles.
     """
     gc.disable()
     try:

@@ -1,8 +1,7 @@
-"""One TLS context for all clients that trust the same certificates.
+"""Share one TLS context between clients that use the same CA bundle.
 
-urllib3 reads the bundle of trusted certificates again for every new connection: some 20 ms of CPU each, most
-of what a connection costs. Here the bundle is read once. This rests on private attributes of botocore's HTTP
-session; where they are not as expected a client keeps what it has, and works as well, only slower.
+urllib3 reloads the bundle for every connection, which costs about 20 ms of CPU. Sharing relies on private
+attributes of botocore's HTTP session; if they change, clients keep their own context.
 """
 
 from __future__ import annotations
@@ -17,10 +16,11 @@ _lock: Final = threading.Lock()
 
 
 def share_context(client: Any) -> bool:
-    """Give a boto3 client, before its first request, the context of all clients that verify as it does.
+    """Attach the shared TLS context to a client, before its first request.
 
-    Answers false, and changes nothing, for a client that does not verify, that has a certificate of its own
-    or TLS settings for a proxy, and where botocore is not built as expected.
+    Returns:
+        False, leaving the client unchanged, if it disables verification, has a client certificate or proxy
+        TLS settings, or lacks the expected botocore attributes.
     """
     try:
         session = client._endpoint.http_session
@@ -41,7 +41,7 @@ def share_context(client: Any) -> bool:
 
 
 def _reading_once(context: ssl.SSLContext) -> ssl.SSLContext:
-    """The context, which from now on reads a bundle that it holds already no second time."""
+    """Make the context skip CA bundles that it has already loaded."""
     read: set[tuple[Any, ...]] = set()
     load: Callable[..., None] = context.load_verify_locations
 

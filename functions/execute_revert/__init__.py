@@ -1,1 +1,1 @@
-"""Pushes back what was approved: the only function that writes to watched resources."""
+"""Lambda function that executes approved reverts."""

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    """Push back what was approved; the answer counts what became of the resources."""
+    """Revert the approved changes and return `{"results": {status: resource count}}`."""
 
     def execute(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
         watch = Watch(
@@ -47,14 +47,14 @@ def _execute(execution: str, environment: GateEnvironment, watch: Watch) -> dict
     )
     results = execute(plan, decision)
     answer = {"results": dict(Counter(result.status.value for result in results))}
-    logger.info("executed", extra={"result": answer})
+    logger.info("Plan executed", extra={"result": answer})
     return answer
 
 
 def _approval(run: Run, plan: PlanDocument, execution: str, environment: GateEnvironment) -> Decision:
-    """The decision that was handed to the run, if an approver made it, for the resources that it names.
+    """Return the run's decision after checking that enough approvers submitted exactly this selection.
 
-    An approval of an earlier run of the same plan is none of this one.
+    Approvals of an earlier run of the same plan do not count.
     """
     decision = environment.decision_of(run)
     asked = environment.witness.described(execution, environment.run_arn)
@@ -63,16 +63,16 @@ def _approval(run: Run, plan: PlanDocument, execution: str, environment: GateEnv
         claimed = said.started >= asked.started and is_claimed(decision, said.given, by_approver=True)
         if not claimed or not is_pinned(decision, plan, said.given):
             raise ForgedCall(
-                f"The decision on plan {run.plan_id} on record is not what {said.arn} says. Nothing is done; "
-                "find out who wrote it (the bucket keeps versions)."
+                f"The stored decision on plan {run.plan_id} does not match the input of {said.arn}. "
+                "No action was taken. Check the object's version history to find who wrote it."
             )
     if len(decision.executions) < environment.approvals:
         raise ForgedCall(
-            f"The decision on plan {run.plan_id} on record has {len(decision.executions)} of "
-            f"{environment.approvals} approvals. Nothing is done; find out who wrote it (the bucket keeps "
-            "versions)."
+            f"The stored decision on plan {run.plan_id} has {len(decision.executions)} of "
+            f"{environment.approvals} approvals. No action was taken. "
+            "Check the object's version history to find who wrote it."
         )
     if environment.four_eyes:
-        # The machine has asked the recorder for it already; whoever writes takes nobody's word.
+        # Defense in depth: the Identify state has already made this check.
         environment.people.behind(asked, decision, environment.witness)
     return decision

@@ -1,4 +1,4 @@
-"""Whether the executor may begin with another resource: the run must go on, and time must be left."""
+"""Stops the executor between batches if the run was stopped or Lambda is near its timeout."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from driftwarden.frozen import dataclass
 from driftwarden.gate.witness import EXECUTING, Witness
 
 LONGEST: Final = 540_000
-"""Milliseconds that one group of resources may take: the longest wait for a service, and then some."""
+"""The longest wait for a service update, plus a margin."""
 
 
 @dataclass(slots=True, kw_only=True)
 class Watch:
-    """Called before each group of resources; `milliseconds_left` is Lambda's own clock."""
+    """Check that runs before each batch. `milliseconds_left` returns the invocation's remaining time."""
 
     witness: Witness
     execution: str
@@ -25,14 +25,16 @@ class Watch:
     begun: int = field(default=0)
 
     def __call__(self) -> None:
-        """Raises OutOfTime, and GateError once the run was stopped."""
-        # The first group is begun in any case: a plan that takes long to check must not stop for ever.
+        """Raise DeadlineExceededError if too little time is left, or GateError if the run was stopped."""
+        # Always start the first batch, so that a plan that is slow to validate still makes progress.
         if self.begun and self.milliseconds_left() < LONGEST:
-            raise OutOfTime("The time of this invocation is over; the next one goes on with what is left.")
+            raise OutOfTime("This invocation is near its timeout. The next one continues the revert.")
         self.begun += 1
         try:
             self.witness.running(self.execution, self.run_arn)
             self.witness.state(self.execution, *EXECUTING)
         except ForgedCall as error:
-            # It was confirmed when the work began, so this is no intruder but somebody who stopped the run.
-            raise GateError(f"{self.execution} was stopped, and so is the work on what was left.") from error
+            # The invocation was verified at its start, so this is a stopped run and not a forgery.
+            raise GateError(
+                f"{self.execution} was stopped. Remaining resources were not reverted."
+            ) from error

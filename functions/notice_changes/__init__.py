@@ -1,1 +1,1 @@
-"""The watcher: events about writes become scans of what was written to."""
+"""Lambda function that rescans resources after CloudTrail write events."""

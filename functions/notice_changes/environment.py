@@ -1,4 +1,4 @@
-"""The environment variables of the watcher."""
+"""Environment variables of the change event function."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from runtime.function import FunctionEnvironment
 
 
 def _document() -> str:
-    """The stacks where they are too many for the environment: a document in a layer."""
+    """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
     try:
         return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
     except ModuleNotFoundError:
@@ -20,10 +20,13 @@ def _document() -> str:
 
 
 class ChangesEnvironment(FunctionEnvironment):
-    """`watched` holds, under `{account}/{region}/{stack}`, what becomes of undeclared values there; no
-    account is the function's own.
+    """Configuration of the change event function.
 
-    `deployers` are ARN patterns, `own_roles` the ARNs of the roles that reverts write with.
+    Attributes:
+        watched: Maps `{account}/{region}/{stack}` to its `undeclared` mode. An empty account means the
+            function's own.
+        deployers: ARN patterns of the principals that run cdkd.
+        own_roles: ARNs of the roles that perform reverts.
     """
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
@@ -36,7 +39,7 @@ class ChangesEnvironment(FunctionEnvironment):
 
     @property
     def stacks(self) -> dict[StackId, Undeclared]:
-        """The watched stacks, with what becomes of undeclared values."""
+        """The `undeclared` mode of each watched stack."""
         split = ((key.split("/", 2), value) for key, value in self.watched.items())
         own = self.reports_bucket_owner
         return {StackId(account or own, region, name): value for (account, region, name), value in split}

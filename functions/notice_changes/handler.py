@@ -1,4 +1,4 @@
-"""The watcher Lambda's entry point."""
+"""Entry point of the change event function."""
 
 from __future__ import annotations
 
@@ -14,8 +14,12 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _: LambdaContext) -> dict[str, Any]:
-    """Start a scan for every stack that the messages of a batch are about; the answer counts them.
+    """Start scans for the resources that a batch of SQS messages refers to.
 
-    Raises when a scan could not be started: the queue keeps the whole batch, and to look twice is harmless.
+    Returns:
+        The counts `messages` and `scans`.
+
+    Raises:
+        PublishError: A scan could not be started. SQS redelivers the batch; duplicate scans are harmless.
     """
     return guarded(lambda: Watcher(ChangesEnvironment.load())(event))

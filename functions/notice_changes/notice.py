@@ -1,4 +1,4 @@
-"""From a batch of messages to the scans that it starts."""
+"""Starts scans for a batch of change events."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from notice_changes.requests import bodies, requests_of
 from runtime.function import logger
 
 _FRESH: Final = 300.0
-"""Seconds for which names are kept in memory: only a scan of a whole stack tells new ones."""
+"""Resource indexes change only after a full scan, so they can be cached."""
 _READERS: Final = 16
 
 _known: Final[dict[StackId, tuple[float, Names]]] = {}
 
 
 class Watcher:
-    """Starts the scans that a batch of messages calls for."""
+    """Matches SQS messages to watched resources and invokes their scanners asynchronously."""
 
     def __init__(self, environment: ChangesEnvironment) -> None:
         self._environment = environment
@@ -41,7 +41,7 @@ class Watcher:
         )
 
     def __call__(self, event: Mapping[str, Any]) -> dict[str, Any]:
-        """Handle one batch. Raises PublishError when names could not be read or a scan not be started."""
+        """Process one SQS batch. Raises PublishError if loading an index or starting a scan fails."""
         messages = list(bodies(event))
         watched = self._environment.stacks
         stacks = self._names(watched) if messages else {}
@@ -54,11 +54,11 @@ class Watcher:
             for scan in request.events(stack, watched[stack]):
                 started += self._start(stacks[stack].scanner, scan)
         answer = {"messages": len(messages), "scans": started}
-        logger.info("the changes are noticed", extra={"result": answer})
+        logger.info("Change events processed", extra={"result": answer})
         return answer
 
     def _names(self, wanted: Iterable[StackId]) -> dict[StackId, Names]:
-        """The names of the stacks that were scanned before: of another nobody knows what it is made of."""
+        """Load the resource indexes. Stacks that were never scanned have none and are omitted."""
         with ThreadPoolExecutor(_READERS) as pool:
             found = zip(wanted, pool.map(self._names_of, wanted), strict=True)
             return {stack: names for stack, names in found if names is not None}
@@ -78,17 +78,17 @@ class Watcher:
         return names
 
     def _start(self, scanner: str, scan: Mapping[str, Any]) -> int:
-        """1 for a scan that was started, 0 where its scanner is gone: nobody watches that stack any more."""
+        """Return 1 if the scan was started, or 0 if its scanner function was deleted."""
         try:
             self._clients.reader("lambda").invoke(
                 FunctionName=scanner, InvocationType="Event", Payload=json.dumps(scan).encode()
             )
         except AWS_FAILURES as error:
             if code_of(error) == "ResourceNotFoundException":
-                logger.warning("the scanner of %s is gone", scan["stack"])
+                logger.warning("The scanner function of %s no longer exists", scan["stack"])
                 return 0
             raise PublishError(
-                f"Invoke of {scanner} failed ({describe(error)}), so that changes to {scan['stack']} wait. "
+                f"Invoke of {scanner} failed ({describe(error)}), so the scan of {scan['stack']} is delayed. "
                 "Check that the watcher's role may invoke the deployment's scanners."
             ) from error
         return 1

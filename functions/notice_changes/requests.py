@@ -1,4 +1,4 @@
-"""What a batch of messages asks for: one scan a stack, of all that was written to there."""
+"""Grouping of change events into one rescan request per stack."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ from driftwarden.watching.touches import Principals, Touch, touched
 from scan_stack.event import ScanEvent, account_of
 
 MOST_TOUCHES: Final = 500
-"""Of one scan: what Lambda takes as an event. Another scan of the stack waits for the first."""
+"""Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
 
 
 @dataclass(slots=True)
 class Request:
-    """The writes to one stack since the last look, and how often looking was put off."""
+    """The pending writes to one stack, and the number of times that its scan was postponed."""
 
     touches: dict[tuple[str, bool], Touch] = field(default_factory=dict)
     postponed: int = 0
 
     def add(self, touch: Touch) -> None:
-        """The newest write to a resource stands for all, those of the deploy tool apart from the others'."""
+        """Keep the latest write per resource, separately for deployers and other principals."""
         key = (touch.logical_id, touch.deployer)
         self.touches[key] = max(touch, self.touches.get(key, touch))
 
     def events(self, stack: StackId, undeclared: Undeclared) -> Iterator[dict[str, Any]]:
-        """The events that start scans of them."""
+        """Yield scanner events with at most `MAX_WRITES_PER_SCAN` writes each."""
         every = sorted(self.touches.values())
         for start in range(0, len(every), MOST_TOUCHES):
             yield {
@@ -50,7 +50,7 @@ class Request:
 
 
 def bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """The messages of a batch; what is no JSON object is left out."""
+    """Yield the parsed bodies of an SQS batch, skipping any that are not JSON objects."""
     for message in event.get("Records", []):
         try:
             body = json.loads(message.get("body", ""))
@@ -66,7 +66,7 @@ def requests_of(
     principals: Principals,
     account: str,
 ) -> dict[StackId, Request]:
-    """What to scan, by stack. `account` is the one of the function."""
+    """Group CloudTrail events and postponed scans by stack. `account` is the function's own account id."""
     found: dict[StackId, Request] = {}
     for message in messages:
         if POSTPONED in message:
@@ -80,7 +80,6 @@ def requests_of(
 
 
 def _take_up(raw: Any, stacks: Mapping[StackId, Names], account: str, found: dict[StackId, Request]) -> None:
-    """What was put off, together with what came meanwhile."""
     try:
         event = ScanEvent.model_validate(raw)
     except ValidationError:

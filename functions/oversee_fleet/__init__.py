@@ -1,1 +1,1 @@
-"""What a fleet run does before and after its scans: it finds the stacks, and sums up."""
+"""Lambda function that discovers a fleet's stacks before a run and summarizes the scans after it."""

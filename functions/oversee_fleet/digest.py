@@ -1,4 +1,4 @@
-"""One alert an owner and run: all of his stacks that have news, the worst first."""
+"""Digest alerts: one per owner and run, listing the stacks with updates, most severe first."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from oversee_fleet.event import FleetEnvironment, FleetEvent
 from runtime.function import redactor
 
 _LIST_LIMITS: Final = (100, 20, 5)
-"""Stacks of one alert; the rest is counted."""
+"""Numbers of stacks to list, tried in order until the alert fits in an SNS message."""
 _NAME: Final = 255
 _AT_ONCE: Final = 16
 _ATTEMPTS: Final = 3
@@ -39,7 +39,7 @@ class _Stack:
 
     @property
     def told(self) -> dict[str, Any]:
-        """`news` counts findings; `levels` those that are open."""
+        """The JSON entry. `news` counts updated findings, and `levels` open findings by severity."""
         row, found = self.row, self.found
         counts = {"new": found.new, "changed": found.changed, "known": found.known, "over": found.over}
         return {
@@ -59,15 +59,16 @@ def tell_owners(
     report: FleetReport,
     now: datetime,
 ) -> None:
-    """Tell every owner whose stacks have news. Who was told is not told again when the step is repeated.
+    """Publish a digest to each owner with alertable changes. A retry skips owners already notified.
 
-    Raises PublishError where somebody could not be told.
+    Raises:
+        PublishError: At least one digest could not be published.
     """
     clients = own_clients()
     owners: dict[str, list[_Stack]] = {}
     problems = []
     with ThreadPoolExecutor(_AT_ONCE) as pool:
-        # Of an account that does not open, people hear once, and not for each of its stacks.
+        # An inaccessible account is reported once, not once per stack.
         rows = [row for row in report.stacks if not row.problem.startswith(RoleNotAssumed.__name__)]
         for one in pool.map(partial(_waiting, bucket, event.started, now), rows):
             if one.found.all:
@@ -94,7 +95,7 @@ def _waiting(bucket: ReportBucket, started: str, now: datetime, row: StackRow) -
 
 
 def _remember(bucket: ReportBucket, now: datetime, one: _Stack) -> None:
-    """That people know. Where a scan writes the history at the same time, on top of what that one wrote."""
+    """Mark the findings as notified, retrying if a scan updates the history concurrently."""
     stack = _id(one.row)
     for _ in range(_ATTEMPTS):
         kept = store.load(bucket, stack)
@@ -103,7 +104,7 @@ def _remember(bucket: ReportBucket, now: datetime, one: _Stack) -> None:
 
 
 def _digest(fleet: str, owner: str, stacks: Sequence[_Stack], bucket: str, limit: int) -> Alert:
-    """`stacks`: in the report's order, the worst first."""
+    """Build one owner's alert. `stacks` must be sorted with the most severe first."""
     told = [one.told for one in stacks[:limit]]
     page = f"s3://{bucket}/{fleet_key(fleet, 'latest.html')}"
     owner = _safe(owner)
@@ -119,19 +120,19 @@ def _digest(fleet: str, owner: str, stacks: Sequence[_Stack], bucket: str, limit
         "page": page,
     }
     more = [f"  and {len(stacks) - limit:,} more"] if len(stacks) > limit else []
-    lines = [f"{len(stacks):,} stacks of {owner or 'nobody named'} have news:", *map(_line, told), *more]
+    lines = [f"{len(stacks):,} stacks ({owner or 'no owner'}) have updates:", *map(_line, told), *more]
     attributes = {"kind": "digest", "fleet": fleet, "severity": worst}
-    subject = f"[digest] {fleet}: {len(stacks):,} stacks with news, worst {worst}"
+    subject = f"[digest] {fleet}: {len(stacks):,} stacks with updates, worst {worst}"
     return Alert(
         subject=subject[:MAX_SUBJECT],
-        text="\n".join([*lines, "", f"All of the fleet: aws s3 cp {page} fleet.html"]),
+        text="\n".join([*lines, "", f"Full fleet report: aws s3 cp {page} fleet.html"]),
         json=dumps(body).decode(),
         attributes=attributes | ({"owner": owner} if owner else {}),
     )
 
 
 def _line(told: dict[str, Any]) -> str:
-    words = {"new": "new", "changed": "changed", "known": "known for long", "over": "resolved"}
+    words = {"new": "new", "changed": "changed", "known": "still open", "over": "resolved"}
     news = ", ".join(f"{number:,} {words[name]}" for name, number in told["news"].items())
     where = f"{told['stack']} in {told['region']} (account {told['account']})"
     return f"  - {told['severity']}: {where}: {news}"

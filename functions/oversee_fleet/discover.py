@@ -1,4 +1,4 @@
-"""Finds the stacks of a fleet, tells what is not watched any more, and writes down what to scan."""
+"""The discovery step of a fleet run."""
 
 from __future__ import annotations
 
@@ -25,7 +25,14 @@ from runtime.function import logger, redactor
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """The answer names the file of the stacks to scan. Raises PublishError where somebody was not told."""
+    """Write one scan event per stack to S3, and report removed stacks and unreadable sources.
+
+    Returns:
+        `found`, the number of stacks, and the `bucket` and key (`stacks`) of the JSON Lines file.
+
+    Raises:
+        PublishError: An S3 or SNS call failed.
+    """
     clients = own_clients()
     bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
     name, places = str(event.fleet["name"]), places_by_role(event, environment)
@@ -36,14 +43,14 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     bucket.put(stacks, items, "application/jsonl")
     if changes.worth_telling:
         publish_alert(clients, environment.alerts_topic_arn, notice(changes, event.run, redactor))
-    # Last: a run that told nobody tells again.
+    # Saved last, so that a failed notification is sent again by the next run.
     bucket.put(fleet_key(name, "roster.json"), changes.roster.json_bytes())
-    logger.info("found %d stacks", len(changes.found), extra={"new": len(changes.new)})
+    logger.info("Discovered %d stacks", len(changes.found), extra={"new": len(changes.new)})
     return {"found": len(changes.found), "bucket": bucket.name, "stacks": stacks}
 
 
 def places_by_role(event: FleetEvent, environment: FleetEnvironment) -> list[Place]:
-    """The places of the fleet, each with a role: this account has a reader of its own."""
+    """Return the fleet's state sources, using this account's reader role where none is configured."""
     return [
         place if place.role_arn else replace(place, role_arn=environment.own_reader_arn)
         for place in places_of(event.fleet, event.defaults)
@@ -51,7 +58,7 @@ def places_by_role(event: FleetEvent, environment: FleetEnvironment) -> list[Pla
 
 
 def roster_of(bucket: ReportBucket, fleet: str) -> Roster:
-    """The fleet as the run before found it; an empty one where nobody can read it."""
+    """Load the stored inventory, or return an empty one if it is missing or malformed."""
     body = held(bucket, fleet_key(fleet, "roster.json")).body
     try:
         return Roster.model_validate_json(body or b"")
@@ -65,7 +72,6 @@ def _stacks(fleet: str, place: Place) -> Sequence[StackRef]:
 
 
 def _scan(one: Member, event: FleetEvent) -> dict[str, Any]:
-    """What the scanner is started with."""
     return {
         "stack": one.stack,
         "region": one.region,

@@ -1,4 +1,4 @@
-"""What a fleet run asks for."""
+"""Event and environment models of the fleet function."""
 
 from __future__ import annotations
 
@@ -23,10 +23,15 @@ class FleetEnvironment(FunctionEnvironment):
 
 
 class FleetEvent(BaseModel):
-    """A step of a run: `run` names the execution, `fleet` and `defaults` are tables of the configuration.
+    """One step of a fleet run.
 
-    `watched_buckets` and `watched_accounts` are those of the whole configuration, `connections` are for the
-    scanner.
+    Attributes:
+        run: Name of the execution.
+        fleet: The fleet's configuration table.
+        defaults: The `[defaults]` configuration table.
+        connections: Integration settings that are passed to the scanner.
+        watched_buckets: State buckets in the entire configuration, not only this fleet.
+        watched_accounts: Account ids in the entire configuration.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
@@ -46,10 +51,10 @@ class FleetEvent(BaseModel):
 
 
 def parse_event(raw: object) -> FleetEvent:
-    """Raises UsageError for what is no step of a run."""
+    """Validate the Lambda event. Raises UsageError if it is invalid."""
     try:
         return FleetEvent.model_validate(raw)
     except ValidationError as error:
         raise UsageError(
-            f"The event is no step of a fleet run: {explain(error)}. Start the fleet's state machine instead."
+            f"Invalid fleet event: {explain(error)}. Start the fleet's state machine instead."
         ) from None

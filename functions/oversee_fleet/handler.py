@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Find the stacks of a fleet, or say how all of them do."""
+    """Discover a fleet's stacks (step `discover`) or summarize their scans (step `sumUp`)."""
     return guarded(lambda: _work(event))
 
 

@@ -1,4 +1,4 @@
-"""The figures of a fleet: totals, for by stack they would cost more than everything else."""
+"""Fleet-level CloudWatch metrics. Per-stack metrics would dominate the cost of a fleet."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _HOUR: Final = 3600
 
 
 def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime) -> None:
-    """Write one EMF record."""
+    """Write the fleet's totals as one embedded metric format record with a `fleet` dimension."""
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="fleet", value=fleet)
     for name, value in figures_of(report, now).items():
@@ -25,7 +25,7 @@ def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime) -> None:
 
 
 def figures_of(report: FleetReport, now: datetime) -> dict[str, float]:
-    """All figures by name. There is no share of what was compared where no resource is known."""
+    """Return metric values by name. `ComparedPercent` is omitted if there are no resources."""
     totals = report.totals
     return {
         "StacksWatched": totals.stacks,

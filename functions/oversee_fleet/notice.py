@@ -1,4 +1,4 @@
-"""What people are told of the fleet itself: stacks that are gone, and places that nobody can look into."""
+"""Notification of removed stacks and unreadable state sources."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_json import dumps, plain
 
 _LIST_LIMITS: Final = (100, 20, 5)
-"""Entries of each list; the rest is counted."""
+"""List lengths, tried in order until the alert fits in an SNS message."""
 _LINE: Final = 600
 
 
 def notice(changes: Changes, run: str, redactor: Redactor) -> Alert:
-    """One message for all that changed since the run before."""
+    """Build one alert for the stacks removed and the sources that failed since the previous run."""
     return fitting(partial(_notice, changes, run, redactor), _LIST_LIMITS)
 
 
@@ -46,19 +46,19 @@ def _notice(changes: Changes, run: str, redactor: Redactor, limit: int) -> Alert
 
 
 def _subject(fleet: str, gone: int, unread: int) -> str:
-    facts = [f"{gone:,} stacks not watched any more"] if gone else []
-    facts += [f"{unread:,} places cannot be read"] if unread else []
+    facts = [f"{gone:,} stacks no longer watched"] if gone else []
+    facts += [f"{unread:,} state sources cannot be read"] if unread else []
     return f"[fleet] {fleet}: {', '.join(facts)}"[:MAX_SUBJECT]
 
 
 def _text(gone: Sequence[str], all_gone: int, unread: Sequence[str], all_unread: int) -> Iterator[str]:
     if gone:
-        yield "Not watched any more, because their state is gone or the configuration leaves them out:"
+        yield "No longer watched, because their state was deleted or the configuration excludes them:"
         yield from _lines(gone, all_gone)
     if unread:
-        yield "Nothing is known of the stacks here, until somebody removes the cause:"
+        yield "Stacks in these sources are not scanned until the error is fixed:"
         yield from _lines(unread, all_unread)
-    yield "This is told once."
+    yield "This notification is sent only once."
 
 
 def _lines(shown: Sequence[str], number: int) -> Iterator[str]:

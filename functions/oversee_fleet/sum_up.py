@@ -1,4 +1,4 @@
-"""Says how all stacks of a fleet do: one report, one page, and totals as metrics."""
+"""The summary step of a fleet run."""
 
 from __future__ import annotations
 
@@ -28,7 +28,13 @@ _READS_AT_ONCE: Final = 16
 
 
 def sum_up(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """Made of what the scans left behind, so that a run that was redriven is summed up like any other."""
+    """Publish the fleet's JSON report, HTML page, metrics and digests.
+
+    Stored scan results are the input, so a redriven run needs no special handling.
+
+    Returns:
+        The report's `totals` and its S3 key (`report`).
+    """
     bucket = ReportBucket(own_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner)
     name = str(event.fleet["name"])
     roster, now = roster_of(bucket, name), datetime.now(UTC)
@@ -54,7 +60,7 @@ def sum_up(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
 
 
 def _beside(event: FleetEvent, environment: FleetEnvironment) -> Iterator[Unread | Unwatched]:
-    """State buckets and accounts that the configuration names nowhere. A role that fails is known already."""
+    """Yield unconfigured state buckets and accounts. Failing roles were already reported by discovery."""
     roles = {str(place.role_arn) for place in places_by_role(event, environment)}
     for role in sorted(roles | {environment.own_reader_arn}):
         clients = Clients(role_arn=role, session_name=session_name("discover", str(event.fleet["name"])))
@@ -69,13 +75,13 @@ def _beside(event: FleetEvent, environment: FleetEnvironment) -> Iterator[Unread
 
 
 def _row(bucket: ReportBucket, started: datetime, now: datetime, member: Member) -> StackRow:
-    """What is known of a stack; older than the run, it is not what the run found."""
+    """Load a stack's row, and flag it if its latest report predates this run."""
     stack = member.stack_id
     last = last_report(bucket, stack)
     if last is None:
-        return row_without_scan(stack, "No scan of it has left a report yet.", owner=member.owner)
+        return row_without_scan(stack, "The stack has no scan report yet.", owner=member.owner)
     row = row_of(load(bucket, stack).history, last, now=now, owner=member.owner)
     if row.problem or parsed_time(last.started_at) >= started:
         return row
-    problem = f"The last run did not scan it; this is from {last.finished_at}."
+    problem = f"The last run did not scan this stack; the result is from {last.finished_at}."
     return row.model_copy(update={"problem": problem})

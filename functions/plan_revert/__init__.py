@@ -1,1 +1,1 @@
-"""Plans a revert, and proves its result: reads and nothing else."""
+"""Lambda function that plans a revert and verifies its result."""

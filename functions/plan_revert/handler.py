@@ -1,4 +1,4 @@
-"""The planner Lambda's entry point. Its role cannot write to anything that is watched."""
+"""Entry point of the planner function. Its role cannot modify watched resources."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _NAMED = 20
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    """Plan what a request asks for, or prove what came of an approved plan."""
+    """Create a revert plan (step `plan`) or rescan after a revert (step `verify`)."""
     return gated(event, {"plan": _plan, "verify": _verify})
 
 
@@ -43,19 +43,19 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         "requestedBy": request.requested_by,
         "why": "",
     }
-    logger.info("planned", extra={"result": answer})
+    logger.info("Plan created", extra={"result": answer})
     if not content.resources and not removable(content):
         return {**answer, **_nothing(content, watched), "number": 0, "name": ""}
     return {**answer, **next_run(environment.clients, plan.plan_id, environment.run_arn, environment.archive)}
 
 
 def _nothing(content: PlanContent, watched: Watched) -> dict[str, Any]:
-    """Why there is nothing to ask anybody for: only where all was compared and agrees, that is good news."""
+    """Distinguish a stack without drift from unrevertible drift and from empty state."""
     if content.refused:
         named = [f"{one.logical_id} ({one.kind.value}): {one.reason}" for one in content.refused[:_NAMED]]
         more = len(content.refused) - len(named)
         why = "; ".join([*named, f"and {more} more"] if more else named)
-        return {"outcome": "nothingRevertible", "why": f"No revert can undo what differs here: {why}"}
+        return {"outcome": "nothingRevertible", "why": f"None of the drift can be reverted: {why}"}
     if watched.records_nothing():
         why = (
             f"The state of stack {content.stack} in {content.region} records no resource, so nothing was "

@@ -1,4 +1,4 @@
-"""Which run of a plan comes next. Step Functions keeps the name of an execution taken for ninety days."""
+"""Numbering of a plan's runs. Step Functions reserves an execution name for 90 days."""
 
 from __future__ import annotations
 
@@ -15,11 +15,17 @@ from driftwarden.refusals import describe
 
 
 def next_run(clients: Clients, plan_id: str, machine: str, archive: Archive) -> dict[str, Any]:
-    """The number and the name of the next run, or that one is open. `machine` is the ARN of `run`.
+    """Find the plan's open run or its next unused run number.
 
-    Two requests at the same moment get the same name, and Step Functions lets one of them have it. The
-    record outlives Step Functions' memory: a number that was decided on is never used again, or what came of
-    the earlier run would pass for the work of this one.
+    Concurrent requests get the same name, and Step Functions starts only one of them. Stored documents
+    outlive execution history, so numbers with a decision are skipped; otherwise old results would count for
+    the new run.
+
+    Returns:
+        `number`, the execution `name`, and `outcome`, which is `planned` or `alreadyOpen`.
+
+    Raises:
+        GateError: DescribeExecution failed.
     """
     client = clients.reader("stepfunctions")
     runs = machine.replace(":stateMachine:", ":execution:")
@@ -33,9 +39,9 @@ def next_run(clients: Clients, plan_id: str, machine: str, archive: Archive) -> 
             return {"outcome": "planned", "number": number, "name": name}
         except (BotoCoreError, ClientError) as error:
             raise GateError(
-                f"Whether plan {plan_id} is open already could not be found out ({describe(error)}). Allow "
+                f"Failed to check whether plan {plan_id} has an open run ({describe(error)}). Allow "
                 "states:DescribeExecution on the executions of the state machine."
             ) from error
         if status == "RUNNING":
             return {"outcome": "alreadyOpen", "number": number, "name": name}
-    raise AssertionError("numbers do not end")
+    raise AssertionError("unreachable")

@@ -1,1 +1,1 @@
-"""Takes the decision on a plan."""
+"""Lambda function that records the decision on a plan."""

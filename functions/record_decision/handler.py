@@ -1,4 +1,4 @@
-"""The entry point of the Lambda that takes decisions: the only one that can read a task token, and use it."""
+"""Entry point of the recorder, the only function that can read and use task tokens."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    """Record one decision and hand it to the execution that waits for it."""
+    """Record a decision and resume the waiting run, or check its approvers (step `identify`)."""
     return gated(event, {"decide": _decide, "cancel": _cancel, "identify": _identify})
 
 
@@ -39,7 +39,7 @@ def _cancel(event: dict[str, Any], execution: str, environment: GateEnvironment)
 
 
 def _identify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    """As many people as it takes, whom AWS knows, stand behind an approval that is about to be executed."""
+    """Enforce the approver policy before an approved plan is executed."""
     run, _ = environment.run_at(execution, IDENTIFYING)
     seen = environment.witness.described(execution, environment.run_arn)
     requester, approvers = environment.people.behind(seen, environment.decision_of(run), environment.witness)
@@ -51,8 +51,8 @@ def _taken(plan_id: str, answered: Answered, claimed: Seen, environment: GateEnv
     asked, run = _waiting(archive.approvals(plan_id), environment)
     if claimed.started < run.started:
         raise ApprovalExpired(
-            f"{claimed.name} decided on an earlier request for plan {plan_id}, which is over; nothing was "
-            "changed. Decide again for the one that waits now."
+            f"{claimed.name} decided on an earlier request for plan {plan_id}, which has ended; nothing was "
+            "changed. Submit a new decision for the pending request."
         )
     standing, etag = archive.standing(plan_id, asked[0].number)
     forged = _forgery(standing, asked[0], run, environment) if etag else None
@@ -71,7 +71,7 @@ def _taken(plan_id: str, answered: Answered, claimed: Seen, environment: GateEnv
     own = answered.execution in standing.executions
     if not own and not (delivered and same_answer(standing, answered)):
         raise already_decided(standing, delivered_now=delivered)
-    # A token works once: what was on record before, an earlier try may have handed over.
+    # Tokens are single-use, so an earlier attempt may have delivered an already stored decision.
     if not delivered and (standing is proposed or run.status != RUNNING):
         raise ApprovalExpired(
             f"The request for plan {plan_id} expired or was stopped a moment ago; nothing was changed. "
@@ -81,15 +81,15 @@ def _taken(plan_id: str, answered: Answered, claimed: Seen, environment: GateEnv
 
 
 def _counted(decision: Decision, missing: int, run: Seen) -> dict[str, Any]:
-    """The answer to a decision that was taken; `missing` more have to approve before it takes effect."""
+    """Log and return the response. `missing` is the number of approvals still required."""
     counts = {"resources": len(decision.resources), "removals": len(decision.removals), "missing": missing}
     answer = {"planId": decision.plan_id, "decision": decision.decision, **counts}
-    logger.info("decided", extra={"result": answer})
+    logger.info("Decision recorded", extra={"result": answer})
     return {**answer, "revert": run.arn}
 
 
 def _waiting(found: list[Approval], environment: GateEnvironment) -> tuple[list[Approval], Seen]:
-    """The questions of the newest run that `revert` opened, and how that run stands."""
+    """Return the approval requests and the execution of the newest run that `revert` started."""
     runs = environment.run_arn.replace(":stateMachine:", ":execution:")
     for newest in found:
         if newest.execution != f"{runs}:{run_name(newest.plan_id, newest.number)}":
@@ -98,24 +98,24 @@ def _waiting(found: list[Approval], environment: GateEnvironment) -> tuple[list[
             run = environment.witness.described(newest.execution, environment.run_arn)
             environment.witness.check_opened(run)
         except ForgedCall as error:
-            # A run that somebody else started must not keep people from deciding on the one that waits.
-            logger.warning("passed over", extra={"why": str(error)})
+            # A forged run must not block decisions on the legitimate one.
+            logger.warning("Skipped an unverified run", extra={"why": str(error)})
             continue
         return [one for one in found if one.execution == newest.execution], run
     raise UnknownPlan(
-        f"Nothing waits for a decision on plan {found[0].plan_id}: what is stored about it names no run of a "
-        "plan. Find out who wrote it (the bucket keeps versions)."
+        f"No approval is pending for plan {found[0].plan_id}: its stored requests refer to no valid run. "
+        "Check the objects' version history to find who wrote them."
     )
 
 
 def _new(approval: Approval, run: Seen, answered: Answered, environment: GateEnvironment) -> Decision:
     archive: Archive = environment.archive
-    # Only an approval needs the plan; whoever says no must be able to when it is missing.
+    # Rejecting and cancelling must work even if the plan is missing.
     plan = archive.plan(approval.ref, approval.plan_id) if answered.decision == "approve" else None
     decision = decide(approval, plan, answered, now=now())
     if run.status != RUNNING:
         raise ApprovalExpired(
-            f"The run of plan {approval.plan_id} is over ({run.status}); nothing was changed, and nothing "
+            f"The run of plan {approval.plan_id} has ended ({run.status}); nothing was changed, and nothing "
             "can be decided any more. Request the revert again."
         )
     return decision
@@ -124,31 +124,31 @@ def _new(approval: Approval, run: Seen, answered: Answered, environment: GateEnv
 def _put_on_record(
     decision: Decision, environment: GateEnvironment, forged: ForgedCall | None, etag: str
 ) -> Decision:
-    """On record before it takes effect: of two decisions at once, one gets no further than this.
+    """Store the decision before it takes effect, so that only one concurrent decision wins.
 
-    Two approvals of which each completes the other are one decision.
+    Concurrent approvals that count each other as votes are one decision.
     """
     if forged is None:
         return environment.archive.decide(decision)
-    # Whoever can write there must not be able to keep people from deciding.
+    # Write access to the bucket must not be enough to block decisions.
     environment.archive.set_right(decision, etag)
-    tell_refused(environment, f"{forged} It was replaced by what {decision.execution} says.")
+    tell_refused(environment, f"{forged} It was replaced by the decision from {decision.execution}.")
     return decision
 
 
 def _forgery(
     standing: Decision | None, approval: Approval, run: Seen, environment: GateEnvironment
 ) -> ForgedCall | None:
-    """Why what is on record is no decision: nobody said it of this run. Raises NotAnswered."""
-    who = "it is not delivered. Find out who wrote it (the bucket keeps versions)."
-    on = f"The decision on plan {approval.plan_id} that is on record is not what"
+    """Return an error unless a real execution submitted the stored decision for this run."""
+    who = "it was not delivered. Check the object's version history to find who wrote it."
+    on = f"The stored decision on plan {approval.plan_id} does not match"
     if standing is None:
-        return ForgedCall(f"{on} the gate writes; {who}")
+        return ForgedCall(f"{on} the decision schema; {who}")
     witness = environment.witness
     try:
         said = witness.described(standing.execution, environment.decide_arn, environment.revert_arn)
     except ForgedCall as error:
-        return ForgedCall(f"{on} anybody said ({error}); {who}")
+        return ForgedCall(f"{on} any execution ({error}); {who}")
     of_the_run = (standing.plan_id, standing.number, standing.ref)
     claimed = is_claimed(standing, said.given, by_approver=said.machine == environment.decide_arn)
     if (
@@ -157,10 +157,10 @@ def _forgery(
         and of_the_run == (approval.plan_id, approval.number, approval.ref)
     ):
         return None
-    return ForgedCall(f"{on} {standing.execution} says; {who}")
+    return ForgedCall(f"{on} the input of {standing.execution}; {who}")
 
 
 def _still_asks(run: Seen, environment: GateEnvironment) -> bool:
-    """Whether no decision was handed to the run so far: what is on record later is proof, and stays."""
+    """Return whether the run still waits. After that, a forged decision is preserved as evidence."""
     last = environment.witness.last_state(run.arn) if run.status == RUNNING else None
     return last is not None and last.name == ASKING

@@ -1,4 +1,4 @@
-"""What people start `decide`, and `revert` for a cancellation, with."""
+"""Execution inputs for decisions and cancellations."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from runtime.gate import Event, Reason
 
 
 class DecisionInput(Event):
-    """What a person starts `decide` with; `digest` is the plan's, where it has to be repeated."""
+    """Input of the `decide` state machine. `digest` repeats the plan id to acknowledge omitted warnings."""
 
     plan_id: str = Field(pattern=PLAN_ID)
     decision: Literal["approve", "reject"]
@@ -25,7 +25,7 @@ class DecisionInput(Event):
     digest: str | None = None
 
     def answer(self, execution: str) -> Answered:
-        """What was decided, and by which execution of `decide`."""
+        """Convert to a DecisionRequest attributed to the given `decide` execution ARN."""
         return Answered(
             decision=self.decision,
             wanted=Wanted(resources=self.resources, removals=self.removals),
@@ -37,14 +37,14 @@ class DecisionInput(Event):
 
 
 class Cancellation(Event):
-    """What a requester starts `revert` with to take a request back."""
+    """Input of the `revert` state machine that cancels a pending request."""
 
     plan_id: str = Field(alias="cancel", pattern=PLAN_ID)
     reason: Reason
     requested_by: str | None = Field(default=None, max_length=512)
 
     def answer(self, execution: str) -> Answered:
-        """What was decided, and by which execution of `revert`."""
+        """Convert to a DecisionRequest attributed to the given `revert` execution ARN."""
         return Answered(
             decision="cancel",
             wanted=Wanted(),

@@ -1,4 +1,4 @@
-"""Approvals that count together, where one is not enough."""
+"""Vote counting for deployments that require several approvals."""
 
 from __future__ import annotations
 
@@ -12,30 +12,31 @@ from runtime.gate import GateEnvironment
 
 @dataclass(frozen=True, slots=True)
 class Ballot:
-    """The approvals of one run of a plan, as executions of `decide`: what is stored only points at them."""
+    """Counts a run's approvals. A stored vote counts only if its `decide` execution confirms it."""
 
     environment: GateEnvironment
     run: Seen
 
     def cast(self, decision: Decision) -> Decision:
-        """The decision with all approvals of the same choice, once this one is on record among them.
+        """Store an approval and return it with the other approvals listed in `votes`.
 
-        Raises UsageError where an earlier one chose something else.
+        Raises:
+            UsageError: An earlier approval selected different changes.
         """
         others = [one for one in self._earlier(decision) if one.execution != decision.execution]
         for one in others:
             if (one.resources, one.removals) != (decision.resources, decision.removals):
                 raise UsageError(
-                    f"An approval of plan {decision.plan_id} that counts already ({one.execution}) chose "
+                    f"An earlier approval of plan {decision.plan_id} ({one.execution}) chose "
                     "other changes. Approve the same, or reject the plan and request the revert again."
                 )
         self.environment.archive.vote(decision)
-        # Read again: of two at once, the one that was noted last sees both.
+        # List again, so that the later of two concurrent votes sees both.
         counted = {one.execution for one in self._earlier(decision)} | {decision.execution}
         return decision.model_copy(update={"votes": sorted(counted - {decision.execution})})
 
     def missing(self, decision: Decision) -> int:
-        """How many approvals are still to come."""
+        """Return the number of approvals still required."""
         return max(self.environment.approvals - 1 - len(decision.votes), 0)
 
     def _earlier(self, decision: Decision) -> list[Decision]:
@@ -43,7 +44,7 @@ class Ballot:
         return [one for one in stored if self._is_genuine(one, decision)]
 
     def _is_genuine(self, vote: Decision, decision: Decision) -> bool:
-        """Whether an execution of `decide` says so, of this very run."""
+        """Return whether a `decide` execution submitted this vote for this run."""
         about = (vote.plan_id, vote.number, vote.ref) == (decision.plan_id, decision.number, decision.ref)
         try:
             said = self.environment.witness.described(vote.execution, self.environment.decide_arn)

@@ -1,4 +1,4 @@
-"""The execution that waits for a decision."""
+"""Delivery of a decision to the waiting execution."""
 
 from __future__ import annotations
 
@@ -18,9 +18,12 @@ _NOT_WAITING: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidTok
 
 
 def hand_over(clients: Clients, asked: Iterable[Approval], decision: Decision) -> bool:
-    """Wake the waiting execution, and say whether one waited. Raises PublishError when it cannot be told.
+    """Send the decision with SendTaskSuccess, and return whether an execution was waiting.
 
-    Each try of the step that asks has a token of its own, of which only the last one works.
+    Every token is tried, because each retry of the approval step creates one and only the latest is valid.
+
+    Raises:
+        PublishError: SendTaskSuccess failed for a reason other than a stale token.
     """
     return any(_send(clients, approval, decision) for approval in asked)
 
@@ -35,7 +38,7 @@ def _send(clients: Clients, approval: Approval, decision: Decision) -> bool:
         if code_of(error) in _NOT_WAITING:
             return False
         raise PublishError(
-            f"The execution that waits for plan {approval.plan_id} could not be told of the decision "
-            f"({describe(error)}). The decision is on record; the next start of decide delivers it."
+            f"Failed to deliver the decision on plan {approval.plan_id} to the waiting execution "
+            f"({describe(error)}). The decision is stored; start decide again to deliver it."
         ) from error
     return True

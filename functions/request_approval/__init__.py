@@ -1,1 +1,1 @@
-"""Asks for a decision on a plan, and tells how it ended."""
+"""Lambda function that requests approval of a plan and publishes the outcome."""

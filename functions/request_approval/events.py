@@ -1,4 +1,4 @@
-"""What the state machine gives to the Lambda that talks to people, as documents."""
+"""Conversion of state machine events to approval request and outcome documents."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from runtime.gate import Event, Run, now
 
 
 class Question(Event):
-    """The wait for a decision."""
+    """The event from the `WaitForApproval` state, which carries the task token."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -30,7 +30,7 @@ class Question(Event):
 def approval_of(
     run: Run, execution: str, *, token: str = "", asked_at: datetime, seconds: int, hidden_warnings: int = 0
 ) -> Approval:
-    """A question: `asked_at` is when the wait for its answer began, `seconds` how long it may take."""
+    """Build an approval request that expires `timeout_seconds` after `requested_at`."""
     return Approval(
         schema_version=SCHEMA_VERSION,
         plan_id=run.plan_id,
@@ -64,7 +64,7 @@ def _number(value: Any) -> int | None:
 
 
 class Known(Event):
-    """What is known of a run that may have failed because of what it was started with."""
+    """A run's input, parsed leniently because invalid input may be the reason that it failed."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -81,17 +81,17 @@ class Known(Event):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Telling:
-    """How a run ended, as Step Functions knows it; `executed` leaves the verdict to the results."""
+    """The end of a run. For the status `executed`, the stored results determine the final status."""
 
     ending: str
     run: Known
     execution: str
     name: str
     digest: str | None = None
-    """Of the decision that was handed to the run, where one was."""
+    """Digest of the decision that the run received, if any."""
 
     def outcome(self, archive: Archive) -> RunOutcome:
-        """The outcome with everything on record about the way there."""
+        """Build the outcome document from the stored decision, results and verification."""
         run = self.run
         ref = StackRef(run.stack, run.region)
         decision = verification = None
@@ -126,14 +126,14 @@ class Telling:
     def _error(self, verdict: Ending, *, genuine: bool) -> str | None:
         if not genuine:
             return (
-                "The decision on record is not one that was handed to the run. Unless it could not be "
-                "delivered, somebody else wrote it: find out who (the bucket keeps versions)."
+                "The stored decision was not received by the run: either delivery failed or it was forged. "
+                "Check the object's version history to find who wrote it."
             )
         return message_of(self.run.error) if verdict in (Ending.FAILED, Ending.STOPPED) else None
 
 
 def message_of(error: dict[str, Any] | None) -> str | None:
-    """The text of a state machine's error, whose cause is a Lambda's answer in JSON."""
+    """Format a Step Functions `{Error, Cause}` object as redacted text, unwrapping Lambda errors."""
     if error is None:
         return None
     name, cause = str(error.get("Error", "Error")), str(error.get("Cause", ""))

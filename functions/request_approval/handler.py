@@ -1,4 +1,4 @@
-"""The entry point of the Lambda that talks to people. It cannot read a task token that it has stored."""
+"""Entry point of the function that notifies approvers. It can store task tokens but not read them."""
 
 from __future__ import annotations
 
@@ -36,20 +36,19 @@ _TELLING: Final = {
     "NotifyExpired": Ending.EXPIRED.value,
     "NotifyFailed": Ending.FAILED.value,
 }
-"""What the states say that tell how it ended."""
 _LOCKED: Final = "NotifyWaiting"
 
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    """Ask for a decision, remind of it, tell that a run waits or was stopped, or how it ended."""
+    """Publish an approval request, reminder, lock-wait or outcome notification, depending on `step`."""
     steps = {"ask": _ask, "remind": _remind, "wait": _wait, "tell": _tell, "stopped": _stopped}
     return gated(event, steps)
 
 
 def _ask(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, state = environment.run_at(execution, ASKING)
-    question = parse(Question, event, "a question")
+    question = parse(Question, event, "an approval request")
     plan = environment.archive.plan(run.ref, run.plan_id)
     approval = approval_of(
         run, execution, token=question.task_token, asked_at=state.at, seconds=environment.approval_seconds
@@ -57,7 +56,7 @@ def _ask(event: dict[str, Any], execution: str, environment: GateEnvironment) ->
     where = _where_to_decide(environment, plan)
     notice = approval_notice(approval, plan, where)
     approval = approval.model_copy(update={"hidden_warnings": hidden_warnings(notice)})
-    # Before the notice: nobody may be asked for a decision that could not be taken.
+    # Store the token first, so that approvers can decide as soon as they are notified.
     environment.archive.ask(approval)
     emit_approval_metric()
     _publish(environment, notice)
@@ -71,7 +70,7 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
         return {"reminded": False}
     environment.witness.check_opened(seen)
     run = parse(Run, last.given, "a run of a plan")
-    # Only the notice is made from it: the token is where the first question put it.
+    # Used only to build the notification. The original request stored the token.
     asked = approval_of(run, execution, asked_at=last.at, seconds=environment.approval_seconds)
     plan = environment.archive.plan(run.ref, run.plan_id)
     _publish(environment, reminder_notice(asked, plan, _where_to_decide(environment, plan)))
@@ -97,7 +96,7 @@ def _tell(_: dict[str, Any], execution: str, environment: GateEnvironment) -> di
 def _stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     seen = environment.witness.described(execution, environment.run_arn)
     if seen.status not in STOPPED:
-        raise ForgedCall(f"{execution} was not stopped ({seen.status}); nothing is told.")
+        raise ForgedCall(f"{execution} was not stopped ({seen.status}). No outcome was published.")
     environment.witness.check_opened(seen)
     last = environment.witness.last_state(execution)
     at = last.name if last else "its start"
@@ -106,7 +105,7 @@ def _stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) ->
 
 
 def _ended(environment: GateEnvironment, seen: Seen, ending: str, carried: dict[str, Any]) -> dict[str, Any]:
-    """Keep and tell the outcome of an execution that ends with what it carries."""
+    """Store and publish an execution's outcome."""
     handed = carried.get("decision")
     telling = Telling(
         ending=ending,
@@ -116,7 +115,7 @@ def _ended(environment: GateEnvironment, seen: Seen, ending: str, carried: dict[
         digest=handed.get("digest") if isinstance(handed, dict) else None,
     )
     outcome = telling.outcome(environment.archive)
-    # People name executions of revert as they like, and those of run derive from the plan.
+    # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
     name = seen.name if seen.machine == environment.run_arn else request_name(seen.name)
     key = environment.archive.keep_outcome(outcome, name)
     where = Where(
@@ -131,7 +130,7 @@ def _ended(environment: GateEnvironment, seen: Seen, ending: str, carried: dict[
 
 
 def _who(environment: GateEnvironment, seen: Seen, carried: dict[str, Any]) -> dict[str, str | None]:
-    """Who asked and who approved, where the run had to know it, or CloudTrail has it by now."""
+    """Return the requester and approver ARNs from the Identify state or, if available, from CloudTrail."""
     known = carried.get("identity")
     if isinstance(known, dict):
         return {"requester": known.get("requester"), "approver": known.get("approver")}
@@ -153,7 +152,7 @@ def _who(environment: GateEnvironment, seen: Seen, carried: dict[str, Any]) -> d
 
 
 def _own(seen: Seen) -> dict[str, Any]:
-    """Which run of a plan it is belongs to an execution that carries the plan's name alone."""
+    """Return the input's plan id and run number only if they match the execution name."""
     plan_id, number = seen.given.get("planId"), seen.given.get("number")
     if isinstance(plan_id, str) and isinstance(number, int) and run_name(plan_id, number) == seen.name:
         return {"planId": plan_id, "number": number}

@@ -1,4 +1,4 @@
-"""What a revert that was proved does to the findings of its stack."""
+"""Updates a stack's finding history after a verified revert."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _TRIES: Final = 3
 
 
 def _places(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
-    """Where a decision has something undone, by logical id and path."""
+    """Yield `(logical_id, path)` for each approved change and removal."""
     if decision is None:
         return
     for chosen, offer in ((decision.resources, pushed_back(plan)), (decision.removals, removable(plan))):
@@ -29,9 +29,9 @@ def _places(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str,
 
 
 def note_reverted(outcome: RunOutcome, environment: GateEnvironment) -> None:
-    """Have the findings that a revert ended say so.
+    """Mark the findings that a verified revert resolved.
 
-    It may fail without a word to people: the next scan sees them gone in any case.
+    Failures are only logged, because the next scan resolves the findings anyway.
     """
     proof = outcome.verification.resources if outcome.verification else ()
     done = {one.logical_id for one in outcome.results if one.status is Status.REVERTED}
@@ -52,4 +52,4 @@ def note_reverted(outcome: RunOutcome, environment: GateEnvironment) -> None:
             ):
                 return
     except DriftwardenError:
-        logger.exception("the findings that were reverted could not be noted")
+        logger.exception("Failed to mark findings as reverted")

@@ -1,1 +1,1 @@
-"""What the handlers share; the core knows nothing of it."""
+"""Code shared by the Lambda handlers. The core library does not import it."""

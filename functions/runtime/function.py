@@ -1,4 +1,4 @@
-"""What all handlers share: the logger, the metrics, and the environment of the function."""
+"""Logging, metrics and environment variables shared by all handlers."""
 
 import logging
 import os
@@ -27,24 +27,24 @@ _LIBRARY_LEVELS: Final = {
     "urllib3": logging.WARNING,
 }
 MetricsOf: TypeAlias = Literal["stack", "deployment", "none"]
-"""What figures are kept apart by: CloudWatch bills each name with each set of dimensions."""
+"""Granularity of metric dimensions. CloudWatch bills each combination of name and dimensions."""
 
 _SHORTEST_CREDENTIAL: Final = 20
 _MAX_DIMENSION: Final = 1024
 
 redactor: Final = Redactor()
-"""The secrets of the invocation at hand; emptied after each one."""
+"""Holds the current invocation's secrets. Cleared after every invocation."""
 
 
 class RedactingFormatter(LambdaPowertoolsFormatter):
-    """JSON lines without known secrets and without characters that could forge a line."""
+    """Formats JSON log lines with secrets redacted and control characters escaped."""
 
     def serialize(self, log: Any) -> str:
-        """The only way from a record to the log."""
+        """Redact and serialize a log record. All log output passes through this method."""
         return dumps(redactor.redact(plain(log))).decode()
 
     def formatException(self, ei: Any) -> str:
-        """A traceback with the text of this package's own errors only (see `told`), latest error first."""
+        """Format chained tracebacks, latest first. Third-party error messages are left out."""
         parts, error, seen = [], ei[1], set()
         while error is not None and id(error) not in seen:
             seen.add(id(error))
@@ -60,7 +60,7 @@ logger: Final = Logger(service=SERVICE, logger_formatter=RedactingFormatter(), s
 
 
 def redact_library_logs() -> None:
-    """Send what libraries log through the redacting formatter; Lambda's own handler prints it as it is."""
+    """Route library logs through the redacting formatter instead of Lambda's default handler."""
     for name, level in _LIBRARY_LEVELS.items():
         library = logging.getLogger(name)
         library.handlers = [logger.registered_handler]
@@ -69,23 +69,27 @@ def redact_library_logs() -> None:
 
 
 class FunctionEnvironment(BaseModel):
-    """The environment variables of a function."""
+    """Base model for a Lambda function's environment variables."""
 
     model_config = ConfigDict(frozen=True, extra="ignore", defer_build=True)
 
     @classmethod
     def load(cls, variables: Mapping[str, str] = os.environ) -> Self:
-        """Read the variables; an empty one counts as not set. Raises ConfigurationError."""
+        """Validate the environment variables, treating empty values as unset.
+
+        Raises:
+            ConfigurationError: A variable is missing or invalid.
+        """
         try:
             return cls.model_validate({name: value for name, value in variables.items() if value})
         except ValidationError as error:
             raise ConfigurationError(
-                f"The function's environment is wrong: {explain(error)}. Deploy the infrastructure again."
+                f"The function's environment is invalid: {explain(error)}. Deploy the infrastructure again."
             ) from None
 
 
 class Environment(FunctionEnvironment):
-    """The environment variables of a function that scans."""
+    """Environment variables of a scanner function."""
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
@@ -104,14 +108,14 @@ class Environment(FunctionEnvironment):
 
 
 def explain(error: ValidationError) -> str:
-    """Which field is wrong and why, without any of the values."""
+    """Format a validation error as `field: reason` pairs, without the input values."""
     return "; ".join(
-        f"{'.'.join(map(str, fault['loc'])) or 'the whole'}: {fault['msg']}" for fault in error.errors()
+        f"{'.'.join(map(str, fault['loc'])) or 'input'}: {fault['msg']}" for fault in error.errors()
     )
 
 
 def remember_own_credentials() -> None:
-    """Have the function's own credentials masked too."""
+    """Register the function's secret access key and session token with the redactor."""
     for name in ("AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"):
         value = os.environ.get(name, "")
         if len(value) >= _SHORTEST_CREDENTIAL:
@@ -119,18 +123,23 @@ def remember_own_credentials() -> None:
 
 
 def guarded(work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """Run a handler's work; whatever it raises is raised redacted, under the name that callers match on."""
+    """Run a handler's body with redacted logs and errors, and return its result.
+
+    Raises:
+        DriftwardenError: `work` failed. Subclasses are preserved, because state machines match on the class
+            name.
+    """
     redact_library_logs()
     remember_own_credentials()
     hang_up_own()
     try:
         return work()
     except Exception as error:
-        logger.exception("it failed")
+        logger.exception("Invocation failed")
         failure = _speakable(error)
     finally:
         redactor.forget()
-    # Out here nothing is chained to it: Lambda logs what is raised, and hands it to whoever called.
+    # Raised outside the except block so that Lambda cannot log or return the unredacted original.
     raise failure
 
 
@@ -140,14 +149,20 @@ def _speakable(error: Exception) -> DriftwardenError:
 
 
 def emit_scan_metrics(document: Document, seconds: float, by: MetricsOf) -> None:
-    """Write one EMF record. A crashed scan writes none, so that its absence can raise an alarm.
+    """Write a scan's metrics as one CloudWatch embedded metric format (EMF) record.
 
-    One that found its account shut has no figures: people were told, and nothing is wrong with the scanner.
+    A crashed scan writes no record, which lets an alarm detect it. A scan that could not access its account
+    reports only its duration: subscribers were already notified, and the scanner itself is healthy.
+
+    Args:
+        document: The scan report.
+        seconds: Duration of the scan.
+        scope: `stack` adds a stack dimension to account and region; `none` disables metrics.
     """
     if by == "none":
         return
     summary = document.summary
-    # Exactly these dimensions: alarms look for this set and for no other.
+    # Alarms match this exact set of dimensions.
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="account", value=_dimension(document.account))
     metrics.add_dimension(name="region", value=_dimension(document.region))
@@ -165,19 +180,19 @@ def emit_scan_metrics(document: Document, seconds: float, by: MetricsOf) -> None
 
 
 def emit_approval_metric() -> None:
-    """Write one EMF record that somebody is asked for an approval."""
+    """Count an approval request in the `ApprovalsWanted` metric."""
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_metric(name="ApprovalsWanted", unit=MetricUnit.Count, value=1)
     metrics.flush_metrics()
 
 
 def emit_refused_metric() -> None:
-    """Write one EMF record that a function of the gate was called by nobody who may."""
+    """Count a rejected gate invocation in the `CallsRefused` metric."""
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_metric(name="CallsRefused", unit=MetricUnit.Count, value=1)
     metrics.flush_metrics()
 
 
 def _dimension(text: str) -> str:
-    """CloudWatch takes printable ASCII."""
+    """Restrict a value to printable ASCII, as CloudWatch requires."""
     return "".join(char if " " <= char <= "~" else "?" for char in text)[:_MAX_DIMENSION]

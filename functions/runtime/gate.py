@@ -1,4 +1,4 @@
-"""What the handlers of the approval gate share: their environment, and what their events have in common."""
+"""Environment, event models and dispatch shared by the approval gate's handlers."""
 
 from __future__ import annotations
 
@@ -33,22 +33,22 @@ E = TypeVar("E", bound=BaseModel)
 
 def _telling(text: str) -> str:
     if not says_something(text):
-        raise ValueError("it says nothing; write why, in words, for it goes on record")
+        raise ValueError("must contain a written reason for the audit record")
     return text
 
 
 Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_telling)]
-"""Why somebody asks for or decides on a revert."""
+"""The justification for a request or decision."""
 
 
 class Event(BaseModel):
-    """What all events of the gate have in common: camel case, nothing unknown."""
+    """Base model for gate events: camelCase keys, unknown keys rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
 
 
 class Call(Event):
-    """What the state machines hand to each function: a step, and the execution that it is for."""
+    """The fields in every gate invocation: the step to run and the calling execution's ARN."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -57,7 +57,7 @@ class Call(Event):
 
 
 class RevertRequest(Event):
-    """What an operator or a programme starts `revert` with."""
+    """Input of the `revert` state machine."""
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$")
@@ -66,12 +66,12 @@ class RevertRequest(Event):
 
     @property
     def ref(self) -> StackRef:
-        """Which stack it is about."""
+        """The stack's name and region."""
         return StackRef(self.stack, self.region)
 
 
 class Handed(Event):
-    """A decision as the execution got it: `digest` is the one of the document that the recorder wrote."""
+    """The task output that resumes a run. `digest` identifies the stored decision document."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -81,7 +81,7 @@ class Handed(Event):
 
 
 class Run(RevertRequest):
-    """A plan on its way through the gate: what the execution named after it carries along."""
+    """The data that a `run` execution passes from state to state."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -106,7 +106,7 @@ class _Own(Event):
 
 
 def _document() -> str:
-    """The stacks where they are too many for the environment: a document in a layer."""
+    """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
     try:
         return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
     except ModuleNotFoundError:
@@ -114,10 +114,9 @@ def _document() -> str:
 
 
 class GateEnvironment(FunctionEnvironment):
-    """The environment variables of a function of the gate.
+    """Environment variables of a gate function, and the services built from them.
 
-    `watched` holds a JSON object for every stack that allows reverts, under `{region}/{stack}`: what differs
-    from the settings beside it.
+    `watched` maps `{region}/{stack}` to the setting overrides of each stack that allows reverts.
     """
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
@@ -147,54 +146,69 @@ class GateEnvironment(FunctionEnvironment):
 
     @cached_property
     def archive(self) -> Archive:
-        """The documents of the gate."""
+        """The store of the gate's documents."""
         return Archive(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
 
     @cached_property
     def witness(self) -> Witness:
-        """What Step Functions says about the executions of the gate."""
+        """The verifier for executions of the gate's state machines."""
         machines = Machines(revert=self.revert_arn, run=self.run_arn, decide=self.decide_arn)
         return Witness(clients=self.clients, machines=machines)
 
     @property
     def people(self) -> People:
-        """Who may ask and approve."""
+        """The rules for who may approve."""
         return People(
             approvers=self.approvers, groups=self.approver_groups, personal=self.personal_identities
         )
 
     def run_at(self, execution: str, *states: str) -> tuple[Run, Entered]:
-        """The run of a plan that is at one of these states. Raises ForgedCall, NotAnswered, UsageError."""
+        """Verify that an execution is a legitimate run that is currently in one of `states`.
+
+        Returns:
+            The parsed input of the current state, and that state.
+
+        Raises:
+            UnverifiedInvocationError: The execution's status, state, name or parent is wrong.
+            ServiceUnavailableError: A Step Functions call failed.
+            UsageError: The execution's input is invalid.
+        """
         seen = self.witness.running(execution, self.run_arn)
         state = self.witness.state(execution, *states)
         run = parse(Run, state.given, "a run of a plan")
         began = parse(Run, seen.given, "a run of a plan")
         if run.name != seen.name or (run.name, run.ref) != (began.name, began.ref):
             raise ForgedCall(
-                f"The execution is named {seen.name}, and its plan's would be {run.name}; nothing is done. "
-                "Start the state machine revert with stack, region and reason: it opens the run itself."
+                f"The execution is named {seen.name}, but its plan requires {run.name}. No action was taken. "
+                "To request a revert, start the revert state machine with stack, region and reason."
             )
         self.witness.check_opened(seen)
         return run, state
 
     def decision_of(self, run: Run) -> Decision:
-        """The decision on record, if it is the one that Step Functions handed to the run.
+        """Load the run's decision and check it against the digest in the execution.
 
-        What S3 holds can be written again while a run goes on; what an execution carries cannot.
-        Raises ForgedCall.
+        An S3 object can be overwritten during a run, but execution data cannot.
+
+        Raises:
+            UnverifiedInvocationError: The decision is missing or was modified.
         """
         decision = self.archive.decision(run.plan_id, run.number)
         if decision is None or run.decision is None:
-            raise ForgedCall(f"There is no decision on plan {run.plan_id} on record; nothing is done.")
+            raise ForgedCall(f"Plan {run.plan_id} has no stored decision. No action was taken.")
         if digest(decision) != run.decision.digest or decision.execution != run.decision.execution:
             raise ForgedCall(
-                f"The decision on plan {run.plan_id} on record is not the one that was handed to the run. "
-                "Nothing is done; find out who wrote it (the bucket keeps versions)."
+                f"The stored decision on plan {run.plan_id} does not match the one that the run received. "
+                "No action was taken. Check the object's version history to find who wrote it."
             )
         return decision
 
     def watched_stack(self, ref: StackRef) -> Watched:
-        """The stack, with its settings. Raises GateError for one that does not allow reverts."""
+        """Return the stack with its effective settings.
+
+        Raises:
+            GateError: Reverts are not enabled for the stack.
+        """
         own = self.watched.get(f"{ref.region}/{ref.name}")
         if own is None:
             raise GateError(
@@ -223,17 +237,22 @@ class GateEnvironment(FunctionEnvironment):
 
 
 Step: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]
-"""Takes the event, the execution that it names and the environment."""
+"""Called with the event, the calling execution's ARN and the environment."""
 
 
 def gated(event: Any, steps: Mapping[str, Step]) -> dict[str, Any]:
-    """Take the step of the event. A call that Step Functions does not confirm is refused, and told."""
+    """Run the handler for the event's `step` and return its response.
+
+    Raises:
+        UsageError: The event is invalid or the step is not a key of `steps`.
+        UnverifiedInvocationError: The handler could not verify the invocation. Approvers are notified.
+    """
 
     def work() -> dict[str, Any]:
         environment = GateEnvironment.load()
         call = parse(Call, event, "a call of the gate's state machines")
         if call.step not in steps:
-            raise UsageError(f"There is no such step; this function takes {', '.join(sorted(steps))}.")
+            raise UsageError(f"Unknown step. This function supports: {', '.join(sorted(steps))}.")
         try:
             return steps[call.step](event, call.execution, environment)
         except ForgedCall as error:
@@ -244,23 +263,27 @@ def gated(event: Any, steps: Mapping[str, Step]) -> dict[str, Any]:
 
 
 def tell_refused(environment: GateEnvironment, why: str) -> None:
-    """Tell the approvers of a call or a document that Step Functions does not confirm."""
+    """Emit a metric and notify approvers that an invocation or document failed verification."""
     emit_refused_metric()
     notice = refused_call(redactor.redact_text(why), function=os.environ.get("AWS_LAMBDA_FUNCTION_NAME", ""))
     try:
         publish_alert(environment.clients, environment.approvals_topic_arn, notice)
     except PublishError:
-        logger.exception("a refused call could not be told")
+        logger.exception("Failed to publish the rejected-invocation notification")
 
 
 def parse(model: type[E], raw: Any, what: str) -> E:
-    """An event as `model`. Raises UsageError, which names what is wrong and none of the values."""
+    """Validate `raw` against `model`. `description` names the expected input, such as "a decision".
+
+    Raises:
+        UsageError: Validation failed. The message contains no input values.
+    """
     try:
         return model.model_validate(raw)
     except ValidationError as error:
-        raise UsageError(f"This is not {what}: {explain(error)}.") from None
+        raise UsageError(f"The input is not {what}: {explain(error)}.") from None
 
 
 def now() -> datetime:
-    """The time, in UTC."""
+    """Return the current time in UTC."""
     return datetime.now(UTC)

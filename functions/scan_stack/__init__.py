@@ -1,1 +1,1 @@
-"""The scanner: one invocation scans one stack."""
+"""The scanner Lambda function. Each invocation scans one stack."""

@@ -1,4 +1,4 @@
-"""The other systems that the environment connects a stack to."""
+"""Creates the sinks that are enabled in the function's environment."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 
 def relay_of(environment: Environment, clients: Clients, inquiry: Inquiry | None) -> Relay | None:
-    """What tells them; None for a stack that is connected to none.
+    """Build the sink dispatcher, or return None if no sink is enabled.
 
-    Security Hub takes findings from the account and region of the stack alone: with the credentials of the
-    scan, which a scan that failed may not have had.
+    Security Hub accepts findings only from the stack's account and region. It needs the scan's credentials
+    from `attributor`, so it is skipped after a failed scan.
     """
     if not (environment.security_hub or environment.event_bus or environment.chat_topic_arn):
         return None
-    # Only here: most stacks are connected to nothing.
+    # Imported lazily: most stacks have no sinks.
     from driftwarden.delivery.event_bus import EventBus
     from driftwarden.delivery.relay import Relay
     from driftwarden.delivery.security_hub import SecurityHub

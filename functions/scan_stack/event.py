@@ -1,4 +1,4 @@
-"""What the scanner is asked to do."""
+"""The scanner's input event and its validation."""
 
 import re
 from typing import Any, Final
@@ -19,7 +19,7 @@ _MODEL = ConfigDict(frozen=True, extra="forbid", strict=True, alias_generator=to
 
 
 class TouchEntry(BaseModel):
-    """A write to one resource: when, and whether a principal that deploys made it."""
+    """A write to a resource: its time, and whether a deployment principal made it."""
 
     model_config = _MODEL
 
@@ -29,7 +29,7 @@ class TouchEntry(BaseModel):
 
 
 class Shard(BaseModel):
-    """One of several parts of a stack, counted from 0."""
+    """The zero-based index of a shard and the total number of shards."""
 
     model_config = _MODEL
 
@@ -38,7 +38,7 @@ class Shard(BaseModel):
 
 
 class Connections(BaseModel):
-    """The other systems that are told of a stack, where the function serves many: see `Environment`."""
+    """Per-stack overrides of the attribution and sink settings, for a scanner that serves many stacks."""
 
     model_config = _MODEL
 
@@ -49,11 +49,16 @@ class Connections(BaseModel):
 
 
 class ScanEvent(BaseModel):
-    """The input of a scan, as the schedule sends it.
+    """A request to scan one stack.
 
-    With `touched` it is a scan of these resources alone, which was put off `postponed` times. A stack with
-    more than `shard_resources` is looked at in parts, by invocations with a `shard` each. It belongs to whom
-    its tag `owner_tag` names, else to `owner`. With `digest`, whoever started the scan tells people.
+    Attributes:
+        owner: Owner to use if the stack has no owner tag.
+        owner_tag: Key of the tag that names the stack's owner.
+        digest: Suppress the alert because the caller publishes a digest.
+        touched: Writes that triggered a partial scan. Only these resources are scanned.
+        postponed: Number of times this request has been postponed.
+        shard_resources: Maximum resources per invocation. Larger stacks are split into shards.
+        shard: The shard to scan, set by the coordinating invocation.
     """
 
     model_config = _MODEL
@@ -76,20 +81,21 @@ class ScanEvent(BaseModel):
 
     @property
     def ref(self) -> StackRef:
-        """Which stack to scan."""
+        """The stack to scan."""
         return StackRef(self.stack, self.region)
 
     @property
     def looked_at(self) -> tuple[str, ...]:
-        """The part of the stack that is to be looked at, as logical ids; empty for all of it."""
+        """The sorted logical ids of a partial scan; empty for a full scan."""
         return tuple(sorted({touch.logical_id for touch in self.touched}))
 
 
 def parse_event(raw: object, environment: Environment) -> ScanEvent:
-    """Check the event against the model and against the environment, which wins.
+    """Validate an event and fill in the state bucket, prefix and role from the environment.
 
-    Raises UsageError for an event that is no scan request, ConfigurationError for one that asks for what the
-    function was not deployed for.
+    Raises:
+        UsageError: The event is not a valid scan request.
+        ConfigurationError: The event conflicts with the function's environment.
     """
     try:
         event = ScanEvent.model_validate(raw)
@@ -102,8 +108,8 @@ def parse_event(raw: object, environment: Environment) -> ScanEvent:
         asked, fixed = getattr(event, name), getattr(environment, name)
         if asked is not None and fixed is not None and asked != fixed:
             raise ConfigurationError(
-                f"The event asks for another {to_camel(name)} than the function is deployed with. "
-                f"Leave {to_camel(name)} out of the event, or deploy a function for it."
+                f"The event's {to_camel(name)} differs from the function's configuration. "
+                f"Remove {to_camel(name)} from the event, or deploy a function for it."
             )
     return event.model_copy(
         update={
@@ -114,13 +120,13 @@ def parse_event(raw: object, environment: Environment) -> ScanEvent:
 
 
 def account_of(role_arn: object) -> str | None:
-    """The account of the role to scan with; None where that is the function's own."""
+    """Return the account id in a role ARN, or None if the value is not a role ARN."""
     found = re.match(_ROLE, role_arn) if isinstance(role_arn, str) else None
     return found[1] if found else None
 
 
 def named_stack(raw: Any) -> StackRef | None:
-    """Which stack an event is about, however wrong the rest of it may be; None when it does not tell."""
+    """Return the stack that an unvalidated event names, or None if it names none."""
     stack = raw.get("stack") if isinstance(raw, dict) else None
     if not isinstance(stack, str) or not stack:
         return None
@@ -129,10 +135,10 @@ def named_stack(raw: Any) -> StackRef | None:
 
 
 def asks_for_a_part(raw: Any) -> bool:
-    """Whether an event asks for a scan of a few resources, however wrong it may be."""
+    """Return whether an unvalidated event requests a scan of selected resources."""
     return isinstance(raw, dict) and bool(raw.get("touched"))
 
 
 def asks_for_a_shard(raw: Any) -> bool:
-    """Whether an event comes from an invocation that scans the same stack in parts."""
+    """Return whether an unvalidated event requests a scan of one shard."""
     return isinstance(raw, dict) and bool(raw.get("shard"))

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    """Scan one stack; the answer holds the counts, the exit status and the key of the report.
+    """Scan one stack and return the resource counts, exit status and S3 key of the report.
 
-    Raises when the scan crashed or nobody could be told, so that Lambda counts an error and hands the event
+    Raises an error if the scan or its delivery fails, so that Lambda counts the failure and sends the event
     to the dead-letter queue.
     """
     return guarded(lambda: run(event, _invocation(context), Environment.load()))

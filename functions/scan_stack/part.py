@@ -1,4 +1,4 @@
-"""What a scan looks at that was started by writes to a few resources."""
+"""Scope and timing of partial scans, which CloudTrail write events trigger."""
 
 from __future__ import annotations
 
@@ -13,28 +13,29 @@ from driftwarden.watching.queue import PAUSE
 from scan_stack.event import ScanEvent
 
 MOST_PAUSES: Final = LONGEST_HOLD // PAUSE
-"""After so many, what was written to is looked at whatever goes on."""
+"""After this many postponements, the scan runs even during a deployment."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Left:
-    """Nothing is looked at now. `later`: it has to be, another time."""
+    """A decision not to scan now. With `retry_later`, the request is queued again."""
 
     why: str
     later: bool = False
 
 
 def waits(event: ScanEvent, deploying: str) -> Left | None:
-    """Whether a scan of a part is put off: while a deploy runs, the state is not what it will be."""
+    """Return a `SkippedScan` if a partial scan should wait for a deployment to update the state."""
     if event.touched and deploying and event.postponed < MOST_PAUSES:
         return Left(why=deploying, later=True)
     return None
 
 
 def chosen(event: ScanEvent, state: StackState) -> Choice | Left:
-    """Which of the resources that were written to a scan looks at; for a scan of the whole, an empty choice.
+    """Select the resources to scan, ignoring writes that belong to the last deployment.
 
-    What the deploying principal wrote before the state was recorded is the deploy itself.
+    Returns:
+        The selector (empty for a full scan), or a `SkippedScan` if no relevant write remains.
     """
     if not event.touched:
         return Choice()
@@ -45,7 +46,7 @@ def chosen(event: ScanEvent, state: StackState) -> Choice | Left:
         for touch in event.touched
         if touch.logical_id in state.records and not (touch.deployer and _before(touch.at, deployed))
     }
-    return Choice(paths=paths) if paths else Left(why="the last deploy made these changes itself")
+    return Choice(paths=paths) if paths else Left(why="these changes were made by the last deployment")
 
 
 def _before(at: datetime, deployed: datetime | None) -> bool:

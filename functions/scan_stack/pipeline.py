@@ -1,4 +1,4 @@
-"""The scan itself, with the credentials and the state that the event names."""
+"""Loads a stack's state and scans its resources."""
 
 from __future__ import annotations
 
@@ -23,17 +23,21 @@ from scan_stack.shards import Large, is_large, resources_of
 
 @dataclass(frozen=True, slots=True)
 class Scanned:
-    """What a scan found, and what can ask who made the differences."""
+    """The results of a scan, and an attributor that uses the same state and credentials."""
 
     report: StackReport
     inquiry: Inquiry | None
 
 
 def scan_one(event: ScanEvent, redactor: Redactor, keeper: Keeper, own: Clients) -> Scanned | Left | Large:
-    """Load the recorded state of the event's stack and compare it with AWS, and what nobody recorded with
-    what `keeper` remembers of it; only what was written to, where the event says so. `own`: the function's.
+    """Compare the requested resources with the recorded state and the snapshot.
 
-    Raises StateError when the state cannot be used, ConfigurationError when credentials or role do not work.
+    Returns:
+        The results, a `SkippedScan`, or a `ShardPlan` if the stack is too large for one invocation.
+
+    Raises:
+        StateError: The state is missing or unusable.
+        ConfigurationError: The credentials or the role do not work.
     """
     record = for_record(event, own)
     store = StateStore(record, bucket=event.state_bucket, prefix=event.state_prefix or DEFAULT_PREFIX)
@@ -58,7 +62,7 @@ def scan_one(event: ScanEvent, redactor: Redactor, keeper: Keeper, own: Clients)
 
     report = look(state)
     if not event.shard:
-        # The parts of a large stack are put together: all of them speak of the same state.
+        # Shards skip this step: they must all use the same state version to be merged.
         state, report = settled(state, report, store, look)
     if not report.during_deployment:
         report = replace(report, during_deployment=store.under_way(event.ref))

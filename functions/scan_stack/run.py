@@ -1,4 +1,4 @@
-"""One scan from event to alert. A crash is told like any other outcome, then raised."""
+"""Runs a scan from event to alert. A failure is reported and alerted before it is raised."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _LAST_WORDS: Final = timedelta(seconds=20)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invocation:
-    """What Lambda says about this call. `function`: an ARN; `remaining`: the time until it is ended."""
+    """Details from the Lambda context. `function` is an ARN; `remaining` is the time until timeout."""
 
     request_id: str
     account: str
@@ -74,14 +74,14 @@ class Run:
         self._courier = Courier(clients, self._bucket, topic, redactor, owners=owners)
 
     def __call__(self, raw: object) -> dict[str, Any]:
-        """Scan and tell. Raises DriftwardenError when the scan crashed or somebody could not be told."""
+        """Scan the stack and publish the results. Raises `DriftwardenError` if either step fails."""
         logger.append_keys(account=self._stack.account, region=self._stack.region, stack=self._stack.name)
         self._part = asks_for_a_part(raw)
         if self._part and not self._environment.changes_queue:
-            return self._leave(raw, Left(why="changes to this stack are not watched any more"))
+            return self._leave(raw, Left(why="change events are disabled for this stack"))
         marker = self._claim()
         if isinstance(marker, Theirs):
-            why = f"scan {marker.scan_id} of this stack is running, at the latest until {marker.expires}"
+            why = f"scan {marker.scan_id} of this stack is running; its lease expires at {marker.expires}"
             return self._leave(raw, Left(why=why, later=self._part))
         try:
             with self._last_words():
@@ -91,12 +91,12 @@ class Run:
             ask = self._inquiry.ask if self._inquiry and self._environment.attribution else None
             relay = relay_of(self._environment, self._clients, self._inquiry)
             shut = self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
-            mute: Mute = "otherwise" if shut else "later" if self._digest else ""
+            mute: Mute = "account" if shut else "digest" if self._digest else ""
             delivery = self._courier.deliver(document, ask, relay, mute=mute)
             if self._role_arn and (shut or delivery.recovered):
                 self._tell_of_account(self._role_arn, document)
             if shut and not delivery.lost:
-                return self._leave(raw, Left(why="its account cannot be looked into, which people know"))
+                return self._leave(raw, Left(why="the account is inaccessible; an alert has been sent"))
             self._remember(document)
             self._look_after_the_deploy(raw, delivery.held)
         finally:
@@ -104,8 +104,8 @@ class Run:
         return _result(document, delivery)
 
     def _leave(self, raw: object, left: Left) -> dict[str, Any]:
-        """Nothing is scanned now. Raises PublishError where it has to be later, and nobody could be asked."""
-        logger.info("skipped: %s", left.why)
+        """Build the response for a skipped scan, queueing the request again if it should be retried."""
+        logger.info("Scan skipped: %s", left.why)
         answer = {
             "stack": self._stack.name,
             "region": self._stack.region,
@@ -118,12 +118,11 @@ class Run:
         return answer | {"postponed": event.postponed + 1}
 
     def _postpone(self, event: ScanEvent, touched: Sequence[TouchEntry], queue: str) -> None:
-        """Have these resources looked at after a pause."""
         again = event.model_copy(update={"touched": touched, "postponed": event.postponed + 1})
         postpone(self._clients, queue, again.model_dump(mode="json", by_alias=True, exclude_none=True))
 
     def _look_after_the_deploy(self, raw: object, held: Iterable[str]) -> None:
-        """At what a deploy may explain. Where no queue can wait for its end, the next schedule does."""
+        """Queue a rescan of deferred findings. Without a queue, the next scheduled scan covers them."""
         queue = self._environment.changes_queue
         touched = [TouchEntry.model_validate({"logicalId": each, "at": self._scan.started}) for each in held]
         if queue is None or self._part or not touched:
@@ -157,19 +156,18 @@ class Run:
                 scanned.report, scan=self._scan, finished=datetime.now(UTC), redactor=redactor
             )
         except Exception as error:
-            logger.exception("the scan crashed")
+            logger.exception("Scan failed")
             return self._crash(error)
         if not self._part:
             self._emit_metrics(document)
         return document
 
     def _belongs(self, event: ScanEvent, state: StackState) -> None:
-        """To whom its tag says, else to whom the configuration does."""
         tagged = owner_by_tag(state, event.owner_tag) if event.owner_tag else ""
         self._courier.owner = tagged or event.owner or ""
 
     def _in_shards(self, large: Large) -> Document:
-        logger.info("the stack is looked at in %d parts", len(large.shards))
+        logger.info("Scanning the stack in %d shards", len(large.shards))
         shards = Shards(
             clients=self._clients,
             function=self._invocation.function,
@@ -183,18 +181,17 @@ class Run:
         return document
 
     def shard(self, raw: object) -> dict[str, Any]:
-        """Look at a part for the invocation that tells of the whole. Raises DriftwardenError on a crash."""
+        """Scan one shard and return `{"document": report}`. Raises `DriftwardenError` on failure."""
         self._part = True
         document = self._document(raw)
         if isinstance(document, Left) or document.error:
-            raise DriftwardenError("A part of the stack could not be looked at; the log says why.")
+            raise DriftwardenError("The shard scan failed. See the scanner's log for details.")
         if not document.during_deployment:
             self._write(self._keeper.remember)
         return {"document": document.model_dump(mode="json", by_alias=True, exclude_unset=True)}
 
     def _tell_of_account(self, role_arn: str, document: Document) -> None:
-        """Once for all of its stacks: one scan of many tells that the role does not open, or does again."""
-        # Only here: most roles open.
+        # Imported lazily: role failures are rare.
         from driftwarden.delivery.closed import Door
 
         topic = self._environment.alerts_topic_arn
@@ -210,24 +207,23 @@ class Run:
         emit_scan_metrics(document, seconds, self._environment.metrics)
 
     def _remember(self, document: Document) -> None:
-        """In the middle of a deploy nothing is what it will be; just after a write, nothing what it was."""
+        """Save only after a full scan outside a deployment, when live values are a reliable baseline."""
         if document.error or document.during_deployment or document.is_part:
             return
         self._write(self._keeper.remember)
         self._write(self._tell_names)
 
     def _write(self, what: Callable[[], None]) -> None:
-        """What the next scan can make up for."""
+        """Log a failed write instead of raising, because the next scan repeats it."""
         try:
             what()
         except PublishError as error:
             logger.warning("%s", error)
 
     def _tell_names(self) -> None:
-        """To those who watch events: how these may call the resources of the stack."""
         if self._environment.changes_queue is None or self._inquiry is None:
             return
-        # Only here: most stacks are looked at by the clock alone.
+        # Imported lazily: most stacks are only scanned on a schedule.
         from driftwarden.watching.names import names_of
 
         names = names_of(self._inquiry.state, account=self._scan.account, scanner=self._invocation.function)
@@ -239,7 +235,7 @@ class Run:
 
     @contextmanager
     def _last_words(self) -> Iterator[None]:
-        """Lambda ends a function that runs out of time without a word, so the alert goes out before that."""
+        """Publish a failure alert shortly before Lambda terminates the function."""
         margin = min(_LAST_WORDS, self._invocation.remaining / 2)
         timer = threading.Timer((self._invocation.remaining - margin).total_seconds(), self._out_of_time)
         timer.daemon = True
@@ -250,15 +246,15 @@ class Run:
             timer.cancel()
 
     def _out_of_time(self) -> None:
-        logger.error("the scan is running out of time")
+        logger.error("Scan is about to time out")
         error = TimeoutError(
-            "The scan was not done when the function's time ran out. Raise the function's timeout, or look "
+            "The scan did not finish before the Lambda timeout. Raise the function's timeout, or look "
             "for throttling in its log."
         )
-        self._courier.deliver(self._crash(error), mute="later" if self._digest else "")
+        self._courier.deliver(self._crash(error), mute="digest" if self._digest else "")
 
     def _claim(self) -> Mine | Theirs | None:
-        """None when the marker cannot be set: two scans at once are better than none."""
+        """Return None if S3 fails, because a duplicate scan is better than no scan."""
         now = datetime.now(UTC)
         try:
             return claim(
@@ -283,7 +279,7 @@ class Run:
 
 
 def run(raw: object, invocation: Invocation, environment: Environment) -> dict[str, Any]:
-    """Handle one event. An event that names no stack raises UsageError: there is nobody to report on."""
+    """Handle a scan request. Raises `UsageError`, without a report, if the event names no stack."""
     ref = named_stack(raw) or parse_event(raw, environment).ref
     role = environment.role_arn or (raw.get("roleArn") if isinstance(raw, dict) else None)
     stack = StackId.of(ref, account_of(role) or invocation.account)
@@ -308,5 +304,5 @@ def _result(document: Document, delivery: Delivery) -> dict[str, Any]:
         "repeat": delivery.repeat,
         "problems": list(delivery.problems),
     }
-    logger.info("the scan is done", extra={"result": answer})
+    logger.info("Scan completed", extra={"result": answer})
     return answer

@@ -1,4 +1,4 @@
-"""The sessions in which a scan reads by another role: one for the record, one for what the record names."""
+"""Creates least-privilege role sessions: one to read the state and one to read the resources."""
 
 from __future__ import annotations
 
@@ -29,12 +29,13 @@ _RECORD: Final = json.dumps(
     separators=(",", ":"),
 )
 _TOO_LARGE: Final = "PackedPolicyTooLarge"
-"""STS packs a policy before it measures it, and says only then that one is too large."""
+"""STS measures a session policy after compressing it, so the limit cannot be checked in advance."""
 
 
 def for_record(event: ScanEvent, own: Clients | None = None) -> Clients:
-    """What reads the recorded state: of a reader's role, that alone; else the function's own, where they are
-    for the stack's region.
+    """Return clients for reading the state, limited to S3 reads and decryption if a role is assumed.
+
+    `default_clients` is reused if the event has no role and names the same region.
     """
     if own and event.role_arn is None and event.region == own.region:
         return own
@@ -42,13 +43,17 @@ def for_record(event: ScanEvent, own: Clients | None = None) -> Clients:
 
 
 def for_resources(event: ScanEvent, records: Collection[Record], record: Clients) -> Clients:
-    """What reads the live resources: of a reader's role, the reads of their types.
+    """Return clients whose session policy allows only reading the stack's resource types.
 
-    Without a role, the function's own is the stack's already. Raises ConfigurationError.
+    Without a role to assume, `state_clients` is reused. If STS rejects the policy as too large, the role is
+    assumed without one.
+
+    Raises:
+        ConfigurationError: The role cannot be assumed.
     """
     if event.role_arn is None:
         return record
-    # Only here: a scanner with a role of its own has no use for the actions of the types.
+    # Imported lazily: only assumed roles need a session policy.
     from driftwarden.permissions import reading_session
 
     read = [each for each in records if is_read(each.resource_type)]

@@ -1,4 +1,4 @@
-"""Stacks that are too large for one invocation: several look at a part each, and their reports become one."""
+"""Splits a large stack across concurrent Lambda invocations and merges their reports."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import json
 import logging
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from concurrent.futures import TimeoutError as TooLate
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
@@ -30,15 +29,15 @@ from scan_stack.event import ScanEvent, Shard
 log = logging.getLogger(__name__)
 
 MARGIN: Final = timedelta(seconds=60)
-"""What is left after the slowest part for the report and the alert."""
-LOST: Final = "the invocation that was to look at it failed or took too long; its log says why"
+"""Time reserved for storing the report and publishing the alert."""
+LOST: Final = "the shard containing this resource failed or timed out; see the scanner's log"
 LOOKS: Final = 3
-REPLACED: Final = "its state was replaced while parts of it were looked at"
+REPLACED: Final = "the state changed while shards were being scanned"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Large:
-    """A stack with more resources than one invocation is to look at. Nothing of it was read yet."""
+    """The inputs for scanning a stack that is too large for one invocation."""
 
     event: ScanEvent
     state: StackState
@@ -47,7 +46,7 @@ class Large:
     clients: Clients
 
     def inquiry(self, redactor: Redactor) -> Inquiry:
-        """Asks who made the differences: the few resources that matter are read once more for that."""
+        """Create an attributor that rescans the few resources it needs to attribute."""
 
         def look(logical_ids: Sequence[str]) -> StackReport:
             only = replace(self.settings, only=Choice(paths=dict.fromkeys(logical_ids, ())))
@@ -58,20 +57,20 @@ class Large:
 
     @property
     def shards(self) -> list[Shard]:
-        """As few as hold all resources."""
+        """The fewest shards that cover all resources."""
         most = self.event.shard_resources or 1
         number = -(-len(_names(self.state)) // most)
         return [Shard(number=each, of=number) for each in range(number)]
 
 
 def is_large(event: ScanEvent, state: StackState) -> bool:
-    """Whether the event has such a stack split. A part of a stack is never split again."""
+    """Return whether a full scan exceeds `shard_resources`. Shards and partial scans are never split."""
     most = event.shard_resources
     return bool(most and not event.shard and not event.touched and len(_names(state)) > most)
 
 
 def resources_of(shard: Shard, state: StackState) -> Choice:
-    """Every n-th resource in order of logical id: all shards are alike in size and in what they read."""
+    """Select every n-th resource by logical id, so that shards have similar sizes and resource types."""
     return Choice(paths=dict.fromkeys(_names(state)[shard.number :: shard.of], ()))
 
 
@@ -81,7 +80,7 @@ def _names(state: StackState) -> list[str]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shards:
-    """Has the scanner itself (`function`, an ARN) look at each part, all at once, within `time`."""
+    """Invokes the scanner (`function`, an ARN) for all shards concurrently, within `timeout`."""
 
     clients: Clients
     function: str
@@ -90,11 +89,13 @@ class Shards:
     redactor: Redactor
 
     def __call__(self, large: Large) -> tuple[Document, Large]:
-        """The document on the whole stack, and the state that it is on. What a lost part was to look at is
-        "not compared" in it.
+        """Scan all shards and merge their reports.
 
-        Where a deploy replaced the state meanwhile, all parts look again; without the time for that, the
-        document says so.
+        Resources of a failed shard are reported as not compared. If a deployment changes the state, all
+        shards are rescanned; if time or attempts run out, the report is marked `during_deployment`.
+
+        Returns:
+            The merged report, and the plan with the most recently loaded state.
         """
         end = datetime.now(UTC) + self.time - MARGIN
         for _ in range(LOOKS):
@@ -119,7 +120,7 @@ class Shards:
             running = [(shard, pool.submit(self._invoke, large.event, shard)) for shard in large.shards]
             return list(self._parts(large, running, end))
         finally:
-            # Waiting for what is late would cost the report on the rest.
+            # Waiting for late shards would leave no time to report the others.
             pool.shutdown(wait=False, cancel_futures=True)
 
     def _parts(
@@ -128,8 +129,8 @@ class Shards:
         for shard, future in running:
             try:
                 yield future.result(max((end - datetime.now(UTC)).total_seconds(), 0))
-            except (DriftwardenError, BotoCoreError, ClientError, ValidationError, TooLate):
-                log.exception("part %d of %d is lost", shard.number + 1, shard.of)
+            except (DriftwardenError, BotoCoreError, ClientError, ValidationError, TimeoutError):
+                log.exception("Shard %d of %d failed", shard.number + 1, shard.of)
                 yield self._lost(large, shard)
 
     def _invoke(self, event: ScanEvent, shard: Shard) -> Document:
@@ -138,7 +139,7 @@ class Shards:
         answer = self.clients.caller("lambda").invoke(FunctionName=self.function, Payload=payload.encode())
         body: Any = json.loads(answer["Payload"].read())
         if answer.get("FunctionError") or not isinstance(body, dict):
-            raise DriftwardenError("The scanner failed on a part of the stack. Its log says why.")
+            raise DriftwardenError("The shard invocation failed. See the scanner's log for details.")
         return Document.model_validate(body.get("document"))
 
     def _lost(self, large: Large, shard: Shard) -> Document:
@@ -148,7 +149,7 @@ class Shards:
 
 
 def _replaced(large: Large, parts: Sequence[Document]) -> bool:
-    """Whether the parts speak of other states than the one that they were made of, or of an old one."""
+    """Return whether a shard used another state version, or found drift against an outdated one."""
     known = {part.state.etag for part in parts if part.state}
     found = any(part.summary.drifted or part.summary.deleted for part in parts)
     return known != {large.state.origin.etag} or (found and large.store.replaced(large.state))

@@ -1,4 +1,4 @@
-"""Driftwarden in a CDK app of your own: `pip install 'driftwarden[infra]'`, then `cdk deploy` as ever."""
+"""Example of Driftwarden in your own CDK app. Requires `pip install 'driftwarden[infra]'`."""
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam

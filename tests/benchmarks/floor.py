@@ -1,4 +1,4 @@
-"""How fast a scan could be at best: what its requests cost, how far away AWS is, what the quotas allow."""
+"""Estimate the minimum duration of a scan from CPU cost, latency and API quotas."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from tests.e2e.emulator import REGION
 _SAMPLES: Final = 100
 
 Requests: TypeAlias = Mapping[tuple[str, str], int]
-"""How often each operation of each service was asked."""
+"""Request counts by (service, operation)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Floor:
-    """Seconds that no scan with these requests can do without, by reason."""
+    """Lower bounds on the duration of a scan, in seconds."""
 
     cpu: float
     latency: float
@@ -31,12 +31,12 @@ class Floor:
 
     @property
     def seconds(self) -> float:
-        """The highest of them."""
+        """The highest bound."""
         return max(self.cpu, self.latency, self.quota)
 
     @classmethod
     def of(cls, requests: Requests, *, delay: float, cpu_per_call: float) -> Floor:
-        """The floor of a scan that sent `requests` to an endpoint `delay` seconds away."""
+        """Estimate the bounds for `requests` with a latency of `delay` seconds."""
         by_service: Counter[str] = Counter()
         by_quota: Counter[tuple[str, str]] = Counter()
         spare: dict[tuple[str, str], tuple[float, float]] = {}
@@ -54,7 +54,7 @@ class Floor:
 
 @cache
 def cpu_per_call() -> float:
-    """CPU seconds that one small request costs the client library here, once it is warm."""
+    """Measure the CPU seconds of one small request on a warm client."""
     client = Clients(region=REGION).reader("sts")
     client.get_caller_identity()
     before = time.process_time()
@@ -64,7 +64,7 @@ def cpu_per_call() -> float:
 
 
 def told(name: str, seconds: float, requests: Requests, floor: Floor) -> str:
-    """The figures in words; they are added to the history."""
+    """Append a result to the history and return a one-line summary."""
     ratio = seconds / floor.seconds
     total = sum(requests.values())
     keep(

@@ -1,4 +1,4 @@
-"""What the benchmarks measured, commit by commit. Nothing judges it: machines differ."""
+"""Store benchmark results per commit. They are informational, because machines differ."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ HISTORY: Final = ROOT / "tests" / "benchmarks" / "history.jsonl"
 
 
 def keep(name: str, **figures: Any) -> None:
-    """Write figures down, unless they are of no commit or were written down before."""
+    """Append a result, unless the source has uncommitted changes or the result is already stored."""
     commit = _git("rev-parse", "--short=10", "HEAD")
     if not commit or _git("status", "--porcelain", "functions"):
         return
@@ -27,7 +27,7 @@ def keep(name: str, **figures: Any) -> None:
         "commit": commit,
         "at": datetime.now(UTC).isoformat(timespec="seconds"),
         "name": name,
-        # How busy the machine was with other things: above the number of its cores, seconds say little.
+        # Durations are unreliable when the load exceeds the number of cores.
         "load": round(os.getloadavg()[0], 1),
         **figures,
     }

@@ -1,4 +1,4 @@
-"""A stack of seven types, the mix that the performance figures speak of: 300 resources, or a multiple."""
+"""The benchmark stack: 300 resources of seven types, or a multiple of that."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ _MIX: Final = (
 
 
 def build(client: Callable[[str], Any], *, times: int = 1) -> StackState:
-    """Create the 300 resources, or `times` as many; answers the state with what reads back."""
+    """Create `300 * times` resources and return their state."""
     records: dict[str, Record] = {}
     access = Access(region=REGION, clients=Clients(region=REGION), limits=Limits())
     for resource_type, count, create in _MIX:
@@ -104,7 +104,7 @@ def build(client: Callable[[str], Any], *, times: int = 1) -> StackState:
 
 
 class FarAwayClients(Clients):
-    """Clients of an endpoint that is `delay` seconds away. `requests` counts what was sent, by operation."""
+    """Clients that delay each request by `delay` seconds and count requests by operation."""
 
     def __init__(self, delay: float) -> None:
         super().__init__(region=REGION)

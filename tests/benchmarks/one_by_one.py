@@ -1,8 +1,4 @@
-"""The yardstick: a reader that asks AWS one thing after another, as the deploy tool's drift command does.
-
-The calls are those that it was recorded to make for each resource. They go through plain boto3, so that
-nothing that makes a scan faster makes the yardstick shorter.
-"""
+"""Reference reader that makes the recorded calls of `cdkd drift` sequentially with plain boto3."""
 
 from __future__ import annotations
 
@@ -76,7 +72,7 @@ _CALLS: Final[Mapping[str, Mapping[str, Mapping[str, Any]]]] = {
     },
     "s3": {operation: {"Bucket": "*"} for operation in _OF_BUCKETS},
 }
-"""By service, what is asked about one resource. `*` stands for its physical id."""
+"""The requests for one resource, by service. `*` is replaced with the physical id."""
 
 
 def _filled(template: Any, name: str) -> Any:
@@ -88,7 +84,7 @@ def _filled(template: Any, name: str) -> Any:
 
 
 def seconds_for(records: Sequence[Record], client: Callable[[str], Any]) -> float:
-    """How long it takes to read these resources one after another, once the clients are made."""
+    """Return the seconds needed to read the resources sequentially, excluding client creation."""
     clients = {service: client(service) for service in _CALLS}
     requests = [
         (getattr(clients[service], xform_name(operation)), _filled(params, record.physical_id))
@@ -98,7 +94,7 @@ def seconds_for(records: Sequence[Record], client: Callable[[str], Any]) -> floa
     ]
     started = time.perf_counter()
     for ask, params in requests:
-        # "Not configured" is an answer, too.
+        # AWS reports settings that are not configured as errors.
         with suppress(ClientError):
             ask(**params)
     return time.perf_counter() - started

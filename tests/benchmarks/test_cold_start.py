@@ -1,4 +1,4 @@
-"""What a cold start of the scanner costs, from its bundle alone, beside a bare `import boto3`."""
+"""Measure the import time of the bundled scanner against `import boto3`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ROUNDS = 10
 
 @pytest.fixture(scope="module")
 def bundle(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
-    """Where Lambda imports from: the functions and their layer."""
+    """Return the import paths of the function code and its layer."""
     task = tmp_path_factory.mktemp("task")
     Sources(HERE).try_bundle(str(task))
     return [task, dependencies(HERE) / "python"]

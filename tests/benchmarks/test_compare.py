@@ -1,4 +1,4 @@
-"""How long comparing takes once everything is read: 5,000 resources of 40 properties, 5 % differing."""
+"""Measure the comparison of 5,000 resources with 40 properties each, 5 % of them drifted."""
 
 from __future__ import annotations
 

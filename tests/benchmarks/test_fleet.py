@@ -1,9 +1,7 @@
-"""1,000 stacks of one account, scanned at once as a schedule does, under the request quotas of the account.
+"""Measure concurrent scans of 1,000 stacks under the API quotas of one account.
 
-How long, what is lost, who is told. Each scan is the scanner's own, with an alert where one is due; a proxy
-in front of the emulator throttles them all together, as AWS does. Seconds pass with requests, and so are the
-same on every machine (see `Clock`). The quota floor is the least that the answered requests take at the
-documented rates. FLEET_STACKS=100 makes it a tenth as long.
+A proxy throttles the requests. Time is simulated (see `Clock`), so results do not depend on the machine. Set
+FLEET_STACKS to change the number of stacks.
 """
 
 from __future__ import annotations
@@ -34,13 +32,13 @@ from tests.faults.quotas import Account, Clock
 
 STACKS: Final = int(os.environ.get("FLEET_STACKS", "1000"))
 AT_ONCE: Final = 20
-"""As the concurrency of a Distributed Map: more scans at once would only wait for the same quotas."""
+"""Matches the concurrency of the Distributed Map."""
 
 _TRUST: Final = {"Version": "2012-10-17", "Statement": []}
 
 
 class Fleet:
-    """Stacks of a queue and a role each. In every fiftieth somebody changed the queue."""
+    """Stacks with one queue and one role each. Every fiftieth queue has drifted."""
 
     def __init__(self, emulator: Emulator) -> None:
         self.names = [f"Stack{number:04}" for number in range(STACKS)]
@@ -70,7 +68,6 @@ class Fleet:
         )
 
     def alerts(self) -> Counter[str]:
-        """How many alerts came for each stack."""
         found: Counter[str] = Counter()
         while (
             messages := self._client["sqs"]
@@ -91,7 +88,7 @@ def _row(kind: str, physical_id: str, properties: dict[str, Any]) -> dict[str, A
 
 
 def _scan(stack: str, topic: str) -> Document:
-    """What an invocation of the scanner does."""
+    """Scan one stack as the scanner function does."""
     clients, redactor = Clients(region=REGION), Redactor()
     bucket = ReportBucket(clients, "reports")
     event = ScanEvent(stack=stack, region=REGION)
@@ -106,7 +103,7 @@ def _scan(stack: str, topic: str) -> Document:
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    """What scans and quotas go by."""
+    """Use simulated time for scans and quotas."""
     made = Clock(per_second=500)
     monkeypatch.setattr(botocore.endpoint, "time", made)
     monkeypatch.setattr(limits, "time", made)

@@ -1,7 +1,4 @@
-"""A deployed fleet over the frozen cloud beside the checkout: it judges every stack as `drift --all` does.
-
-Hundreds of edits behind the state's back come first. Skipped where the recorded cases are not.
-"""
+"""Check that a deployed fleet and `drift --all` agree on the edited frozen cloud."""
 
 from __future__ import annotations
 
@@ -24,7 +21,7 @@ pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases 
 
 @pytest.fixture
 def frozen() -> Iterator[Emulator]:
-    """The emulator with all that the deploy tool deployed there, edited."""
+    """Start the frozen cloud and apply edit set a."""
     emulator = Emulator()
     runpy.run_path(str(GOLDEN / "cloud.py"))["thaw"](emulator.folder, emulator.port, None)
     emulator.settings = {
@@ -40,7 +37,7 @@ def frozen() -> Iterator[Emulator]:
 
 
 def by_hand(emulator: Emulator) -> list[dict[str, Any]]:
-    """The reports of the command line, judged as scanners do by default."""
+    """Return the CLI's reports with the settings of a deployed scanner."""
     done = subprocess.run(
         ["driftwarden", "drift", "--all", "--json", "--undeclared", "drift"],
         env=emulator.environment,
@@ -51,7 +48,7 @@ def by_hand(emulator: Emulator) -> list[dict[str, Any]]:
     return list(json.loads(done.stdout))
 
 
-def test_a_fleet_judges_every_stack_as_the_command_line_does(benchmark: Any, frozen: Emulator) -> None:
+def test_fleet_reports_match_the_cli(benchmark: Any, frozen: Emulator) -> None:
     deployment = Deployment(frozen)
     deployment.deploy()
     run = benchmark.pedantic(lambda: run_fleet(frozen), rounds=1, iterations=1)

@@ -1,4 +1,4 @@
-"""How long a report of 5,000 changes takes from the scan's findings to its bytes, redaction included."""
+"""Measure redacting and rendering a report with 5,000 changes."""
 
 from __future__ import annotations
 

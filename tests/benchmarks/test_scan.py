@@ -1,4 +1,4 @@
-"""How long a scan of 300 resources takes, near and far from AWS."""
+"""Measure a scan of 300 resources with and without network latency."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""`driftwarden drift` as somebody types it, beside a reader that asks one thing after another.
-
-The latency proxy among the recorded cases counts the requests and adds the distance; without it there is
-nothing to measure. README.md holds the figures.
-"""
+"""Measure `driftwarden drift` against a sequential reader, through the shared latency proxy."""
 
 from __future__ import annotations
 
@@ -36,7 +32,7 @@ pytestmark = pytest.mark.skipif(not PROXY.exists(), reason="there are no recorde
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Used:
-    """What one run took. `memory` in MB, at its peak."""
+    """Resource usage of one run. `memory` is the peak in MB."""
 
     seconds: float
     cpu: float
@@ -45,10 +41,10 @@ class Used:
 
 
 class Far:
-    """An emulator with stacks of the mix, `Mixed300` and `Mixed1500`, at a distance."""
+    """An emulator behind the latency proxy, with the stacks `Mixed300` and `Mixed1500`."""
 
     def __init__(self, emulator: Emulator, port: int) -> None:
-        # Queues know the address that they were made through.
+        # Queue URLs contain the endpoint that created the queue.
         emulator.endpoint = f"http://127.0.0.1:{port}"
         self.emulator = emulator
         self.records: Sequence[Record] = ()
@@ -67,12 +63,12 @@ class Far:
             s3.put_object(Bucket=f"cdkd-state-{ACCOUNT}", Key=key, Body=json.dumps(state))
 
     def ask(self, what: str) -> dict[str, Any]:
-        """Tell the proxy, and hear what it counted."""
+        """Send a control request to the proxy and return its counters."""
         with urllib.request.urlopen(f"{self.emulator.endpoint}/_px{what}", timeout=10) as answer:  # noqa: S310 - our own
             return dict(json.load(answer))
 
     def scan(self, resources: int) -> Used:
-        """Have the command line scan a stack without drift."""
+        """Scan a clean stack with the CLI."""
         self.ask("/reset")
         command = [str(DRIFTWARDEN), "drift", f"Mixed{resources}", "--json"]
         started = time.perf_counter()
@@ -94,7 +90,7 @@ class Far:
 
 
 def _peak(process: int) -> int:
-    """Its memory in MB. `wait4` would tell that of the process which started it, where that has more."""
+    """Return peak memory in MB. `wait4` can report the parent's peak instead."""
     told = re.search(r"VmHWM:\s+(\d+) kB", Path(f"/proc/{process}/status").read_text(encoding="ascii"))
     return int(told[1]) // 1024 if told else 0
 
@@ -129,19 +125,19 @@ def _wait_for(port: int) -> None:
         with suppress(OSError), create_connection(("127.0.0.1", port), timeout=1):
             return
         time.sleep(0.1)
-    raise RuntimeError("the latency proxy does not answer")
+    raise RuntimeError("the latency proxy does not respond")
 
 
 @pytest.mark.parametrize("milliseconds", [0, 40])
 @pytest.mark.parametrize("resources", [300, 1500])
-def test_the_command_beside_one_call_after_another(
+def test_cli_against_sequential_reads(
     benchmark: Any, far: Far, resources: int, milliseconds: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     far.ask(f"/delay/{milliseconds}")
     runs: list[Used] = []
     benchmark.pedantic(lambda: runs.append(far.scan(resources)), rounds=3, iterations=1)
     best = min(runs, key=lambda used: used.seconds)
-    # All of them would take minutes, and tell no more.
+    # Extrapolate from a sample: reading every resource takes minutes.
     some = far.records[:: 50 if milliseconds else 10]
     one_by_one = seconds_for(some, far.emulator.client) / len(some) * resources
     keep(

@@ -1,4 +1,4 @@
-"""What severity, memory, life, attribution, delivery and the page add to a scan that has no news."""
+"""Measure the overhead of severity, snapshots, history and notifications on a scan that sends no alert."""
 
 from __future__ import annotations
 
@@ -30,7 +30,6 @@ from tests.e2e.emulator import ACCOUNT, Emulator
 
 DELAY: Final = 0.04
 MOST: Final = "5 % at the most"
-"""The share of a scan without news that all of it together may take."""
 ROUNDS: Final = 5
 PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("severity", driftwarden.scan, "judged"),
@@ -45,11 +44,10 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("delivery", Relay, "tell"),
     ("page", courier, "_page"),
 )
-"""The page is written while the report is: that takes no time of its own."""
 
 
 class Meter:
-    """Calls and seconds of each part; what a part calls of another one is its own."""
+    """Request counts and durations per stage. Nested calls count toward the outer stage."""
 
     def __init__(self) -> None:
         self.clients = FarAwayClients(DELAY)
@@ -78,7 +76,7 @@ class Meter:
         return timed
 
 
-def test_a_scan_without_news_is_not_slower(
+def test_overhead_of_a_scan_without_alerts(
     benchmark: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     meters: list[Meter] = []

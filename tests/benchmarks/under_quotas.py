@@ -1,4 +1,4 @@
-"""Runs a command under the request quotas of an account, and tells how far it used each of them.
+"""Run a command under simulated API quotas and print the usage of each quota.
 
     python -m tests.benchmarks.under_quotas driftwarden drift --all
 
@@ -18,7 +18,7 @@ from tests.faults.quotas import Account
 
 
 def main(command: list[str]) -> int:
-    """Print a table of quota groups on stderr; the answer is the command's."""
+    """Print the quota table to stderr and return the command's exit status."""
     port = urlsplit(os.environ["AWS_ENDPOINT_URL"]).port
     account = Account()
     with Proxy(port or 80).running() as proxy:
@@ -29,7 +29,7 @@ def main(command: list[str]) -> int:
     told = [
         f"{account.asked.total():,} requests in {seconds:.1f} s, {account.throttled.total():,} throttled; "
         f"the quotas alone take {account.floor:.1f} s",
-        "| quota | answered | a second | at once |",
+        "| quota | requests | per second | burst |",
         "| --- | --- | --- | --- |",
     ]
     groups = sorted(account.groups, key=lambda group: -group[2] / group[1].rate)

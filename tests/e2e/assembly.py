@@ -1,7 +1,4 @@
-"""Puts a synthesized app into an emulated account, as `cdk bootstrap` and `cdk deploy` do.
-
-One story deploys with that command line itself; all others would spend most of their time in it.
-"""
+"""Deploy a cloud assembly to the emulator without the CDK CLI, which is slow to start."""
 
 from __future__ import annotations
 

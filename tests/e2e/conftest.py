@@ -1,4 +1,4 @@
-"""What the stories on the emulator share."""
+"""Fixtures for the end-to-end tests."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from tests.shared import made_once
 
 @pytest.fixture(scope="session")
 def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Callable[[Deployment], Path]:
-    """The cloud assembly that all stories deploy, made by whichever needs it first."""
+    """Return a function that synthesizes the cloud assembly once per test run."""
     return lambda deployment: made_once(tmp_path_factory, "deployment", deployment.synthesize)
 
 
 @pytest.fixture(scope="session")
 def deployed(synthesized: Callable[[Deployment], Path]) -> Callable[[Emulator], Deployment]:
-    """Deploys it to an emulator."""
+    """Return a function that deploys the cloud assembly to an emulator."""
 
     def deploy(emulator: Emulator) -> Deployment:
         deployment = Deployment(emulator)

@@ -1,4 +1,4 @@
-"""Driftwarden's own infrastructure on the emulator, deployed with the CDK command line as elsewhere."""
+"""Deploy Driftwarden's infrastructure to the emulator and read its outputs."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Alert:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Notice:
-    """A notice of the approval gate as a subscribed queue received it."""
+    """An approval gate notification as a subscribed queue received it."""
 
     subject: str
     body: dict[str, Any]
@@ -49,21 +49,21 @@ class Deployment:
         self.outputs: dict[str, str] = {}
 
     def synthesize(self, folder: Path) -> None:
-        """Make a cloud assembly of what `watched-stacks.toml` says."""
+        """Synthesize the cloud assembly for `watched-stacks.toml`."""
         configured = ("-c", "target=local", "-c", f"config={CONFIGURATION}")
-        # `tests/infra` has templates validated.
+        # Template validation is covered by `tests/infra`.
         self._cdk("synth", "--quiet", "--no-validation", "--output", str(folder), *configured)
         pack(folder)
 
     def install(self, assembly: Path) -> None:
-        """Deploy what was synthesized, without the CDK's command line."""
+        """Deploy a cloud assembly without the CDK CLI."""
         self._listen()
         install(assembly, self._emulator)
         (stack,) = self._emulator.client("cloudformation").describe_stacks(StackName=STACK)["Stacks"]
         self.outputs = {each["OutputKey"]: each["OutputValue"] for each in stack["Outputs"]}
 
     def deploy(self, assembly: Path | None = None) -> None:
-        """Bootstrap, and deploy what was synthesized, now unless it was before."""
+        """Bootstrap and deploy with the CDK CLI. Synthesize first if no assembly is given."""
         self._listen()
         if assembly is None:
             assembly = self._emulator.folder / "cdk.out"
@@ -75,7 +75,7 @@ class Deployment:
         self.outputs = json.loads(outputs.read_text())[STACK]
 
     def scan_every_minute(self, stacks: Container[str]) -> None:
-        """Have the schedules of these stacks start their scanners so often, where they do once a day."""
+        """Set the schedules of these stacks to one scan per minute."""
         client = self._emulator.client("scheduler")
         for listed in client.list_schedules()["Schedules"]:
             found = client.get_schedule(Name=listed["Name"], GroupName=listed["GroupName"])
@@ -84,7 +84,7 @@ class Deployment:
                 client.update_schedule(**kept, ScheduleExpression="rate(1 minute)")
 
     def alerts(self, stacks: set[str]) -> dict[str, Alert]:
-        """Wait until an alert on each of `stacks` has arrived; answers the first of each."""
+        """Wait for an alert on each stack, and return the first alert per stack."""
         found: dict[str, Alert] = {}
         end = time.monotonic() + _PATIENCE
         sqs = self._emulator.client("sqs")
@@ -99,7 +99,7 @@ class Deployment:
         return found
 
     def notices(self) -> list[Notice]:
-        """What reached the approvers since the last look, in order."""
+        """Return the notifications sent to approvers since the previous call."""
         sqs = self._emulator.client("sqs")
         found: list[Notice] = []
         while messages := sqs.receive_message(QueueUrl=self._approvals, MaxNumberOfMessages=10).get(
@@ -113,7 +113,7 @@ class Deployment:
         return found
 
     def scan(self, stack: str, **more: Any) -> dict[str, Any]:
-        """Start the scanner of a stack, as its schedule does, and wait for its answer."""
+        """Invoke a stack's scanner synchronously and return its response."""
         given = {"stack": stack, "region": REGION, **more}
         answer = self._emulator.client("lambda").invoke(
             FunctionName=self.scanner(stack), Payload=json.dumps(given).encode()
@@ -121,14 +121,14 @@ class Deployment:
         return dict(json.loads(answer["Payload"].read()))
 
     def scanner(self, stack: str) -> str:
-        """The name of the function that scans a stack."""
+        """Return the name of a stack's scanner function."""
         pages = self._emulator.client("lambda").get_paginator("list_functions").paginate()
         found = [f["FunctionName"] for page in pages for f in page["Functions"]]
         (name,) = (each for each in found if f"-Scan{stack}" in each)
         return str(name)
 
     def latest_report(self, stack: str, region: str = REGION) -> dict[str, Any]:
-        """The newest S3 report of a stack; waits until there is one."""
+        """Wait for a stack's latest S3 report and return it."""
         s3 = self._emulator.client("s3")
         end = time.monotonic() + _PATIENCE
         while True:
@@ -142,13 +142,13 @@ class Deployment:
                 time.sleep(1)
 
     def everything_stored(self) -> str:
-        """Every object of the reports bucket, as one text."""
+        """Return all objects in the reports bucket as one string."""
         s3, bucket = self._emulator.client("s3"), self.outputs["ReportsBucket"]
         keys = [item["Key"] for item in s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
         return "\n".join(s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode() for key in keys)
 
     def everything_logged(self) -> str:
-        """Every log line of every function, as one text."""
+        """Return the logs of all functions as one string."""
         logs = self._emulator.client("logs")
         groups = [g["logGroupName"] for g in logs.describe_log_groups()["logGroups"]]
         lines: list[str] = []
@@ -158,7 +158,6 @@ class Deployment:
         return "\n".join(lines)
 
     def _listen(self) -> None:
-        """Make the queues that the configuration subscribes."""
         sqs = self._emulator.client("sqs")
         self._inbox, self._approvals = (
             str(sqs.create_queue(QueueName=name)["QueueUrl"]) for name in ("on-call-inbox", "approvers-inbox")

@@ -1,4 +1,4 @@
-"""What somebody changes by hand, behind the state's back."""
+"""Out-of-band edits for the demo and the end-to-end tests."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.e2e.world import World
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Edit:
-    """One change in the live account: where, in plain words, and the path at which a report must show it."""
+    """An out-of-band edit and the property path at which it must be reported."""
 
     stack: str
     logical_id: str
@@ -98,15 +98,14 @@ EDITS: Final = (
     Edit(
         stack="Network",
         logical_id="PrivateSubnet",
-        what="give public addresses to whatever starts in the private subnet",
+        what="assign public IP addresses on launch in the private subnet",
         path="MapPublicIpOnLaunch",
         make=_public_addresses,
     ),
 )
-"""A path of "" means: the resource is gone."""
+"""An empty path means that the resource is deleted."""
 
 
 def make_all(emulator: Emulator, world: World) -> None:
-    """Make every edit."""
     for edit in EDITS:
         edit.make(emulator, world.physical_id(edit.stack, edit.logical_id))

@@ -1,4 +1,4 @@
-"""The embedded AWS emulator: started on a free loopback port, stopped with everything that it started."""
+"""Start and stop the MiniStack emulator on a free loopback port."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class Emulator:
 
     @property
     def environment(self) -> dict[str, str]:
-        """The environment of a program that works on the emulator; nothing of the user's own AWS set-up."""
+        """Environment variables that point a process at the emulator instead of the user's AWS account."""
         kept = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "CDKD_"))}
         return {
             **kept,
@@ -97,7 +97,7 @@ class Emulator:
 
     @contextmanager
     def as_environment(self) -> Iterator[None]:
-        """Let clients that this process makes meanwhile find the emulator."""
+        """Point clients created in this context at the emulator."""
         before = dict(os.environ)
         os.environ.clear()
         os.environ.update(self.environment)
@@ -108,7 +108,7 @@ class Emulator:
             os.environ.update(before)
 
     def client(self, service: str, user: str = "test") -> Any:
-        """A boto3 client of the emulator, which takes its user's name for the access key."""
+        """Create a boto3 client. The emulator uses the access key as the user name."""
         return boto3.client(
             service,
             region_name=REGION,
@@ -119,7 +119,7 @@ class Emulator:
         )
 
     def record_calls(self) -> None:
-        """From now on the emulator's CloudTrail knows who called what."""
+        """Enable the emulator's CloudTrail recording."""
         setting = json.dumps({"cloudtrail._recording_enabled": "true"}).encode()
         with urllib.request.urlopen(f"{self.endpoint}/_ministack/config", data=setting, timeout=10):  # noqa: S310 - our own
             pass
@@ -130,7 +130,7 @@ class Emulator:
             pass
 
     def log(self) -> str:
-        """What the emulator printed, its end at least."""
+        """Return the end of the emulator's log."""
         return (self.folder / "emulator.log").read_text(errors="replace")[-4000:]
 
     def _wait_until_it_answers(self) -> None:
@@ -143,7 +143,7 @@ class Emulator:
                 if self._process is None or self._process.poll() is not None:
                     raise RuntimeError(f"the emulator stopped: {self.log()}") from None
                 time.sleep(0.2)
-        raise RuntimeError(f"the emulator did not answer within {_PATIENCE:.0f} s: {self.log()}")
+        raise RuntimeError(f"the emulator did not respond within {_PATIENCE:.0f} s: {self.log()}")
 
 
 def _free_port() -> int:

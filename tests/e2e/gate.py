@@ -1,4 +1,4 @@
-"""The approval gate as operators use it: executions started, notices read, the command line called."""
+"""Drive the deployed approval gate as an operator does."""
 
 from __future__ import annotations
 
@@ -30,19 +30,19 @@ class Run:
 
 @dataclass(slots=True, kw_only=True)
 class Operators:
-    """Somebody who asks for reverts, and somebody who decides on them."""
+    """Requests reverts, submits decisions and collects the resulting notifications."""
 
     emulator: Emulator
     deployment: Deployment
     seen: list[Notice] = field(default_factory=list)
 
     def request(self, stack: str, reason: str = "undo what was changed by hand") -> dict[str, Any]:
-        """Start `revert` as the console does; answers the output of that execution."""
+        """Start the `revert` state machine and return the finished execution."""
         given = {"stack": stack, "region": REGION, "reason": reason}
         return self.finished(self.start("RevertStateMachineArn", given))
 
     def open(self, stack: str) -> Run:
-        """Ask for a revert, and wait until somebody is asked to decide."""
+        """Request a revert and wait for the approval request."""
         answer = self.request(stack)
         output = json.loads(answer["output"])
         plan = output["plan"]
@@ -52,12 +52,12 @@ class Operators:
         return run
 
     def decide(self, run: Run, decision: str, **more: Any) -> dict[str, Any]:
-        """Start `decide` as the console does; answers the finished execution."""
-        given = {"planId": run.plan_id, "decision": decision, "reason": "looked at it", **more}
+        """Start the `decide` state machine and return the finished execution."""
+        given = {"planId": run.plan_id, "decision": decision, "reason": "reviewed", **more}
         return self.finished(self.start("DecideStateMachineArn", given))
 
     def start(self, machine: str, given: dict[str, Any], **more: Any) -> str:
-        """Start an execution; answers its ARN."""
+        """Start an execution and return its ARN."""
         arn = self.deployment.outputs[machine]
         client = self.emulator.client("stepfunctions")
         return str(
@@ -65,27 +65,26 @@ class Operators:
         )
 
     def finished(self, execution: str) -> dict[str, Any]:
-        """Wait for the end of an execution."""
         client = self.emulator.client("stepfunctions")
 
         def ended() -> dict[str, Any] | None:
             found: dict[str, Any] = client.describe_execution(executionArn=execution)
             return None if found["status"] == RUNNING else found
 
-        return _until(ended, lambda: f"{execution} goes on: {self.history(execution)} {self.emulator.log()}")
+        return _until(
+            ended, lambda: f"{execution} is still running: {self.history(execution)} {self.emulator.log()}"
+        )
 
     def last_state(self, execution: str) -> str:
-        """The state in which an execution ended."""
         return self.history(execution)[-1]
 
     def history(self, execution: str) -> list[str]:
-        """The states that an execution entered, in order."""
+        """Return the states that an execution entered, in order."""
         client = self.emulator.client("stepfunctions")
         events = client.get_execution_history(executionArn=execution, maxResults=1000)["events"]
         return [e["stateEnteredEventDetails"]["name"] for e in events if "stateEnteredEventDetails" in e]
 
     def notice(self, kind: str, run: Run) -> Notice:
-        """Wait for a notice about a run."""
 
         def arrived() -> Notice | None:
             self.seen.extend(self.deployment.notices())
@@ -95,12 +94,12 @@ class Operators:
         return _until(arrived, lambda: f"no {kind} for {run}: {self.seen} {self.emulator.log()}")
 
     def text(self, kind: str, run: Run) -> str:
-        """A notice as people read it, made from what the queue gets."""
+        """Render a notification as e-mail text."""
         body = self.notice(kind, run).body
         return approval_text(body) if kind == "approvalWanted" else outcome_text(body)
 
     def invoke(self, function: str, event: dict[str, Any]) -> str:
-        """Call a function of the gate directly, as anybody may who is allowed to; answers its error."""
+        """Invoke a gate function directly and return its error message."""
         client = self.emulator.client("lambda")
         pages = client.get_paginator("list_functions").paginate()
         found = [f["FunctionName"] for page in pages for f in page["Functions"]]
@@ -110,57 +109,53 @@ class Operators:
         return str(json.loads(answer["Payload"].read())["errorMessage"])
 
     def forge(self, key: str, document: dict[str, Any]) -> None:
-        """Write into the record, which the bucket's policy denies on AWS."""
+        """Write an audit document directly. On AWS, the bucket policy denies this."""
         s3, bucket = self.emulator.client("s3"), self.deployment.outputs["ReportsBucket"]
         s3.put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
 
     def unforge(self, key: str) -> None:
-        """Take that back."""
         self.emulator.client("s3").delete_object(Bucket=self.deployment.outputs["ReportsBucket"], Key=key)
 
     def start_own_run(self, run: Run) -> dict[str, Any]:
-        """Start a run of a plan without a request, and see how that stands a little later."""
+        """Start a run without a revert request, and describe it after its first call is rejected."""
         given = {"planId": run.plan_id, "number": 77, "stack": "Ledger", "region": REGION, "reason": "mine"}
         decision = {"decision": "approve", "execution": "x", "digest": "0" * 64}
         forged = {**given, "request": run.execution, "decision": decision}
         execution = self.start("RunStateMachineArn", forged, name=f"{run.plan_id}-77")
-        self.refusal("is no execution that may ask")
+        self.refusal("may not invoke this step")
         found: dict[str, Any] = self.emulator.client("stepfunctions").describe_execution(
             executionArn=execution
         )
         return found
 
     def refusal(self, says: str) -> Notice:
-        """Wait for the notice of a refused call."""
 
         def arrived() -> Notice | None:
             self.seen.extend(self.deployment.notices())
             about = [n for n in self.seen if n.body["kind"] == "callRefused"]
             return next((n for n in about if says in n.body["reason"]), None)
 
-        return _until(arrived, lambda: f"nobody was told {says}: {self.seen} {self.emulator.log()}")
+        return _until(arrived, lambda: f"no notification contains {says}: {self.seen} {self.emulator.log()}")
 
     def stop(self, run: Run) -> None:
-        """Stop a run as somebody with the permission of an administrator."""
+        """Stop a run as an administrator."""
         self.emulator.client("stepfunctions").stop_execution(
             executionArn=run.execution, error="Stopped", cause="wrong stack"
         )
 
     def stored(self, key: str) -> dict[str, Any]:
-        """A document of the reports bucket."""
         s3 = self.emulator.client("s3")
         found = s3.get_object(Bucket=self.deployment.outputs["ReportsBucket"], Key=key)
         return dict(json.loads(found["Body"].read()))
 
     def everything_stored_by_key(self) -> dict[str, str]:
-        """Every object of the reports bucket."""
         s3, bucket = self.emulator.client("s3"), self.deployment.outputs["ReportsBucket"]
         pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket)
         keys = [item["Key"] for page in pages for item in page.get("Contents", [])]
         return {key: s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode() for key in keys}
 
     def every_history(self) -> str:
-        """The history of every execution of both state machines, as one text."""
+        """Return all execution histories as one string."""
         client = self.emulator.client("stepfunctions")
         texts = []
         for name in ("RevertStateMachineArn", "RunStateMachineArn", "DecideStateMachineArn"):
@@ -177,7 +172,7 @@ class Operators:
             return command_line_of_a_story(*arguments)
 
     def drifted(self, stack: str) -> list[str]:
-        """What a scan from the command line finds drifted or deleted, by logical id."""
+        """Return the logical ids that the CLI reports as drifted or deleted."""
         (report,) = self.command("drift", stack, "--undeclared", "drift", "--json").reports
         return sorted(row["logicalId"] for row in (*report["drifted"], *report["deleted"]))
 

@@ -1,4 +1,4 @@
-"""A stack on which every kind of refusal comes up, beside one setting that a revert does put back."""
+"""A stack with one resource for each kind of refusal, and one that can be reverted."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from tests.e2e.emulator import Emulator
 from tests.e2e.world import Stack, worker_code
 
 REFUSALS: Final[Mapping[str, tuple[str, str]]] = {
-    "Receipts": ("deleted", "AWS does not have it any more"),
+    "Receipts": ("deleted", "the resource was deleted"),
     "Reader": ("updateNotSupported", "Path can only be set when the resource is created"),
     "Notices": ("refused", "Subscription"),
     "Exporter": ("unresolvable", "would be written with a mask in it"),
     "Token": ("notCompared", "names a secret or version that does not exist"),
     "Journal": ("leftAlone", "the template does not declare"),
 }
-"""By logical id: the kind of the refusal and what its reason says."""
+"""The refusal kind and part of its reason, by logical id."""
 
 _TRUST: Final = {
     "Version": "2012-10-17",
@@ -68,7 +68,7 @@ def build_archive(emulator: Emulator) -> Stack:
 
 
 def edit_archive(emulator: Emulator) -> None:
-    """What somebody does to them by hand."""
+    """Apply the out-of-band edits."""
     client = emulator.client
     client("sqs").delete_queue(QueueUrl=client("sqs").get_queue_url(QueueName="receipts")["QueueUrl"])
     client("iam").delete_role(RoleName="archive-reader")

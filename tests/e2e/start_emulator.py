@@ -1,8 +1,4 @@
-"""Starts MiniStack, in which a function then goes on after it raised an error, as on AWS.
-
-MiniStack would end its process, and the next call would pay for a cold start: stories of refused calls are
-made of them.
-"""
+"""Start MiniStack so that a Lambda worker survives a handler error, as it does on AWS."""
 
 from __future__ import annotations
 
@@ -18,7 +14,7 @@ answer = runtime.Worker.invoke
 
 
 def invoke(worker: Any, *given: Any, **named: Any) -> dict[str, Any]:
-    """What a function answered; what it raised comes with a trace."""
+    """Invoke the function and restore the error status if it raised."""
     answered: dict[str, Any] = answer(worker, *given, **named)
     return answered | {"status": "error"} if "trace" in answered else answered
 

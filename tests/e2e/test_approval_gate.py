@@ -1,4 +1,4 @@
-"""Reverts on an emulator: what was approved happens, nothing else does, and all of it is on record."""
+"""End-to-end tests of the approval gate."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from tests.e2e.world import DATABASE_PASSWORD, World
 pytestmark = pytest.mark.e2e
 
 TIME_TO_DECIDE = 100
-"""As `watched-stacks.toml` says it."""
+"""Must match `watched-stacks.toml`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ended:
-    """A run of a plan that is over."""
+    """A finished revert run."""
 
     run: Run
     execution: dict[str, Any]
@@ -36,7 +36,7 @@ class Ended:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Story:
-    """What happened, in the order of the fields."""
+    """The results of the scenario's steps, in order."""
 
     operators: Operators
     world: World
@@ -110,7 +110,7 @@ def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
     own_run = operators.start_own_run(waiting)
     attacked = _currency(emulator)
 
-    # Meanwhile its time runs out.
+    # The pending run expires during the next steps.
     edit_archive(emulator)
     run = operators.open("Archive")
     for name in REFUSALS:
@@ -150,7 +150,7 @@ def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
 
 
 def _attack(operators: Operators, run: Run) -> dict[str, str]:
-    """What an insider tries while a run waits for a decision; answers how it was refused."""
+    """Try to bypass the gate during a pending run, and return the error for each attempt."""
     decide = operators.deployment.outputs["DecideStateMachineArn"].replace(":stateMachine:", ":execution:")
     forged = {"planId": run.plan_id, "decision": "approve", "reason": "forged", "decidedBy": "the boss"}
     event = {"step": "decide", "execution": f"{decide}:forged", "decision": forged}
@@ -218,19 +218,19 @@ def test_an_approval_of_one_resource_reverts_it_and_leaves_exactly_the_other(sto
     assert story.subset.drifted == ["Currency"]
 
 
-def test_what_came_up_undeclared_goes_by_its_own_consent(story: Story) -> None:
+def test_undeclared_value_is_removed_when_its_removal_is_approved(story: Story) -> None:
     notice = story.operators.notice("approvalWanted", story.subset.run)
     (offered,) = notice.body["removals"]
     assert (offered["logicalId"], offered["items"][0]["how"]) == ("Audit", "UntagResource")
     assert story.tags_after_removal == {}
 
 
-def test_what_was_reverted_was_read_once_more(story: Story) -> None:
+def test_reverted_resource_is_verified(story: Story) -> None:
     (proof,) = story.subset.outcome["verification"]["resources"]
     assert proof == {"logicalId": "Audit", "proof": "inSync", "reason": ""}
 
 
-def test_the_notice_says_what_changes_why_until_when_and_how_to_decide(story: Story) -> None:
+def test_approval_request_has_changes_reason_expiry_and_decision_input(story: Story) -> None:
     notice = story.operators.notice("approvalWanted", story.subset.run)
     assert notice.subject == "[revert] Ledger us-east-1: 2 resources to approve"
     changes = {r["logicalId"]: r["changes"] for r in notice.body["resources"]}
@@ -250,13 +250,13 @@ def test_the_same_plan_is_not_opened_twice(story: Story) -> None:
 @pytest.mark.parametrize(
     ("decision", "says"),
     [
-        ("a resource of another stack", "names what the plan does not hold: Invoices"),
-        ("a path that does not change", "names KmsKeyId of Audit, where there is nothing to push back"),
-        ("a removal of nothing", "does not hold: Currency"),
-        ("a second decision", "was decided on before: approve"),
-        ("an unknown plan", "Nothing waits for a decision"),
-        ("a decision after the time", "The time to decide"),
-        ("a decision on a run that was stopped", "is over (ABORTED)"),
+        ("a resource of another stack", "the plan does not contain: Invoices"),
+        ("a path that does not change", "selects KmsKeyId of Audit, where there is nothing to revert"),
+        ("a removal of nothing", "does not contain: Currency"),
+        ("a second decision", "was already decided: approve"),
+        ("an unknown plan", "No approval is pending"),
+        ("a decision after the time", "expired at"),
+        ("a decision on a run that was stopped", "has ended (ABORTED)"),
     ],
 )
 def test_a_decision_that_cannot_be_taken_fails_with_its_reason(
@@ -268,7 +268,7 @@ def test_a_decision_that_cannot_be_taken_fails_with_its_reason(
 
 
 @pytest.mark.parametrize("name", REFUSALS)
-def test_the_notice_says_what_no_revert_undoes_and_why(story: Story, name: str) -> None:
+def test_approval_request_explains_each_refusal(story: Story, name: str) -> None:
     notice = story.operators.notice("approvalWanted", story.refusals.run)
     told = {one["logicalId"]: one for one in notice.body["refused"]}
     assert told.keys() == REFUSALS.keys()
@@ -278,13 +278,13 @@ def test_the_notice_says_what_no_revert_undoes_and_why(story: Story, name: str) 
 
 
 @pytest.mark.parametrize("name", REFUSALS)
-def test_what_is_refused_cannot_be_approved(story: Story, name: str) -> None:
+def test_refused_resource_cannot_be_approved(story: Story, name: str) -> None:
     execution = story.refused_decisions[f"an approval of {name}"]
     assert execution["status"] == "FAILED"
-    assert f"names what the plan refuses to push back: {name}" in execution["cause"]
+    assert f"the plan cannot revert: {name}" in execution["cause"]
 
 
-def test_beside_what_is_refused_the_rest_goes_back(story: Story) -> None:
+def test_refusals_do_not_block_other_resources(story: Story) -> None:
     assert _statuses(story.refusals) == {"Retention": "reverted"}
     assert story.refusals.states[-1] == "Reverted"
     assert "Retention" not in story.refusals.drifted
@@ -310,7 +310,7 @@ def test_an_expired_request_changes_nothing_and_says_so(story: Story) -> None:
     assert story.operators.notice("expired", story.expired.run)
 
 
-def test_what_changed_since_the_plan_is_refused_and_the_others_go_on(story: Story) -> None:
+def test_only_the_resource_changed_since_the_plan_is_refused(story: Story) -> None:
     assert _statuses(story.moved) == {"Invoices": "reverted", "Worker": "changedSincePlanned"}
     assert story.log_level_after_moved == "trace"
     assert story.moved.states[-1] == "PartiallyReverted"
@@ -327,33 +327,31 @@ def test_a_revert_writes_the_secrets_value_and_not_its_reference(story: Story) -
 @pytest.mark.parametrize(
     ("call", "says"),
     [
-        ("a forged approval", "Step Functions does not know"),
-        ("a forged decision", "is not at Execute"),
-        ("a forged outcome", "is not at Notify"),
+        ("a forged approval", "was not found"),
+        ("a forged decision", "is not in state Execute"),
+        ("a forged outcome", "is not in state Notify"),
         ("execution after a stop", "is not running (ABORTED)"),
         ("execution after the time", "is not running (SUCCEEDED)"),
     ],
 )
-def test_a_function_that_is_called_round_the_machines_does_nothing_and_says_so(
-    story: Story, call: str, says: str
-) -> None:
+def test_direct_invocation_is_rejected_and_notified(story: Story, call: str, says: str) -> None:
     assert says in story.refused_calls[call]
     assert story.currency_after_attacks == "USD"
     told = [notice.body["reason"] for notice in story.operators.seen if notice.body["kind"] == "callRefused"]
     assert any(says in reason for reason in told)
 
 
-def test_a_run_that_somebody_starts_without_a_request_asks_nobody(story: Story) -> None:
+def test_unrequested_run_sends_no_approval_request(story: Story) -> None:
     assert story.own_run["status"] != "SUCCEEDED"
     asked = [n for n in story.operators.seen if n.body["kind"] == "approvalWanted" and n.body["number"] == 77]
     assert asked == []
 
 
-def test_a_run_that_was_stopped_is_told(story: Story) -> None:
+def test_stopped_run_is_notified(story: Story) -> None:
     assert "wrong stack" in story.operators.notice("stopped", story.stopped).body["error"]
 
 
-def test_before_a_request_expires_somebody_is_reminded(story: Story) -> None:
+def test_reminder_is_sent_before_expiry(story: Story) -> None:
     assert story.operators.notice("approvalReminder", story.expired.run)
 
 
@@ -396,14 +394,14 @@ def test_the_command_line_goes_through_the_same_gate(story: Story) -> None:
         done = operators.command("revert", "approve", plan_id, "--reason", "yes", "--resource", "WebGroup")
         if done.status == 0:
             break
-        assert "Nothing waits" in done.err, done.err
+        assert "No approval is pending" in done.err, done.err
         time.sleep(0.5)
     shown = json.loads(operators.command("revert", "show", plan_id, "--json").out)
     operators.finished(shown["run"]["execution"])
     assert operators.drifted("Network") == []
     again = operators.command("revert", "reject", plan_id, "--reason", "changed my mind")
     assert again.status == 1
-    assert "was decided on before" in again.err
+    assert "was already decided" in again.err
     shown = json.loads(operators.command("revert", "show", plan_id, "--json").out)
     assert shown["outcome"]["ending"] == "reverted"
     assert shown["decision"]["decidedBy"].startswith("arn:aws:")

@@ -1,4 +1,4 @@
-"""A change is told within moments by its event, without a schedule; the events are made by hand."""
+"""End-to-end tests of scans triggered by CloudTrail events."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _PATIENCE: Final = 120.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """Deployed, scanned once, and never again by a schedule."""
+    """A deployment after its first scan."""
 
     emulator: Emulator
     world: World
@@ -36,7 +36,7 @@ class Scene:
         edit.make(self.emulator, self.world.physical_id(STACK, logical_id))
 
     def tell(self, source: str, name: str, parameters: dict[str, Any]) -> None:
-        """Put the event that CloudTrail would send where the rule puts it; on the bus only AWS may."""
+        """Send a CloudTrail event to the rule's target queue. Only AWS can put such an event on the bus."""
         detail = {
             "eventVersion": "1.11",
             "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/ann"},
@@ -61,12 +61,11 @@ class Scene:
             "detail": detail,
         }
         assert self.is_let_through(event)
-        assert not self.is_let_through(event | {"source": "somebody.else"})
+        assert not self.is_let_through(event | {"source": "other.source"})
         assert not self.is_let_through(event | {"detail": detail | {"errorCode": "AccessDenied"}})
         self.emulator.client("sqs").send_message(QueueUrl=self.queue, MessageBody=json.dumps(event))
 
     def is_let_through(self, event: dict[str, Any]) -> bool:
-        """Whether a deployed rule would put an event into the queue of changes."""
         client = self.emulator.client("events")
         ours = [rule for rule in client.list_rules()["Rules"] if "Changes" in rule["Name"]]
         assert ours
@@ -86,7 +85,6 @@ class Scene:
         return dict(json.loads(s3.get_object(Bucket=bucket, Key=key)["Body"].read()))
 
     def put_off(self) -> int:
-        """How many messages wait in the queue of changes."""
         name = "ApproximateNumberOfMessagesDelayed"
         sqs = self.emulator.client("sqs")
         found = sqs.get_queue_attributes(QueueUrl=self.queue, AttributeNames=[name])
@@ -103,7 +101,7 @@ def scene(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scene]:
         yield Scene(emulator=emulator, world=world, deployment=deployment)
 
 
-def test_a_change_is_told_by_its_event_alone(scene: Scene) -> None:
+def test_change_event_triggers_a_partial_scan_and_an_alert(scene: Scene) -> None:
     latest = scene.deployment.latest_report(STACK)
     scene.edit("Invoices")
     scene.edit("Worker")
@@ -118,7 +116,7 @@ def test_a_change_is_told_by_its_event_alone(scene: Scene) -> None:
     assert scene.deployment.latest_report(STACK) == latest
 
 
-def test_the_next_scan_of_the_whole_tells_the_rest_alone(scene: Scene) -> None:
+def test_next_full_scan_alerts_only_the_remaining_drift(scene: Scene) -> None:
     assert scene.deployment.scan(STACK)["exitStatus"] == 1
     alert = scene.deployment.alerts({STACK})[STACK]
     assert alert.body["news"] == {"new": 1}
@@ -127,7 +125,7 @@ def test_the_next_scan_of_the_whole_tells_the_rest_alone(scene: Scene) -> None:
     )
 
 
-def test_during_a_deploy_it_is_put_off(scene: Scene) -> None:
+def test_scan_is_postponed_during_a_deploy(scene: Scene) -> None:
     lock = {
         "owner": "pipeline",
         "timestamp": 0,

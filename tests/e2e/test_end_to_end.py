@@ -1,4 +1,4 @@
-"""The whole product on an emulator: edits in the live account come back as alerts, reports, exit status."""
+"""End-to-end tests of scheduled scans: reports, alerts and exit status."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ DRIFTED = sorted({edit.stack for edit in EDITS})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """Deployed, edited, scanned by the schedule."""
+    """A deployment after out-of-band edits and a scheduled scan."""
 
     emulator: Emulator
     world: World
@@ -56,7 +56,7 @@ def _drift(emulator: Emulator, *arguments: str) -> subprocess.CompletedProcess[s
 
 
 def _shown(report: dict[str, Any]) -> set[tuple[str, str, str]]:
-    """(stack, logical id, path) of everything that a report object calls drifted or deleted."""
+    """Return (stack, logical id, path) for each drifted or deleted entry."""
     rows = {
         (report["stack"], row["logicalId"], change["path"])
         for row in report["drifted"]

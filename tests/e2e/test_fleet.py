@@ -28,7 +28,7 @@ _PATIENCE: Final = 300.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """Deployed, edited by hand, and scanned by one run of the fleet alone."""
+    """A deployment after out-of-band edits and one fleet run."""
 
     emulator: Emulator
     world: World
@@ -50,7 +50,7 @@ def scene(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scene]:
 
 
 def run_fleet(emulator: Emulator) -> dict[str, Any]:
-    """Start the fleet's machine as its schedule does; answers the execution, ended."""
+    """Start the fleet's state machine and return the finished execution."""
     states = emulator.client("stepfunctions")
     arn = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:Driftwarden-fleets-everything"
     execution = states.start_execution(stateMachineArn=arn, input="{}")["executionArn"]
@@ -69,7 +69,7 @@ def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scene: Scen
     assert (counts["total"], counts["succeeded"]) == (len(scene.world.stacks), len(scene.world.stacks))
 
 
-def test_the_verdicts_are_those_of_a_scan_by_hand(scene: Scene) -> None:
+def test_fleet_verdicts_match_the_cli(scene: Scene) -> None:
     by_hand = subprocess.run(
         ["driftwarden", "drift", "--all", "--json"],
         env=scene.emulator.environment,
@@ -91,7 +91,7 @@ def test_each_drifted_stack_raises_its_alert_at_the_topic_of_its_owner(scene: Sc
     }
 
 
-def test_the_fleet_report_names_the_worst_first_and_leaves_nobody_out(scene: Scene) -> None:
+def test_fleet_report_lists_every_stack_by_severity(scene: Scene) -> None:
     s3, bucket = scene.emulator.client("s3"), scene.deployment.outputs["ReportsBucket"]
     found = s3.get_object(Bucket=bucket, Key="fleets/everything/latest.json")
     report = json.loads(found["Body"].read())

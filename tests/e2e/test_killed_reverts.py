@@ -1,4 +1,4 @@
-"""A revert of ten resources that is stopped in its middle, as a process of its own."""
+"""Interrupt a revert of ten resources with a signal."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def call(client, operation, params):
 BaseClient._make_api_call = call
 main(["drift", "Shop", "--revert", "--yes", "--concurrency", "1"])
 """
-"""Says when the fourth write is about to begin, and gives the signal time to arrive."""
+"""Creates a marker file before the fourth write, then waits for the signal."""
 
 
 class World:
@@ -95,7 +95,7 @@ class World:
         )
 
     def stopped_by(self, number: int, marker: Path) -> tuple[int, str]:
-        """Start a revert, send it a signal in its middle; (exit status, what it said)."""
+        """Send a signal to a running revert, and return its exit status and output."""
         process = subprocess.Popen(
             [sys.executable, "-c", PROGRAM, str(marker)],
             env=self.environment,

@@ -1,4 +1,4 @@
-"""A finding from the edit to its end, as those on call hear of it: once, and nothing that is not so."""
+"""End-to-end test of the alerts for one finding, from the edit to its resolution."""
 
 from __future__ import annotations
 
@@ -29,22 +29,21 @@ _MOMENT: Final = re.compile(r'(?<=")\d{4}-\d\d-\d\dT[^"]+(?=")')
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """Deployed with everything that tells of findings, and scanned when a test says so."""
+    """A deployment with all sinks enabled, scanned on demand."""
 
     emulator: Emulator
     deployment: Deployment
     log_groups: Proxy
-    """Between the scanner and the service of log groups."""
+    """Proxy between the scanner and CloudWatch Logs."""
 
     def scan(self) -> dict[str, Any]:
         return self.deployment.scan(STACK)
 
     def alert(self) -> dict[str, Any]:
-        """The one alert that came since the last look."""
         return self.deployment.alerts({STACK})[STACK].body
 
     def let_time_pass(self, time: timedelta) -> None:
-        """Move back all that the scanner remembers of the past."""
+        """Move every timestamp in the finding history back by `time`."""
         s3 = self.emulator.client("s3")
         place = {
             "Bucket": self.deployment.outputs["ReportsBucket"],
@@ -60,21 +59,19 @@ class Scene:
         logs.put_retention_policy(logGroupName=LOG_GROUP, retentionInDays=days)
 
     def ask_for_log_groups_at(self, endpoint: str) -> None:
-        """Have the scanner look for them there."""
         client, name = self.emulator.client("lambda"), self.deployment.scanner(STACK)
         variables = client.get_function_configuration(FunctionName=name)["Environment"]["Variables"]
         variables["AWS_ENDPOINT_URL_CLOUDWATCH_LOGS"] = endpoint
         client.update_function_configuration(FunctionName=name, Environment={"Variables": variables})
 
     def listen(self, queue: str) -> str:
-        """The ARN of a new queue that anybody may send to."""
+        """Create a queue and return its ARN."""
         sqs = self.emulator.client("sqs")
         url = sqs.create_queue(QueueName=queue)["QueueUrl"]
         found = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])
         return str(found["Attributes"]["QueueArn"])
 
     def heard(self, queue: str) -> list[dict[str, Any]]:
-        """What came into a queue."""
         sqs = self.emulator.client("sqs")
         url = sqs.get_queue_url(QueueName=queue)["QueueUrl"]
         found: list[dict[str, Any]] = []
@@ -102,10 +99,10 @@ def scene(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scene]:
         yield scene
 
 
-def test_a_finding_is_told_once_reminded_of_and_over_only_when_somebody_saw_that(scene: Scene) -> None:
+def test_finding_is_alerted_once_then_reminded_then_resolved_after_a_successful_read(scene: Scene) -> None:
     scene.keep_audit_logs(1, "alice")
 
-    # It is new: how bad it is, and who did it.
+    # A new finding has a severity and an attribution.
     assert scene.scan()["alerted"]
     alert = scene.alert()
     (judged,) = (one for one in alert["severities"] if one["logicalId"] == "Audit")
@@ -113,7 +110,7 @@ def test_a_finding_is_told_once_reminded_of_and_over_only_when_somebody_saw_that
     assert (judged["severity"], judged["who"]["person"]) == ("medium", "alice")
     assert (judged["who"]["event"], judged["who"]["certainty"]) == ("PutRetentionPolicy", "exact")
 
-    # It persists, and nobody is bothered, until a reminder is due.
+    # An unchanged finding is quiet until its reminder is due.
     again = scene.scan()
     assert (again["exitStatus"], again["alerted"], again["repeat"]) == (1, False, True)
     scene.let_time_pass(timedelta(days=8))
@@ -121,7 +118,7 @@ def test_a_finding_is_told_once_reminded_of_and_over_only_when_somebody_saw_that
     reminder = scene.alert()
     assert (reminder["change"], reminder["repeat"]) == ("persisting", True)
 
-    # Somebody puts it right while nobody can look: that is no reason to call it over.
+    # A denied read must not resolve the finding, even though the edit was undone.
     scene.keep_audit_logs(365, "bob")
     scene.log_groups.plan(lambda exchange: denied)
     scene.scan()
@@ -129,7 +126,7 @@ def test_a_finding_is_told_once_reminded_of_and_over_only_when_somebody_saw_that
     assert (blind["kind"], blind.get("over", [])) == ("incomplete", [])
     assert "Audit" in {entry["logicalId"] for entry in blind["notCompared"]}
 
-    # Seen again, it is over, once.
+    # The next successful read resolves it.
     scene.log_groups.plan()
     assert scene.scan()["exitStatus"] == 0
     end = scene.alert()
@@ -137,7 +134,7 @@ def test_a_finding_is_told_once_reminded_of_and_over_only_when_somebody_saw_that
     assert ("Audit", "resolved") in {(entry["logicalId"], entry["state"]) for entry in end["over"]}
     assert not scene.scan()["alerted"]
 
-    # Other systems heard the same story, and no more of it.
+    # The other sinks received the same updates.
     told = [event for event in scene.heard("findings") if event["detail"]["finding"]["logicalId"] == "Audit"]
     assert [event["detail-type"] for event in told] == ["Finding New", "Finding Resolved"]
     chat = [json.loads(envelope["Message"])["metadata"] for envelope in scene.heard("chat")]

@@ -1,4 +1,4 @@
-"""Three small stacks as the deploy tool leaves them: live resources, and each stack's state record in S3."""
+"""Three sample stacks: live resources and the state that cdkd would write for them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 
 STATE_BUCKET: Final = f"cdkd-state-{ACCOUNT}"
 DATABASE_PASSWORD: Final = "correct-horse-battery-staple"
-"""Planted: it must not come up in anything that anybody prints, stores or sends."""
+"""A planted secret that must not appear in any output."""
 
 _TRUST: Final = {
     "Version": "2012-10-17",
@@ -39,7 +39,7 @@ class Stack:
     name: str
     resources: dict[str, dict[str, Any]] = field(default_factory=dict)
     captured: dict[str, dict[str, Any] | None] = field(default_factory=dict)
-    """By logical id: what the deploy captured besides what is read now; None where it captured nothing."""
+    """Overrides for `observedProperties`, by logical id. None means that nothing is captured."""
 
     def add(
         self,
@@ -49,7 +49,7 @@ class Stack:
         properties: dict[str, Any],
         **attributes: str,
     ) -> str:
-        """Record a resource that has just been created; answers its physical id."""
+        """Record a new resource and return its physical id."""
         self.resources[logical_id] = {
             "physicalId": physical_id,
             "resourceType": resource_type,
@@ -85,7 +85,6 @@ class World:
             self._write_state(stack)
 
     def physical_id(self, stack: str, logical_id: str) -> str:
-        """The physical id of a recorded resource."""
         return str(self.stacks[stack].resources[logical_id]["physicalId"])
 
     def _write_state(self, stack: Stack) -> None:
@@ -118,7 +117,7 @@ class World:
         result = read_record(record, Access(region=REGION, clients=self._clients, limits=Limits()), siblings)
         assert isinstance(result, Live), f"{record.logical_id} was just created and reads back as {result}"
         text = json.dumps(dict(result.properties))
-        # A deploy records the reference where a secret's value stands.
+        # cdkd records the dynamic reference instead of the secret value.
         return dict(json.loads(text.replace(DATABASE_PASSWORD, _reference())))
 
 
@@ -165,7 +164,6 @@ def _worker_role(stack: Stack, client: Callable[[str], Any]) -> str:
 
 
 def worker_code() -> bytes:
-    """The archive of a function that does something."""
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w") as code:
         code.writestr("index.py", "def handler(event, context):\n    return 'shipped'\n")

@@ -1,4 +1,4 @@
-"""A dozen resources on an emulated AWS behind a faulty line, and runs of the command line over it."""
+"""Fixtures for an emulator behind a fault-injecting proxy."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ from tests.faults.proxy import Proxy
 
 BUCKET = f"cdkd-state-{ACCOUNT}"
 ATTEMPTS = 3
-"""How often the clients of these tests ask, where the product's ask ten times."""
+"""Read attempts in these tests; production uses ten."""
 
 
 class Line:
-    """The emulated AWS, the proxy in front of it, and what runs through that."""
+    """The emulator and its proxy, with helpers to set up and scan stacks."""
 
     def __init__(self, emulator: Emulator, proxy: Proxy) -> None:
         self.emulator, self.proxy = emulator, proxy
@@ -40,22 +40,20 @@ class Line:
         self.s3.create_bucket(Bucket=BUCKET)
 
     def client(self, service: str) -> Any:
-        """A client that goes to the emulator directly."""
+        """Return a client that bypasses the proxy."""
         return self.emulator.client(service)
 
     def save(self, stack: str, rows: Mapping[str, Any]) -> None:
-        """Write a stack's state, as a deploy leaves it."""
         document = {"version": 8, "stackName": stack, "region": REGION, "resources": rows}
         body = json.dumps(document, default=str).encode()
         self.s3.put_object(Bucket=BUCKET, Key=f"cdkd/{stack}/{REGION}/state.json", Body=body)
 
     def state(self, stack: str) -> Any:
-        """A stack's state as it lies in the bucket."""
         key = f"cdkd/{stack}/{REGION}/state.json"
         return json.loads(self.s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
 
     def captured(self, rows: dict[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
-        """The rows with what AWS reports now as their baseline."""
+        """Set each row's `observedProperties` to its live properties."""
         access = Access(region=REGION, clients=Clients(region=REGION), limits=Limits())
         for name, row in rows.items():
             record = Record(
@@ -70,7 +68,7 @@ class Line:
         return rows
 
     def scan(self, stack: str) -> StackReport:
-        """A scan by new clients: connections, throttling and credentials are forgotten."""
+        """Scan with new clients, so that no connections or throttle counts carry over."""
         clients = Clients(region=REGION)
         (report,) = scan([StateStore(clients).load(StackRef(stack, REGION))], clients)
         return report
@@ -87,7 +85,6 @@ class Line:
         ]
 
     def outlive_the_lock(self, stack: str) -> None:
-        """The lock that a dead run left behind expires."""
         key = f"cdkd/{stack}/{REGION}/lock.json"
         if self.s3.list_objects_v2(Bucket=BUCKET, Prefix=key)["KeyCount"]:
             lock = json.loads(self.s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
@@ -102,7 +99,7 @@ def world() -> Iterator[Line]:
 
 @pytest.fixture
 def line(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
-    """The environment points at the proxy; clients give up soon, and do not wait before they ask again."""
+    """Route clients through the proxy, with short timeouts and no retry backoff."""
     configured = clients_module._config
 
     def hasty(session: Session, *, max_attempts: int, **_: int) -> Config:
@@ -122,6 +119,6 @@ def line(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
 
 @pytest.fixture
 def run(line: Line, capsys: pytest.CaptureFixture[str]) -> Any:
-    """`run("drift", "Shop")`: the command line, in this process."""
+    """Run the CLI in this process: `run("drift", "Shop")`."""
 
     return partial(command_line, capsys)

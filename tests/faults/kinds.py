@@ -1,4 +1,4 @@
-"""The kinds of faults: what an endpoint, a proxy or a network may answer in the place of AWS."""
+"""Faults that an endpoint, a proxy or the network can cause."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from tests.faults.proxy import Answer, Exchange, Fault, Plan
 HTML: Final = b"<html><head><title>Sign in</title></head><body>Sign in to the network</body></html>"
 _PAGE: Final = {"content-type": "text/html"}
 PATIENCE: Final = 4.0
-"""Seconds after which the clients of these tests give a request up."""
+"""Seconds."""
 
 
 def an_error(exchange: Exchange, code: str, status: int) -> Answer:
-    """An error in the form of the service's protocol, signed as AWS signs its answers."""
+    """Build an error in the service's protocol, with a request id."""
     signed = {"x-amzn-requestid": "faulted", "content-type": "application/x-amz-json-1.0"}
     if exchange.protocol in ("json", "rest-json"):
         body = json.dumps({"__type": code, "message": "not now"}).encode()
@@ -76,13 +76,13 @@ def reset_after(exchange: Exchange) -> None:
 
 
 def cut_off(exchange: Exchange) -> None:
-    """The connection breaks in the middle of the answer."""
+    """Reset the connection in the middle of the response."""
     answer = exchange.forward()
     exchange.reply(answer, cut=len(answer.body) // 2 + 1) if answer.body else exchange.reset()
 
 
 def half(exchange: Exchange) -> None:
-    """Half an answer, of the length that it says."""
+    """Send half of the body with a matching Content-Length."""
     answer = exchange.forward()
     body = answer.body[: len(answer.body) // 2]
     exchange.reply(replace(answer, body=body)) if body else exchange.reset()
@@ -117,7 +117,7 @@ def another(exchange: Exchange) -> None:
 
 
 def stale(exchange: Exchange) -> None:
-    """What the same request was answered before."""
+    """Replay an earlier response to the same request."""
     exchange.reply(exchange.proxy.answers.get(exchange.same) or exchange.forward())
 
 
@@ -133,16 +133,16 @@ KINDS: Final[Mapping[str, Fault]] = {
     "throttled": throttled,
     "502 in HTML": _instead(status=502, headers=_PAGE, body=HTML),
     "503 without a body": _instead(status=503),
-    "reset before the answer": reset_before,
+    "reset before the response": reset_before,
     "reset after it took effect": reset_after,
     "cut off": cut_off,
-    "half an answer": half,
+    "truncated body": half,
     "empty": emptied,
     "204": _instead(status=204),
     "HTML": _instead(headers=_PAGE, body=HTML),
     "HTML as JSON": _instead(headers={"content-type": "application/json"}, body=HTML),
     "no JSON": _instead(headers={"content-type": "application/x-amz-json-1.0"}, body=b'{"a": '),
-    "JSON of somebody else": _instead(
+    "unrelated JSON": _instead(
         headers={"content-type": "application/x-amz-json-1.0"}, body=b'{"status": "ok", "data": []}'
     ),
     "{}": _instead(headers={"content-type": "application/x-amz-json-1.1"}, body=b"{}"),
@@ -152,8 +152,8 @@ KINDS: Final[Mapping[str, Fault]] = {
         body=b'{"__type":"ThrottlingException"}',
     ),
     "null": _instead(headers={"content-type": "application/json"}, body=b"null"),
-    "another operation's answer": another,
-    "a stale answer": stale,
+    "another operation's response": another,
+    "stale response": stale,
     "slow drip": drips,
     "time-out": times_out,
     "denied": denied,
@@ -165,18 +165,18 @@ KINDS: Final[Mapping[str, Fault]] = {
 
 
 def some(fault: Fault, seed: int, share: float, at: Callable[[Exchange], bool]) -> Plan:
-    """A plan by which a fault meets so great a share of the requests that are `at`."""
+    """Inject a fault into a random share of the matching requests."""
     chance = random.Random(seed)  # noqa: S311 - the same faults with every run
     return lambda exchange: fault if at(exchange) and chance.random() < share else None
 
 
 def each(fault: Fault, at: Callable[[Exchange], bool]) -> Plan:
-    """A plan by which a fault meets every request that is `at`."""
+    """Inject a fault into every matching request."""
     return lambda exchange: fault if at(exchange) else None
 
 
 def numbers(fault: Fault, *which: int, at: Callable[[Exchange], bool]) -> Plan:
-    """A plan by which a fault meets the requests of these numbers among those that are `at`."""
+    """Inject a fault into the matching requests at the given 1-based positions."""
     count = 0
 
     def plan(exchange: Exchange) -> Fault | None:

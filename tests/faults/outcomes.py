@@ -1,4 +1,4 @@
-"""What README.md beside this file says of writes: what came of a lost request is held against it."""
+"""Parse the expected outcomes of lost writes from README.md."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ PAGE: Final = Path(__file__).with_name("README.md")
 
 
 def outcomes(run: str) -> dict[tuple[str, str], str]:
-    """The table under the heading of a run: (request, fault) -> what comes of it."""
+    """Return the table under a heading as {(request, fault): outcome}."""
     below = PAGE.read_text(encoding="utf-8").partition(f"\n## {run}\n")[2].partition("\n## ")[0]
     lines = (line.strip("|").split("|") for line in below.splitlines() if line.startswith("|"))
     head, _, *rows = ([cell.strip() for cell in line] for line in lines)

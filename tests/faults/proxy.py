@@ -1,6 +1,6 @@
-"""A proxy in front of an endpoint that does a fault to whichever requests a plan names.
+"""An HTTP proxy that injects faults into selected requests.
 
-The standard library's own server: what the tests need of it is to break HTTP, which a kept proxy avoids.
+Built on `http.server` because the tests must violate HTTP, which proxy libraries prevent.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _XML: Final = frozenset({"s3", "route53", "cloudfront"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """What came back from the endpoint, or what a fault makes of it."""
+    """An upstream or injected HTTP response."""
 
     status: int
     headers: dict[str, str] = field(default_factory=dict)
@@ -33,7 +33,7 @@ class Answer:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Exchange:
-    """One request on its way. `number` counts those that the plan was asked about, from 1."""
+    """A request in progress. `number` counts from 1 since the plan was set."""
 
     number: int
     service: str
@@ -47,7 +47,7 @@ class Exchange:
 
     @property
     def protocol(self) -> str:
-        """Of what kind the service's errors are: json, query, rest-xml or rest-json."""
+        """The AWS protocol: json, query, ec2, rest-xml or rest-json."""
         if "x-amz-target" in self.headers:
             return "json"
         if "form-urlencoded" in self.headers.get("content-type", ""):
@@ -56,16 +56,15 @@ class Exchange:
 
     @property
     def same(self) -> tuple[str, str, str, bytes]:
-        """Equal for requests that ask the same."""
         return self.service, self.operation, self.path, self.body
 
     @property
     def name(self) -> str:
-        """`service:Operation`; of a REST service its method and path."""
+        """`service:Operation`, or `service:METHOD path` for REST services."""
         return f"{self.service}:{self.operation}"
 
     def forward(self) -> Answer:
-        """Let the endpoint answer. One that stands still is not asked the same again."""
+        """Return the upstream response, from the cache if enabled."""
         known = self.proxy.answers.get(self.same) if self.proxy.still else None
         if known:
             return known
@@ -85,7 +84,7 @@ class Exchange:
         return answer
 
     def reply(self, answer: Answer, *, pieces: int = 1, pause: float = 0.0, cut: int = 0) -> None:
-        """Send an answer on, in pieces with pauses, or without its last `cut` bytes."""
+        """Send a response, optionally in delayed pieces or without its last `cut` bytes."""
         handler = self.handler
         handler.send_response_only(answer.status)
         for name, text in answer.headers.items():
@@ -112,7 +111,7 @@ class Exchange:
         handler.connection.shutdown(socket.SHUT_RDWR)
 
     def hang(self, seconds: float) -> None:
-        """Say nothing for a while, and then nothing at all."""
+        """Wait, then reset the connection."""
         self.proxy.over.wait(seconds)
         self.reset()
 
@@ -122,15 +121,13 @@ Plan: TypeAlias = Callable[[Exchange], Fault | None]
 
 
 def untouched(exchange: Exchange) -> None:
-    """The answer as it is."""
     exchange.reply(exchange.forward())
 
 
 class Proxy:
-    """Passes requests on to a port of this machine; `plan` says which of them meet which fault.
+    """Forwards requests to a local port and injects faults according to a plan.
 
-    `seen` holds what was asked since the plan was made, `met` those requests that met a fault. `still`: what
-    lies behind does not change.
+    `seen` lists the requests since the plan was set, and `faulted` those that got a fault.
     """
 
     def __init__(self, target: int) -> None:
@@ -167,13 +164,13 @@ class Proxy:
             thread.join()
 
     def plan(self, plan: Plan | None = None) -> None:
-        """From now on requests meet what `plan` says of them; without one, nothing."""
+        """Replace the fault plan and clear the request logs. None disables faults."""
         with self._lock:
             self.seen, self.met = [], []
             self._plan = plan or (lambda exchange: None)
 
     def remember(self, exchange: Exchange, answer: Answer) -> None:
-        """Keep an answer, for those who are to get a stale one or another one's."""
+        """Store a successful response for faults that replay one."""
         with self._lock:
             if answer.status < 300 and exchange.method in ("GET", "POST"):
                 self.answers[exchange.same] = answer
@@ -212,17 +209,17 @@ def _operation(handler: BaseHTTPRequestHandler, headers: dict[str, str], body: b
 
 class _Server(ThreadingHTTPServer):
     daemon_threads = True
-    # A scan connects many times at once; who finds the queue full comes back after a second.
+    # Scans open many connections concurrently, and a full backlog delays them by a second.
     request_queue_size = 128
     proxy: Proxy
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that went away has what it wanted."""
+        """Ignore client disconnects."""
 
 
 class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    # Head and body of an answer go out apart: the second one would wait for a word on the first.
+    # Headers and body are written separately; Nagle's algorithm would delay the body.
     disable_nagle_algorithm = True
     server: _Server
 
@@ -234,4 +231,4 @@ class _Handler(BaseHTTPRequestHandler):
     do_GET = do_POST = do_PUT = do_DELETE = do_HEAD = do_PATCH = _do
 
     def log_message(self, format: str, *args: object) -> None:
-        """Nobody reads it."""
+        """Disable request logging."""

@@ -1,7 +1,7 @@
-"""The request quotas of one AWS account, for all its callers together: a plan for the proxy.
+"""A fault plan that enforces account-wide request quotas.
 
-Figures of the services' quota pages and of what AWS documents on throttling; written down apart from the ones
-that scans keep to, so that a mistake there shows here.
+The values come from AWS documentation and are kept separate from the scanner's table, so that mistakes there
+are caught.
 """
 
 from __future__ import annotations
@@ -18,16 +18,14 @@ from tests.faults.kinds import throttled
 from tests.faults.proxy import Exchange, Fault
 
 _QUIET: Final = 0.02
-"""Real seconds without a request after which all are taken to wait."""
+"""Real time without a request after which all threads are assumed to be sleeping."""
 
 _SCOPE: Final = re.compile(r"Credential=[^/]+/\d+/([^/]+)/")
 
 
 @dataclass(frozen=True, slots=True)
 class Quota:
-    """`rate` requests per second, `burst` at once, for requests of `service` (as signatures name it) whose
-    operation matches `operations`. `each`: every operation counts for itself.
-    """
+    """A quota in requests per second. `service` is the signing name; `operations` is a regex."""
 
     service: str
     operations: str
@@ -50,7 +48,7 @@ DOCUMENTED: Final = (
     Quota("ssm", r"GetParameters?$", 40, 40),
     Quota("states", "", 20, 100, each=True),
 )
-"""The first one that fits binds a request; what none fits is free."""
+"""The first match applies. Other requests are unlimited."""
 
 
 class _Bucket:
@@ -69,15 +67,12 @@ class _Bucket:
 
     @property
     def floor(self) -> float:
-        """The least seconds in which so many requests can be answered."""
+        """Minimum time that the quota allows for the accepted requests."""
         return max(0.0, self.answered - self.quota.burst) / self.quota.rate
 
 
 class Clock:
-    """Seconds that pass with requests and while all wait, and so the same on an idle and on a busy machine.
-
-    Every `tick` stands for a request; a sleeper goes on once so many requests were made, or nobody makes any.
-    """
+    """A clock independent of machine load. It advances per request, and when all threads sleep."""
 
     def __init__(self, *, per_second: float) -> None:
         self._second, self._now = 1 / per_second, 0.0
@@ -88,7 +83,7 @@ class Clock:
         return self._now
 
     def tick(self) -> float:
-        """One more request; the time after it."""
+        """Advance by one request and return the new time."""
         with self._passed:
             self._now += self._second
             self._passed.notify_all()
@@ -107,10 +102,10 @@ class Clock:
 
 
 class Account:
-    """Throttles what exceeds a quota, in the service's own words: `proxy.plan(Account())`.
+    """A fault plan that throttles requests over quota.
 
-    `asked` and `throttled` count requests by `service:Operation`. `clock` is asked for the time, in seconds,
-    once for each request: `Clock.tick` for a time that is not real.
+    `requests` and `throttled` count by `service:Operation`. `clock` returns seconds and is called once per
+    request.
     """
 
     def __init__(
@@ -125,12 +120,12 @@ class Account:
 
     @property
     def floor(self) -> float:
-        """The least seconds that the answered requests take, however they are paced."""
+        """Minimum time that the quotas allow for the accepted requests."""
         return max((bucket.floor for bucket in self._buckets.values()), default=0.0)
 
     @property
     def groups(self) -> list[tuple[str, Quota, int]]:
-        """Each quota that was asked of, under the name of what it binds, with its answered requests."""
+        """(name, quota, accepted requests) for every quota used."""
         return [
             (f"{service}:{operation or operations or '*'}", bucket.quota, bucket.answered)
             for (service, operations, _, operation), bucket in self._buckets.items()

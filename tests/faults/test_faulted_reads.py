@@ -1,4 +1,4 @@
-"""A scan of a dozen types over a faulty line: never another verdict, only "not compared" with its cause."""
+"""Network faults may make a resource `notCompared`, but never cause a wrong finding."""
 
 from __future__ import annotations
 
@@ -25,14 +25,12 @@ TRUST = {
         {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     ],
 }
-PASSING = frozenset({"a stale answer", "slow drip"})
-"""Kinds that take nothing away from an answer."""
+PASSING = frozenset({"stale response", "slow drip"})
 FOR_GOOD = frozenset({"clock skew", "denied", "expired credentials"})
-"""Kinds that nobody asks again after."""
 
 
 def rows(line: Line) -> dict[str, dict[str, Any]]:
-    """A resource of each of a dozen types, as a state names them."""
+    """Create resources of twelve types and return their state entries."""
     (queue,) = line.queues("dozen", 1)
     topic = line.client("sns").create_topic(Name="dozen")["TopicArn"]
     line.client("dynamodb").create_table(
@@ -75,13 +73,12 @@ def rows(line: Line) -> dict[str, dict[str, Any]]:
 
 @pytest.fixture(scope="package")
 def clean() -> dict[str, StackReport]:
-    """What a clean line reports, once it was asked."""
     return {}
 
 
 @pytest.fixture
 def dozen(line: Line, clean: dict[str, StackReport]) -> StackReport:
-    """What a clean line reports of the stack: some of it edited or deleted."""
+    """The fault-free report on a stack with drifted, deleted and clean resources."""
     if STACK not in clean:
         made = line.captured(rows(line))
         missing = made["Queue"]["physicalId"] + "-gone"
@@ -103,12 +100,11 @@ def dozen(line: Line, clean: dict[str, StackReport]) -> StackReport:
 
 
 def of_a_resource(exchange: Exchange) -> bool:
-    """Whether a request asks for a resource, and not for the state or the account."""
     return exchange.service != "sts" and f"/{BUCKET}" not in exchange.path
 
 
 def wrong(found: StackReport, clean: StackReport) -> list[str]:
-    """The verdicts that are neither the clean line's, nor "not compared" with an operation as the cause."""
+    """List unexpected findings, other than `notCompared` ones that name the failed operation."""
     right = {finding.logical_id: finding for finding in clean.findings}
     return [
         f"{f.logical_id}: {f.outcome} {f.reason} {f.changes}"
@@ -123,7 +119,7 @@ def names_its_operation(finding: Finding) -> bool:
         finding.outcome is Outcome.NOT_COMPARED
         and not finding.changes
         and f"{service}:" in finding.reason
-        and "fault of driftwarden" not in finding.reason
+        and "internal error" not in finding.reason
     )
 
 
@@ -132,20 +128,16 @@ def lost(found: StackReport) -> list[str]:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_scan_that_meets_faults_now_and_then_gives_no_other_verdict(
-    kind: str, dozen: StackReport, line: Line
-) -> None:
+def test_intermittent_faults_cause_no_wrong_finding(kind: str, dozen: StackReport, line: Line) -> None:
     share = 0.03 if kind == "time-out" else 0.15
     line.proxy.plan(some(KINDS[kind], seed=20, share=share, at=of_a_resource))
     found = line.scan(STACK)
-    assert line.proxy.met, "the line was faulty"
+    assert line.proxy.met, "no fault was injected"
     assert wrong(found, dozen) == []
 
 
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - PASSING - {"time-out"}))
-def test_a_scan_that_meets_nothing_but_faults_knows_nothing_and_says_why(
-    kind: str, dozen: StackReport, line: Line
-) -> None:
+def test_persistent_faults_leave_everything_not_compared(kind: str, dozen: StackReport, line: Line) -> None:
     line.proxy.plan(each(KINDS[kind], at=of_a_resource))
     found = line.scan(STACK)
     assert wrong(found, dozen) == []
@@ -153,10 +145,10 @@ def test_a_scan_that_meets_nothing_but_faults_knows_nothing_and_says_why(
 
 
 @pytest.mark.parametrize("name", ["expired credentials", "clock skew", "404 in HTML", "throttled"])
-def test_what_was_read_before_the_line_broke_stays(
+def test_reads_before_an_outage_are_kept(
     name: str, dozen: StackReport, line: Line, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # One after the other: of reads side by side, none might be done by then.
+    # Read sequentially, so that some resources finish before the outage.
     monkeypatch.setattr(pool, "THREADS", 1)
     line.proxy.plan(numbers(KINDS[name], *range(25, 1000), at=of_a_resource))
     found = line.scan(STACK)
@@ -165,7 +157,7 @@ def test_what_was_read_before_the_line_broke_stays(
 
 
 @pytest.mark.parametrize("name", sorted(KINDS.keys() - PASSING - FOR_GOOD))
-def test_a_fault_that_passes_is_recovered_by_asking_again(name: str, dozen: StackReport, line: Line) -> None:
+def test_transient_fault_is_retried(name: str, dozen: StackReport, line: Line) -> None:
     line.proxy.plan(numbers(KINDS[name], 3, at=of_a_resource))
     found = line.scan(STACK)
     assert len(line.proxy.met) == 1
@@ -173,7 +165,7 @@ def test_a_fault_that_passes_is_recovered_by_asking_again(name: str, dozen: Stac
 
 
 @pytest.mark.parametrize("at", ["http://nowhere.invalid", "https://127.0.0.1:{port}"], ids=["DNS", "TLS"])
-def test_a_service_that_is_not_reached_costs_its_own_resources_alone(
+def test_unreachable_service_affects_only_its_resources(
     at: str, dozen: StackReport, line: Line, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("AWS_ENDPOINT_URL_SQS", at.format(port=line.proxy.port))
@@ -183,7 +175,7 @@ def test_a_service_that_is_not_reached_costs_its_own_resources_alone(
 
 
 def one_page_of_two(exchange: Exchange) -> None:
-    """A whole first page that says that there is another one, however often it is asked."""
+    """Send a complete page that always claims to have a next page."""
     answer = exchange.forward()
     more = b"<IsTruncated>true</IsTruncated><Marker>again</Marker>"
     body = answer.body.replace(b"<IsTruncated>false</IsTruncated>", more)
@@ -195,17 +187,17 @@ def lists_policies(exchange: Exchange) -> bool:
     return exchange.operation == "ListRolePolicies"
 
 
-def test_pages_that_repeat_their_token_are_a_failed_read(dozen: StackReport, line: Line) -> None:
+def test_repeated_page_token_fails_the_read(dozen: StackReport, line: Line) -> None:
     line.proxy.plan(each(one_page_of_two, lists_policies))
     found = line.scan(STACK)
     assert wrong(found, dozen) == []
     assert lost(found) == ["Role"]
 
 
-@pytest.mark.parametrize("name", ["reset before the answer", "empty", "HTML", "another operation's answer"])
-def test_a_second_page_that_does_not_come_is_a_failed_read_and_no_shorter_list(
-    name: str, dozen: StackReport, line: Line
-) -> None:
+@pytest.mark.parametrize(
+    "name", ["reset before the response", "empty", "HTML", "another operation's response"]
+)
+def test_lost_second_page_fails_the_read(name: str, dozen: StackReport, line: Line) -> None:
     def plan(exchange: Exchange) -> Any:
         if lists_policies(exchange):
             return KINDS[name] if b"Marker" in exchange.body else one_page_of_two
@@ -217,8 +209,10 @@ def test_a_second_page_that_does_not_come_is_a_failed_read_and_no_shorter_list(
     assert lost(found) == ["Role"]
 
 
-@pytest.mark.parametrize("name", sorted(KINDS.keys() - PASSING - {"time-out", "another operation's answer"}))
-def test_without_the_state_there_is_no_report(name: str, dozen: StackReport, line: Line) -> None:
+@pytest.mark.parametrize(
+    "name", sorted(KINDS.keys() - PASSING - {"time-out", "another operation's response"})
+)
+def test_unreadable_state_fails_the_scan(name: str, dozen: StackReport, line: Line) -> None:
     line.proxy.plan(each(KINDS[name], lambda exchange: f"/{BUCKET}" in exchange.path))
     with pytest.raises(DriftwardenError, match=f"{STACK}|{BUCKET}"):
         line.scan(STACK)

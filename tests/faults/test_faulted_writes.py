@@ -1,7 +1,4 @@
-"""A fault at a request of a revert or an accept of ten resources: said, and made up for by a second run.
-
-Here connections really break; `tests/unit/cli/test_lost_answers.py` loses each single request in turn.
-"""
+"""A revert or accept reports real connection faults, and a second run completes it."""
 
 from __future__ import annotations
 
@@ -56,14 +53,14 @@ def writes(exchange: Exchange) -> bool:
     ("kind", "number"),
     [
         ("reset after it took effect", 1),
-        ("reset before the answer", 2),
+        ("reset before the response", 2),
         ("HTML", 2),
         ("empty", 6),
         ("time-out", 2),
         ("expired credentials", 6),
     ],
 )
-def test_a_revert_over_a_faulty_line_says_what_it_does_not_know_and_a_second_run_finishes(
+def test_faulted_revert_is_reported_and_can_be_rerun(
     kind: str, number: int, stack: str, line: Line, run: Any
 ) -> None:
     before = line.state(stack)
@@ -71,7 +68,7 @@ def test_a_revert_over_a_faulty_line_says_what_it_does_not_know_and_a_second_run
     done = run("drift", stack, "--revert", "--yes", "--concurrency", "1")
     assert len(line.proxy.met) == 1
     assert "Traceback" not in done.said
-    assert "fault of driftwarden" not in done.said
+    assert "internal error" not in done.said
     assert timeouts(line, stack) <= {"60", "77"}
     assert line.state(stack) == before
     assert (done.status == 0) <= (timeouts(line, stack) == {"60"})
@@ -89,16 +86,16 @@ def tells_of_doubt(said: str) -> bool:
 
 
 @pytest.mark.parametrize(
-    ("kind", "number"), [("reset before the answer", 1), ("reset after it took effect", 2)]
+    ("kind", "number"), [("reset before the response", 1), ("reset after it took effect", 2)]
 )
-def test_an_accept_over_a_faulty_line_leaves_a_whole_state_and_a_second_run_finishes(
+def test_faulted_accept_keeps_state_valid_and_can_be_rerun(
     kind: str, number: int, stack: str, line: Line, run: Any
 ) -> None:
     line.proxy.plan(numbers(KINDS[kind], number, at=writes))
     done = run("drift", stack, "--accept", "--yes")
     assert len(line.proxy.met) == 1
     assert "Traceback" not in done.said
-    assert "fault of driftwarden" not in done.said
+    assert "internal error" not in done.said
     state = line.state(stack)
     assert (state["stackName"], state["region"]) == (stack, REGION)
     assert len({row["properties"]["VisibilityTimeout"] for row in state["resources"].values()}) == 1
@@ -109,8 +106,8 @@ def test_an_accept_over_a_faulty_line_leaves_a_whole_state_and_a_second_run_fini
     assert timeouts(line, stack) == {"77"}
 
 
-@pytest.mark.parametrize("kind", ["HTML", "another operation's answer", "clock skew"])
-def test_what_a_plan_could_not_read_is_not_written(kind: str, stack: str, line: Line, run: Any) -> None:
+@pytest.mark.parametrize("kind", ["HTML", "another operation's response", "clock skew"])
+def test_unreadable_resource_is_not_reverted(kind: str, stack: str, line: Line, run: Any) -> None:
     line.proxy.plan(lambda exchange: KINDS[kind] if exchange.operation == "GetQueueAttributes" else None)
     done = run("drift", stack, "--revert", "--yes")
     assert "Traceback" not in done.said

@@ -1,4 +1,4 @@
-"""Many scans in one account share its quotas: they slow down for each other, and none loses a read."""
+"""Concurrent scans share an account's quotas without failing reads."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ MACHINES = 8
 
 @pytest.fixture
 def account(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Account]:
-    """An account in which scans and services go by the same clock."""
+    """Enforce quotas, with the scans and the throttler on one virtual clock."""
     clock = Clock(per_second=500)
     monkeypatch.setattr(botocore.endpoint, "time", clock)
     monkeypatch.setattr(limits, "time", clock)
@@ -35,10 +35,8 @@ def account(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Account]:
         world.proxy.plan()
 
 
-def test_twenty_scans_at_once_lose_no_read_to_the_quotas_of_their_account(
-    account: Account, world: Line
-) -> None:
-    # Read one by one: what a list tells of all at once asks too little.
+def test_concurrent_scans_lose_no_reads_to_throttling(account: Account, world: Line) -> None:
+    # State machines are read individually; a batched type would not reach the quota.
     states = world.client("stepfunctions")
     definition, role = (
         '{"StartAt":"Done","States":{"Done":{"Type":"Succeed"}}}',
@@ -57,6 +55,6 @@ def test_twenty_scans_at_once_lose_no_read_to_the_quotas_of_their_account(
     with ThreadPoolExecutor(SCANS) as threads:
         reports = list(threads.map(world.scan, ["Crowd"] * SCANS))
     asked = "states:DescribeStateMachine"
-    assert account.throttled[asked], "the quota was too small for all of them at once"
+    assert account.throttled[asked], "no request was throttled"
     assert {finding.outcome for report in reports for finding in report.findings} == {Outcome.CLEAN}
     assert account.asked[asked] - account.throttled[asked] == SCANS * MACHINES

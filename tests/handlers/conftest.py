@@ -1,4 +1,4 @@
-"""The scanner as Lambda runs it: an environment, a context, a bucket, a topic with a queue, and its log."""
+"""Fixtures that run the scanner's Lambda handler against moto."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ ACCOUNT = "123456789012"
 
 
 class World:
-    """What the tests look at from outside of the function."""
+    """Invokes the scanner and exposes its reports, alerts, logs and metrics."""
 
     def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
         self.s3, sns, self.sqs = (boto3.client(name) for name in ("s3", "sns", "sqs"))
@@ -54,7 +54,7 @@ class World:
         return handler(event, context)
 
     def alerts(self) -> list[dict[str, Any]]:
-        """The envelopes that reached the subscribed queue since the last look."""
+        """Return the SNS envelopes received since the last call."""
         answer = self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10)
         found = []
         for message in answer.get("Messages", []):
@@ -120,16 +120,16 @@ def event() -> dict[str, Any]:
 
 @pytest.fixture
 def scanned(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
-    """Says what the scan finds, or raises; `learns` are secrets that it meets on the way."""
+    """Stub the scan to return findings or raise an error, after registering `secrets` for redaction."""
 
     def make(
         *findings: Finding,
         error: Exception | None = None,
-        learns: tuple[str, ...] = (),
+        secrets: tuple[str, ...] = (),
         warnings: tuple[str, ...] = (),
     ) -> None:
         def scan_one(event: ScanEvent, redactor: Redactor, *_: object) -> Scanned:
-            for secret in learns:
+            for secret in secrets:
                 redactor.add(secret)
             if error is not None:
                 raise error
@@ -143,7 +143,7 @@ def scanned(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 
 @pytest.fixture
 def denied(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
-    """Makes S3 refuse to put what lies under a prefix, or SNS to publish."""
+    """Deny s3:PutObject under a prefix, or sns:Publish."""
 
     def make(*, prefix: str | None = None, publishing: bool = False, message: str = "not today") -> None:
         import botocore.client

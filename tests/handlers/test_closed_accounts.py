@@ -1,4 +1,4 @@
-"""An account whose role does not open is one alert for all of its stacks, and so is that it opens again."""
+"""Alerts for an account whose scan role cannot be assumed."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SECRET = "correct-horse/battery+staple"
 
 
 class Account:
-    """Another account with empty stacks, each scanned on a schedule of its own; its role opens, or not."""
+    """A member account with three empty stacks and a role that can be made to fail."""
 
     def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         self.world = world
@@ -38,7 +38,7 @@ class Account:
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
     def scan_all(self) -> list[dict[str, Any]]:
-        """Scan each stack; answers what people were told."""
+        """Scan every stack and return the published alerts."""
         for stack in STACKS:
             event = {"stack": stack, "region": "us-east-1", "roleArn": ROLE, "stateBucket": "state"}
             self.world.invoke(event)
@@ -51,7 +51,7 @@ def account(world: Any, monkeypatch: pytest.MonkeyPatch) -> Account:
     return Account(world, monkeypatch)
 
 
-def test_people_are_told_once_when_it_is_shut_and_once_when_it_opens(account: Account) -> None:
+def test_alerts_once_on_failure_and_once_on_recovery(account: Account) -> None:
     (shut,) = account.scan_all()
     assert (shut["kind"], shut["account"], shut["change"]) == ("account", ACCOUNT, "new")
     assert f"The role {ROLE} could not be assumed" in shut["reason"]
@@ -62,7 +62,7 @@ def test_people_are_told_once_when_it_is_shut_and_once_when_it_opens(account: Ac
     assert account.scan_all() == []
 
 
-def test_its_stacks_are_not_called_clean_and_no_scanner_is_called_broken(account: Account) -> None:
+def test_reports_failed_scans_and_emits_only_the_duration_metric(account: Account) -> None:
     account.scan_all()
     latest = account.world.report(f"latest/{ACCOUNT}/us-east-1/Shop.json")
     assert (latest["exitStatus"], latest["error"]["class"], "report" in latest) == (
@@ -77,9 +77,7 @@ def test_its_stacks_are_not_called_clean_and_no_scanner_is_called_broken(account
     assert {each["stack"] for each in figures} == {*STACKS}
 
 
-def test_who_could_not_be_told_is_told_by_the_next_scan(
-    account: Account, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_alert_is_retried_by_next_scan(account: Account, monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as patched:
         refused = BaseClient._make_api_call
 
@@ -94,7 +92,7 @@ def test_who_could_not_be_told_is_told_by_the_next_scan(
     assert [alert["kind"] for alert in account.scan_all()] == ["account"]
 
 
-def test_a_secret_in_the_reason_is_neither_told_nor_stored(account: Account) -> None:
+def test_secret_in_error_is_redacted(account: Account) -> None:
     told = account.scan_all()
     world = account.world
     everything = [json.dumps(told), *map(world.body, world.stored()), world.log(), world.printed()]

@@ -1,4 +1,4 @@
-"""What the scanner loads before it knows its first event: what every scan needs, and nothing else."""
+"""The modules that the scanner imports on a cold start."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ LOADED_BEFORE_THE_FIRST_EVENT: Final = {
 }
 LOADED_WHERE_IT_IS_USED: Final = {
     "boto3": "the clients are botocore's",
-    "difflib": "a clean stack has no two sides to show",
-    "driftwarden.alert.message": "most scans have nothing to tell anybody",
-    "driftwarden.attribution.lookup": "most scans find nothing that anybody could have made",
-    "driftwarden.cli": "nobody types a command",
-    "driftwarden.compare.differ": "what is as recorded needs no search for what differs",
-    "driftwarden.delivery.relay": "most stacks are connected to no other system",
-    "driftwarden.permissions": "a scanner with a role of its own narrows no session",
-    "driftwarden.resources.s3": "a service comes with the first resource of it",
+    "difflib": "a clean stack has no diffs to show",
+    "driftwarden.alert.message": "most scans send no alert",
+    "driftwarden.attribution.lookup": "most scans find no drift",
+    "driftwarden.cli": "the scanner does not use the CLI",
+    "driftwarden.compare.differ": "unchanged resources need no diff",
+    "driftwarden.delivery.relay": "most stacks have no sinks",
+    "driftwarden.permissions": "only assumed roles need a session policy",
+    "driftwarden.resources.s3": "service modules are imported on first use",
     "driftwarden.report.formats.csv": "one format is written",
-    "driftwarden.severity.judge": "what is clean is not judged",
-    "driftwarden.watching.names": "most stacks are looked at by the clock alone",
+    "driftwarden.severity.judge": "clean resources need no severity",
+    "driftwarden.watching.names": "most stacks are only scanned on a schedule",
     "graphql": "few stacks have a GraphQL schema",
-    "jinja2": "the page is written when the scan is over",
+    "jinja2": "the page is rendered after the scan",
     "jsonata": "few resource types need their properties transformed",
     "tomllib": "most deployments have no file with rules",
 }
@@ -42,7 +42,7 @@ LOADED_WHERE_IT_IS_USED: Final = {
 
 @pytest.fixture(scope="module")
 def loaded() -> frozenset[str]:
-    """The modules of a fresh process that imported the handler, as Lambda does before the first event."""
+    """Return the modules loaded by importing the handler in a new process."""
     program = (
         "import sys; before = set(sys.modules); import scan_stack.handler; print(*set(sys.modules) - before)"
     )
@@ -54,16 +54,16 @@ def loaded() -> frozenset[str]:
 
 
 @pytest.mark.parametrize(("module", "why"), LOADED_BEFORE_THE_FIRST_EVENT.items())
-def test_the_scanner_starts_with(module: str, why: str, loaded: frozenset[str]) -> None:
+def test_module_is_imported_eagerly(module: str, why: str, loaded: frozenset[str]) -> None:
     assert module in loaded, why
 
 
 @pytest.mark.parametrize(("module", "why"), LOADED_WHERE_IT_IS_USED.items())
-def test_the_scanner_starts_without(module: str, why: str, loaded: frozenset[str]) -> None:
+def test_module_is_imported_lazily(module: str, why: str, loaded: frozenset[str]) -> None:
     assert module not in loaded, why
 
 
-def test_no_annotation_of_a_model_is_a_text_to_compile(loaded: frozenset[str]) -> None:
+def test_models_avoid_string_annotations(loaded: frozenset[str]) -> None:
     import_module("scan_stack.handler")
     rooms = ("driftwarden.", "runtime.", "scan_stack.")
     modules = {model.__module__ for model in _models(BaseModel)} & loaded

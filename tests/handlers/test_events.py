@@ -1,4 +1,4 @@
-"""The sample events are what the scanner takes."""
+"""Parsing of scan events, including the samples in `events/`."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ def test_a_sample_event_is_accepted(path: Path) -> None:
     )
 
 
-def test_undeclared_values_count_as_drift_unless_the_event_says_otherwise() -> None:
+def test_undeclared_defaults_to_drift() -> None:
     assert parse_event({"stack": "Shop", "region": "us-east-1"}, ENVIRONMENT).undeclared == "drift"
 
 
-def test_what_is_deployed_fills_in_what_the_event_leaves_out() -> None:
+def test_environment_fills_missing_fields() -> None:
     fixed = ENVIRONMENT.model_copy(update={"state_bucket": "state", "state_prefix": "cdkd"})
     event = parse_event({"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}, fixed)
     assert (event.state_bucket, event.state_prefix, event.role_arn) == ("state", "cdkd", None)

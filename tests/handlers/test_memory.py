@@ -1,4 +1,4 @@
-"""What neither template nor capture names is remembered from scan to scan, and told when it moves."""
+"""Detection of changes to unrecorded properties through snapshots."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def _code(text: str) -> bytes:
 
 
 class Shop:
-    """A stack of one function and one queue, of whose settings the template names two."""
+    """A stack with a function and a queue whose template declares few properties."""
 
     def __init__(self, world: Any) -> None:
         self._world = world
@@ -67,7 +67,6 @@ class Shop:
         self.scans = 0
 
     def deployed(self, when: int = LONG_AGO) -> None:
-        """What the deploy tool writes at the end of a deploy."""
         state = {
             "version": 8,
             "stackName": "Shop",
@@ -82,7 +81,7 @@ class Shop:
         self.functions.update_function_code(FunctionName="worker", ZipFile=_code(text))
 
     def scan(self, **event: Any) -> dict[str, Any]:
-        """The report of one more scan."""
+        """Run a scan and return its report."""
         self.scans += 1
         answer = self._world.invoke(
             {"stack": "Shop", "region": "us-east-1", **event}, request_id=f"request-{self.scans}"
@@ -106,7 +105,7 @@ def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
         return call(client, operation, parameters)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", answer)
-    # A state that was written just now is that of a deploy under way.
+    # A freshly written state would otherwise count as a deployment in progress.
     monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: "")
     made = Shop(world)
     made.deployed()
@@ -126,7 +125,7 @@ def lives(report: dict[str, Any]) -> dict[str, str]:
     return {f"{life['logicalId']}.{life['path']}": life["state"] for life in report.get("lives", [])}
 
 
-def test_a_functions_code_that_was_edited_by_hand_is_found(world: Any, shop: Shop) -> None:
+def test_detects_edited_function_code(world: Any, shop: Shop) -> None:
     shop.scan()
     before = shop.memory()["resources"]["Worker"]
     shop.edit_code("2")
@@ -147,13 +146,13 @@ def test_a_functions_code_that_was_edited_by_hand_is_found(world: Any, shop: Sho
     assert "CodeSha256" in alert["Message"]
 
 
-def test_a_default_that_somebody_moved_is_found_where_no_document_states_it(shop: Shop) -> None:
+def test_detects_change_to_undeclared_property(shop: Shop) -> None:
     shop.scan()
     shop.functions.update_function_configuration(FunctionName="worker", Handler="other.handler")
     assert changes(shop.scan()) == {"Worker.Handler": ("index.handler", "other.handler")}
 
 
-def test_the_parts_of_a_large_stack_have_one_memory_and_a_scan_of_the_whole_has_the_same(
+def test_shards_and_full_scan_share_one_snapshot(
     world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calling_itself(world, monkeypatch)
@@ -165,12 +164,12 @@ def test_the_parts_of_a_large_stack_have_one_memory_and_a_scan_of_the_whole_has_
     assert shop.scan()["report"] == in_parts["report"]
 
 
-def test_nothing_is_told_where_nothing_moved(world: Any, shop: Shop) -> None:
+def test_unchanged_stack_sends_no_alert(world: Any, shop: Shop) -> None:
     assert [shop.scan()["exitStatus"] for _ in range(3)] == [0, 0, 0]
     assert world.alerts() == []
 
 
-def test_a_scan_that_learns_nothing_writes_no_memory(world: Any, shop: Shop) -> None:
+def test_unchanged_snapshot_is_not_rewritten(world: Any, shop: Shop) -> None:
     shop.scan()
     first = world.s3.head_object(Bucket="reports", Key=MEMORY)["LastModified"], shop.memory()
     world.s3.put_object(Bucket="reports", Key=MEMORY, Body=world.body(MEMORY), Metadata={"mark": "1"})
@@ -179,7 +178,7 @@ def test_a_scan_that_learns_nothing_writes_no_memory(world: Any, shop: Shop) -> 
     assert shop.memory() == first[1]
 
 
-def test_nor_does_one_that_finds_everything_recorded(world: Any, shop: Shop) -> None:
+def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: Shop) -> None:
     boto3.client("ssm").put_parameter(Name="limit", Type="String", Value="5")
     declared = {"Name": "limit", "Type": "String", "Value": "5", "Tier": "Standard", "DataType": "text"}
     unset = {"AllowedPattern": "", "Description": "", "Policies": [], "Tags": {}}
@@ -194,7 +193,7 @@ def test_nor_does_one_that_finds_everything_recorded(world: Any, shop: Shop) -> 
     assert shop.memory() == first
 
 
-def test_what_moved_is_told_until_it_is_put_back_and_resolved_once_then(world: Any, shop: Shop) -> None:
+def test_change_persists_until_restored_then_resolves_once(world: Any, shop: Shop) -> None:
     shop.scan()
     shop.edit_code("2")
     states = [lives(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
@@ -206,7 +205,7 @@ def test_what_moved_is_told_until_it_is_put_back_and_resolved_once_then(world: A
     assert alert["MessageAttributes"]["change"]["Value"] == "resolved"
 
 
-def test_a_deploy_renews_the_memory(shop: Shop) -> None:
+def test_deploy_resets_snapshot(shop: Shop) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.deployed(LONG_AGO + 1)
@@ -215,15 +214,13 @@ def test_a_deploy_renews_the_memory(shop: Shop) -> None:
     assert list(changes(shop.scan())) == ["Worker.CodeSha256"]
 
 
-def test_in_the_middle_of_a_deploy_nothing_is_remembered(
-    world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_snapshot_is_not_saved_during_deploy(world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: "the stack is locked")
     shop.scan()
     assert MEMORY not in world.stored()
 
 
-def test_what_other_stacks_put_into_a_resource_is_not_remembered(world: Any, shop: Shop) -> None:
+def test_attachments_from_other_stacks_are_excluded(world: Any, shop: Shop) -> None:
     topic = boto3.client("sns").create_topic(Name="news")["TopicArn"]
     shop.rows["News"] = {
         "physicalId": topic,
@@ -237,7 +234,7 @@ def test_what_other_stacks_put_into_a_resource_is_not_remembered(world: Any, sho
     assert changes(shop.scan()) == {}
 
 
-def test_a_newer_version_learns_anew_and_forgets_nothing_that_moved(world: Any, shop: Shop) -> None:
+def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: Shop) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.scan()
@@ -249,7 +246,7 @@ def test_a_newer_version_learns_anew_and_forgets_nothing_that_moved(world: Any, 
     assert list(changes(shop.scan())) == ["Worker.CodeSha256"]
 
 
-def test_what_an_ignore_rule_covers_is_told_nobody(world: Any, shop: Shop) -> None:
+def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: Shop) -> None:
     rule = '[[ignore]]\nstack = "Shop"\nlogical_id = "Worker"\npath = "CodeSha256"\nreason = "hot fixes"\n'
     world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     shop.scan()
@@ -262,7 +259,9 @@ def test_what_an_ignore_rule_covers_is_told_nobody(world: Any, shop: Shop) -> No
 @pytest.mark.parametrize(
     ("undeclared", "status", "group"), [("report", 0, "appeared"), ("drift", 1, "drifted"), ("ignore", 0, "")]
 )
-def test_it_counts_as_what_nobody_declared_does(shop: Shop, undeclared: str, status: int, group: str) -> None:
+def test_snapshot_changes_follow_undeclared_setting(
+    shop: Shop, undeclared: str, status: int, group: str
+) -> None:
     shop.scan(undeclared=undeclared)
     shop.edit_code("2")
     report = shop.scan(undeclared=undeclared)
@@ -271,9 +270,7 @@ def test_it_counts_as_what_nobody_declared_does(shop: Shop, undeclared: str, sta
 
 
 class TestWhatCannotBeSaid:
-    """A memory that cannot be had, a resource that cannot be read: nothing is over for that."""
-
-    def test_an_unanswered_memory_leaves_its_findings_unknown(
+    def test_unavailable_snapshot_makes_findings_unknown(
         self, world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         shop.scan()
@@ -281,20 +278,18 @@ class TestWhatCannotBeSaid:
         shop.scan()
         world.alerts()
 
-        def unanswered(bucket: Any, key: str) -> Any:
+        def throttle(bucket: Any, key: str) -> Any:
             raise bucket.failure("GetObject", key, ClientError({"Error": {"Code": "SlowDown"}}, "GetObject"))
 
-        monkeypatch.setattr("driftwarden.memory.keeper.held", unanswered)
+        monkeypatch.setattr("driftwarden.memory.keeper.held", throttle)
         report = shop.scan()
         assert report["memoryLost"] is True
-        assert "was not held against its memory" in report["report"]["warnings"][0]
+        assert "were not compared with the snapshot" in report["report"]["warnings"][0]
         assert lives(report) == {"Worker.CodeSha256": "unknown"}
         assert world.alerts() == []
         monkeypatch.undo()
 
-    def test_a_resource_that_was_not_read_keeps_its_memory(
-        self, shop: Shop, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_unread_resource_keeps_its_snapshot(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
         shop.scan()
         remembered = shop.memory()["resources"]["Worker"]
         monkeypatch.setattr(
@@ -305,7 +300,7 @@ class TestWhatCannotBeSaid:
         assert shop.memory()["resources"]["Worker"] == remembered
 
     @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 9}', b"\xff"])
-    def test_a_broken_memory_begins_anew(self, world: Any, shop: Shop, body: bytes) -> None:
+    def test_malformed_snapshot_is_recreated(self, world: Any, shop: Shop, body: bytes) -> None:
         world.s3.put_object(Bucket="reports", Key=MEMORY, Body=body)
         assert shop.scan()["exitStatus"] == 0
         shop.edit_code("2")
@@ -313,7 +308,7 @@ class TestWhatCannotBeSaid:
 
 
 class TestSecrets:
-    """A secret is remembered as a digest whose key only KMS gives out, or not at all."""
+    """Secrets are stored as an HMAC under a KMS data key, or omitted."""
 
     @pytest.fixture
     def with_key(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -321,7 +316,7 @@ class TestSecrets:
 
     @pytest.fixture
     def planted(self, shop: Shop) -> Callable[[str], None]:
-        """Puts a text into the function's description, which nobody recorded. The stack knows the canary."""
+        """Make the canary a secret of the stack, and return a setter for the unrecorded `Handler`."""
         boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
         shop.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
         boto3.client("sqs").tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
@@ -337,7 +332,7 @@ class TestSecrets:
         return "".join((stored, json.dumps(world.alerts()), world.log(), world.printed()))
 
     @pytest.mark.usefixtures("with_key")
-    def test_a_secret_that_moved_is_found_and_never_shown(
+    def test_changed_secret_is_detected_and_masked(
         self, world: Any, shop: Shop, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
@@ -348,7 +343,7 @@ class TestSecrets:
         assert changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
         assert "battery" not in self.everything(world)
 
-    def test_without_a_key_it_is_not_remembered(
+    def test_secret_is_omitted_without_kms_key(
         self, world: Any, shop: Shop, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
@@ -359,7 +354,7 @@ class TestSecrets:
         assert "battery" not in self.everything(world)
 
     @pytest.mark.usefixtures("with_key")
-    def test_a_key_that_is_refused_loses_nothing(
+    def test_missing_kms_key_preserves_snapshot(
         self, world: Any, shop: Shop, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         planted(f"a{CANARY}")
@@ -371,7 +366,7 @@ class TestSecrets:
         assert "battery" not in self.everything(world)
 
     @pytest.mark.usefixtures("with_key")
-    def test_equal_secrets_of_two_stacks_have_different_digests(
+    def test_secret_hashes_differ_between_snapshots(
         self, world: Any, shop: Shop, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")

@@ -1,4 +1,4 @@
-"""From messages to scans: folded by stack, of what was written to, kept when one cannot start."""
+"""Tests for the function that turns change events into scans."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SECRET = "correct-horse/battery+staple"
 
 
 class Changes:
-    """Watched stacks of queues, the watcher, and the scans that it starts."""
+    """Sets up watched stacks, invokes the handler and records the scans that it starts."""
 
     def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         self.world = world
@@ -50,7 +50,7 @@ class Changes:
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
     def watch(self, *stacks: str, queues: tuple[str, ...] = ("orders", "retry")) -> None:
-        """Have stacks watched, which were all scanned before."""
+        """Watch the stacks and store their resource indexes."""
         self._environment.setenv(
             "WATCHED_STACKS", json.dumps({f"/us-east-1/{name}": "report" for name in stacks})
         )
@@ -71,7 +71,7 @@ class Changes:
             self.world.s3.put_object(Bucket="reports", Key=names_key(names.stack_id), Body=names.json_bytes())
 
     def send(self, *messages: Any) -> dict[str, Any]:
-        """Hand a batch to the watcher as Lambda does."""
+        """Invoke the handler with an SQS batch."""
         records = [
             {"messageId": str(n), "body": message if isinstance(message, str) else json.dumps(message)}
             for n, message in enumerate(messages)
@@ -99,14 +99,14 @@ def changes(world: Any, monkeypatch: pytest.MonkeyPatch) -> Changes:
 
 
 def write(queue: str = "orders", at: str = "2026-03-01T10:00:00Z", **detail: Any) -> dict[str, Any]:
-    """The sample event, about a queue."""
+    """Return the sample CloudTrail event for a queue."""
     sample = (EVENTS / "change.json").read_text(encoding="utf-8")
     event: dict[str, Any] = json.loads(sample.replace("111122223333", ACCOUNT))
     event["detail"] |= {"requestParameters": {"queueUrl": f"{HOST}/{queue}"}, "eventTime": at, **detail}
     return event
 
 
-def test_a_write_starts_a_scan_of_what_was_written_to(changes: Changes) -> None:
+def test_write_starts_scan_of_resource(changes: Changes) -> None:
     assert changes.send(write()) == {"messages": 1, "scans": 1}
     assert changes.started == [
         (
@@ -122,7 +122,7 @@ def test_a_write_starts_a_scan_of_what_was_written_to(changes: Changes) -> None:
     ]
 
 
-def test_a_burst_is_one_scan_of_every_resource_once(changes: Changes) -> None:
+def test_burst_is_merged_into_one_scan(changes: Changes) -> None:
     burst = [
         write(queue, f"2026-03-01T10:00:{second:02}Z")
         for second in range(40)
@@ -135,7 +135,7 @@ def test_a_burst_is_one_scan_of_every_resource_once(changes: Changes) -> None:
     ]
 
 
-def test_each_stack_that_names_a_resource_is_scanned(changes: Changes) -> None:
+def test_shared_resource_is_scanned_in_each_stack(changes: Changes) -> None:
     changes.watch("Shop", "Billing")
     changes.send(write())
     assert sorted(scan["stack"] for _, scan in changes.started) == ["Billing", "Shop"]
@@ -159,11 +159,11 @@ def test_each_stack_that_names_a_resource_is_scanned(changes: Changes) -> None:
     ],
     ids=str,
 )
-def test_nothing_else_starts_one(changes: Changes, message: Any) -> None:
+def test_irrelevant_message_starts_no_scan(changes: Changes, message: Any) -> None:
     assert changes.send(message)["scans"] == 0
 
 
-def test_one_odd_message_hides_no_other(changes: Changes) -> None:
+def test_malformed_message_does_not_affect_batch(changes: Changes) -> None:
     changes.send("no JSON", {"detail": 3}, write())
     assert len(changes.started) == 1
 
@@ -178,12 +178,12 @@ def test_a_stack_that_was_never_scanned_waits_for_its_schedule(
 
 
 @pytest.mark.parametrize("body", [b"{broken", b"[]", b"{}"])
-def test_names_that_nobody_can_read_are_none(changes: Changes, body: bytes) -> None:
+def test_malformed_index_is_ignored(changes: Changes, body: bytes) -> None:
     changes.world.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=body)
     assert changes.send(write())["scans"] == 0
 
 
-def test_names_of_another_stack_under_this_ones_key_are_none(changes: Changes) -> None:
+def test_index_of_wrong_stack_is_ignored(changes: Changes) -> None:
     changes.watch("Shop", "Billing")
     billing = changes.world.body("names/123456789012/us-east-1/Billing.json")
     changes.world.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=billing)
@@ -191,7 +191,7 @@ def test_names_of_another_stack_under_this_ones_key_are_none(changes: Changes) -
     assert [function for function, _ in changes.started] == [f"{SCANNER}Billing"]
 
 
-def test_a_deploy_is_marked_and_a_revert_of_ours_is_left_out(
+def test_deployment_is_flagged_and_own_revert_ignored(
     changes: Changes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     writer = f"arn:aws:iam::{ACCOUNT}:role/Driftwarden-GateWriterRole-1X"
@@ -203,16 +203,14 @@ def test_a_deploy_is_marked_and_a_revert_of_ours_is_left_out(
     assert [(entry["logicalId"], entry["deployer"]) for entry in changes.touched()] == [("Orders", True)]
 
 
-def test_a_write_by_hand_is_not_covered_by_that_of_a_deploy(
-    changes: Changes, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_deployment_does_not_hide_manual_write(changes: Changes, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DEPLOYERS", json.dumps([PIPELINE]))
     deploy = {"type": "AssumedRole", "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/run-7"}
     changes.send(write(), write(at="2026-03-01T10:05:00Z", userIdentity=deploy))
     assert [entry["deployer"] for entry in changes.touched()] == [False, True]
 
 
-def test_what_was_put_off_is_taken_up_together_with_what_came_meanwhile(changes: Changes) -> None:
+def test_postponed_scan_merges_with_new_writes(changes: Changes) -> None:
     changes.send(write("orders"))
     _, scan = changes.started.pop()
     changes.send({"postponed": {**scan, "postponed": 3}}, write("retry"))
@@ -221,32 +219,32 @@ def test_what_was_put_off_is_taken_up_together_with_what_came_meanwhile(changes:
     assert [entry["logicalId"] for entry in again["touched"]] == ["Orders", "Retry"]
 
 
-def test_more_writes_than_an_event_holds_are_several_scans(changes: Changes) -> None:
+def test_large_batch_is_split_into_scans(changes: Changes) -> None:
     queues = tuple(f"queue{n}" for n in range(MOST_TOUCHES + 1))
     changes.watch("Shop", queues=queues)
     changes.send(*map(write, queues))
     assert [len(scan["touched"]) for _, scan in changes.started] == [MOST_TOUCHES, 1]
 
 
-def test_a_scan_that_cannot_be_started_keeps_the_batch(changes: Changes) -> None:
+def test_invoke_failure_fails_batch(changes: Changes) -> None:
     changes.refusing = "TooManyRequestsException"
     with pytest.raises(DriftwardenError, match="may invoke"):
         changes.send(write())
 
 
-def test_a_scanner_that_is_gone_keeps_nothing(changes: Changes) -> None:
+def test_deleted_scanner_does_not_fail_batch(changes: Changes) -> None:
     changes.refusing = "ResourceNotFoundException"
     assert changes.send(write())["scans"] == 0
 
 
-def test_a_bucket_that_does_not_answer_keeps_the_batch(changes: Changes) -> None:
+def test_bucket_failure_fails_batch(changes: Changes) -> None:
     changes.world.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
     changes.world.s3.delete_bucket(Bucket="reports")
     with pytest.raises(DriftwardenError, match="GetObject"):
         changes.send(write())
 
 
-def test_what_an_event_holds_is_neither_logged_nor_handed_on(changes: Changes) -> None:
+def test_event_content_is_not_logged_or_forwarded(changes: Changes) -> None:
     changes.send(write(requestParameters={"queueUrl": f"{HOST}/orders", "attributes": {"Policy": SECRET}}))
     told = changes.world.log() + changes.world.printed() + json.dumps(changes.started)
     assert len(changes.started) == 1
@@ -254,7 +252,7 @@ def test_what_an_event_holds_is_neither_logged_nor_handed_on(changes: Changes) -
         assert text not in told
 
 
-def test_the_scanner_takes_what_the_watcher_sends(
+def test_scanner_accepts_generated_event(
     changes: Changes, scanned: Callable[..., None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHANGES_QUEUE", "changes")

@@ -1,4 +1,4 @@
-"""A fleet run around its scans: stacks of several accounts are found, scanned by one scanner, summed up."""
+"""Tests for fleet discovery, scanning and summary across accounts."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def role(account: str) -> str:
 
 
 class Fleet:
-    """Accounts with a state bucket and a queue each, and runs over them."""
+    """Runs a fleet over mocked accounts that each have a state bucket."""
 
     def __init__(self, world: Any) -> None:
         self.world = world
@@ -42,7 +42,7 @@ class Fleet:
             self.client(account, "s3").create_bucket(Bucket=f"cdkd-state-{account}")
 
     def client(self, account: str, service: str) -> Any:
-        """A client in one of the accounts."""
+        """Create a client in one of the accounts."""
         keys = boto3.client("sts").assume_role(RoleArn=role(account), RoleSessionName="test")["Credentials"]
         return boto3.client(
             service,
@@ -52,7 +52,7 @@ class Fleet:
         )
 
     def deploy(self, account: str, stack: str, **more: Any) -> str:
-        """A queue, and the state that its deploy leaves."""
+        """Create a queue and its stack state, and return the queue URL."""
         queue = self.client(account, "sqs").create_queue(
             QueueName=stack.lower(), Attributes={"VisibilityTimeout": "30"}
         )["QueueUrl"]
@@ -66,7 +66,7 @@ class Fleet:
         return str(queue)
 
     def receivers(self) -> str:
-        """A topic of chat channels, by its ARN, and the default bus; each with a queue."""
+        """Subscribe queues to a chat topic and the default event bus, and return the topic ARN."""
         sns, events = boto3.client("sns"), boto3.client("events")
         queue = "arn:aws:sqs:us-east-1:123456789012:"
         for name in ("chat", "events"):
@@ -78,7 +78,7 @@ class Fleet:
         return str(chat)
 
     def received(self, queue: str) -> str:
-        """The one message there."""
+        """Return the body of the only message in a queue."""
         (message,) = self.world.sqs.receive_message(QueueUrl=queue)["Messages"]
         return str(message["Body"])
 
@@ -108,7 +108,7 @@ class Fleet:
         return handler(event, context)
 
     def run(self) -> dict[str, Any]:
-        """What the state machine does."""
+        """Discover, scan and summarize, as the state machine does."""
         self._runs += 1
         found = self.step("discover")
         lines = self.world.body(found["stacks"]).splitlines()
@@ -129,7 +129,7 @@ def fleet(world: Any, monkeypatch: pytest.MonkeyPatch) -> Fleet:
     return Fleet(world)
 
 
-def test_stacks_of_all_accounts_are_found_scanned_and_summed_up(fleet: Fleet) -> None:
+def test_run_covers_all_accounts(fleet: Fleet) -> None:
     for account in ACCOUNTS:
         fleet.deploy(account, "Shop")
     queue = fleet.deploy(ACCOUNTS[0], "Billing")
@@ -156,7 +156,7 @@ def test_stacks_of_all_accounts_are_found_scanned_and_summed_up(fleet: Fleet) ->
     )
 
 
-def test_a_new_stack_is_watched_from_the_next_run_and_a_vanished_one_is_told_once(fleet: Fleet) -> None:
+def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: Fleet) -> None:
     fleet.deploy(ACCOUNTS[0], "Old")
     assert fleet.run()["totals"]["stacks"] == 1
     fleet.deploy(ACCOUNTS[1], "New")
@@ -170,7 +170,7 @@ def test_a_new_stack_is_watched_from_the_next_run_and_a_vanished_one_is_told_onc
     assert fleet.world.alerts() == []
 
 
-def test_an_account_that_cannot_be_read_is_one_line_and_keeps_its_stacks(fleet: Fleet) -> None:
+def test_unreadable_account_is_reported_once(fleet: Fleet) -> None:
     for number in range(3):
         fleet.deploy(ACCOUNTS[0], f"Shop{number}")
     fleet.run()
@@ -185,7 +185,7 @@ def test_an_account_that_cannot_be_read_is_one_line_and_keeps_its_stacks(fleet: 
     assert json.loads(alert["Message"])["unreadCount"] == 1
 
 
-def test_hundreds_of_accounts_that_cannot_be_read_fit_into_one_message() -> None:
+def test_many_failures_fit_in_one_message() -> None:
     gaps = tuple(Gap(place=role(str(300_000_000_000 + n)), reason="denied, " * 80) for n in range(300))
     changes = Changes(roster=Roster(fleet="shops"), found=(), new=(), vanished=(), new_gaps=gaps)
     made = notice(changes, "run-1", Redactor())
@@ -194,20 +194,20 @@ def test_hundreds_of_accounts_that_cannot_be_read_fit_into_one_message() -> None
     assert (told["unreadCount"], len(told["unread"])) == (300, 20)
 
 
-def test_a_state_bucket_that_the_configuration_names_nowhere_is_named(fleet: Fleet) -> None:
+def test_unconfigured_state_bucket_is_reported(fleet: Fleet) -> None:
     fleet.client(ACCOUNTS[0], "s3").create_bucket(Bucket="cdkd-state-forgotten")
     report = fleet.world.report(fleet.run()["report"])
     assert [one["name"] for one in report["unwatched"] if one["kind"] == "bucket"] == ["cdkd-state-forgotten"]
 
 
-def test_a_stack_that_the_run_did_not_scan_is_not_called_clean(fleet: Fleet) -> None:
+def test_unscanned_stack_is_not_reported_as_clean(fleet: Fleet) -> None:
     fleet.deploy(ACCOUNTS[0], "Shop")
     fleet.step("discover")
     (row,) = fleet.world.report(fleet.step("sumUp")["report"])["stacks"]
-    assert row["problem"] == "No scan of it has left a report yet."
+    assert row["problem"] == "The stack has no scan report yet."
 
 
-def test_a_tag_says_whose_a_stack_is_and_the_next_scans_remember_it(fleet: Fleet) -> None:
+def test_owner_tag_persists_across_scans(fleet: Fleet) -> None:
     fleet.deploy(ACCOUNTS[0], "Shop", Tags=[{"Key": "team", "Value": "shop"}])
     fleet.deploy(ACCOUNTS[0], "Billing")
     fleet.table |= {"owner": "platform"}
@@ -225,8 +225,6 @@ def test_a_tag_says_whose_a_stack_is_and_the_next_scans_remember_it(fleet: Fleet
 
 
 class TestADigest:
-    """With it, an owner hears of all of his stacks at once, and of each finding once."""
-
     @pytest.fixture
     def fleet(self, fleet: Fleet) -> Fleet:
         fleet.more = {"digest": True}
@@ -242,12 +240,12 @@ class TestADigest:
             )
 
     def told(self, fleet: Fleet) -> dict[str, dict[str, dict[str, int]]]:
-        """What is news, by stack and owner."""
+        """Return the update counts by owner and stack."""
         alerts = [json.loads(alert["Message"]) for alert in fleet.world.alerts()]
         assert {alert["kind"] for alert in alerts} <= {"digest"}
         return {alert["owner"]: {one["stack"]: one["news"] for one in alert["stacks"]} for alert in alerts}
 
-    def test_tells_of_each_finding_once_and_of_its_end(self, fleet: Fleet) -> None:
+    def test_reports_each_change_once(self, fleet: Fleet) -> None:
         fleet.run()
         assert self.told(fleet) == {
             "platform": {"Billing": {"new": 1}},
@@ -258,13 +256,11 @@ class TestADigest:
         self.edit(fleet, "30", "Shop1")
         self.edit(fleet, "90", "Shop2")
         fleet.started = datetime.now(UTC) - timedelta(seconds=1)
-        time.sleep(1.1)  # moments are told in whole seconds
+        time.sleep(1.1)  # Timestamps have one-second resolution.
         fleet.run()
         assert self.told(fleet) == {"shop": {"Shop1": {"over": 1}, "Shop2": {"changed": 1}}}
 
-    def test_leaves_out_an_account_that_does_not_open_which_is_told_once_for_all(
-        self, fleet: Fleet, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_omits_inaccessible_account(self, fleet: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
         fleet.deploy(ACCOUNTS[1], "Far")
         real = BaseClient._make_api_call
 
@@ -279,9 +275,7 @@ class TestADigest:
         assert sorted(alert["kind"] for alert in told) == ["account", "digest", "digest"]
         assert "Far" not in json.dumps(told)
 
-    def test_a_secret_that_stands_where_an_owner_should_is_told_to_nobody(
-        self, fleet: Fleet, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_secret_in_owner_tag_is_redacted(self, fleet: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
         fleet.more |= {"ownerTag": "team"}
         fleet.deploy(ACCOUNTS[1], "Careless", Tags=[{"Key": "team", "Value": SECRET}])
@@ -293,7 +287,7 @@ class TestADigest:
             [told, *map(world.body, world.stored()), world.log(), world.printed()]
         )
 
-    def test_tells_again_whom_it_could_not_reach(self, fleet: Fleet) -> None:
+    def test_failed_digest_is_sent_on_retry(self, fleet: Fleet) -> None:
         with pytest.MonkeyPatch.context() as patched:
             patched.setattr("oversee_fleet.digest.publish_to_owner", _refuses)
             with pytest.raises(PublishError, match="not today"):
@@ -306,7 +300,7 @@ def _refuses(*_: Any, **__: Any) -> None:
     raise PublishError("not today")
 
 
-def test_findings_reach_the_systems_that_the_fleet_is_connected_to(fleet: Fleet) -> None:
+def test_findings_reach_configured_sinks(fleet: Fleet) -> None:
     chat = fleet.receivers()
     fleet.more = {"connections": {"securityHub": True, "eventBus": "default", "chatTopicArn": chat}}
     queue = fleet.deploy(ACCOUNTS[0], "Shop")
@@ -320,9 +314,7 @@ def test_findings_reach_the_systems_that_the_fleet_is_connected_to(fleet: Fleet)
     assert "Shop" in fleet.received("chat")
 
 
-def test_a_secret_in_the_reason_is_neither_stored_nor_told(
-    fleet: Fleet, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_secret_in_failure_reason_is_redacted(fleet: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
     from driftwarden.errors import StateBucketError
     from driftwarden.state.store import StateStore
 
@@ -340,6 +332,6 @@ def test_a_secret_in_the_reason_is_neither_stored_nor_told(
     assert "battery" not in "".join([*everything, world.printed()])
 
 
-def test_what_is_no_step_of_a_run_is_refused(fleet: Fleet) -> None:
+def test_invalid_event_is_rejected(fleet: Fleet) -> None:
     with pytest.raises(UsageError, match="state machine"):
         fleet.invoke({"step": "destroy"})

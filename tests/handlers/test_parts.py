@@ -1,4 +1,4 @@
-"""A scan of what somebody just wrote to: of nothing else, not during a deploy, in nobody's way."""
+"""Partial scans triggered by write events."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SECRET = "correct-horse/battery+staple"
 
 
 class Shop:
-    """A stack of two queues as it was deployed, and the queue of changes."""
+    """A deployed stack with two queues, plus the change event queue."""
 
     def __init__(self, world: Any) -> None:
         self.world = world
@@ -43,7 +43,6 @@ class Shop:
         self.scans = 0
 
     def deployed(self, **properties: Any) -> None:
-        """What the deploy tool writes at the end of a deploy."""
         rows = {
             name: {
                 "physicalId": url,
@@ -67,7 +66,7 @@ class Shop:
         self.world.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
 
     def scan(self, *touched: Any, **more: Any) -> dict[str, Any]:
-        """One more scan: of the whole, or of resources that were written to (names, or whole entries)."""
+        """Scan the given resources (logical ids or write entries), or the full stack if none are given."""
         self.scans += 1
         entries = [one if isinstance(one, dict) else touch(one) for one in touched]
         event = {"stack": "Shop", "region": "us-east-1", **({"touched": entries} if entries else {}), **more}
@@ -75,7 +74,7 @@ class Shop:
         return answer
 
     def put_off(self) -> list[dict[str, Any]]:
-        """What waits in the queue of changes, however long."""
+        """Return one placeholder per delayed message in the change event queue."""
         answer = self.world.sqs.get_queue_attributes(
             QueueUrl=self.changes, AttributeNames=["ApproximateNumberOfMessagesDelayed"]
         )
@@ -95,7 +94,7 @@ def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, Any]]:
-    """Every call from here on."""
+    """Record all subsequent AWS calls."""
     made: list[tuple[str, Any]] = []
     real = BaseClient._make_api_call
 
@@ -107,7 +106,7 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, Any]]:
     return made
 
 
-def test_only_what_was_written_to_is_read(shop: Shop, calls: list[tuple[str, Any]]) -> None:
+def test_reads_only_modified_resources(shop: Shop, calls: list[tuple[str, Any]]) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     calls.clear()
@@ -121,17 +120,17 @@ def test_only_what_was_written_to_is_read(shop: Shop, calls: list[tuple[str, Any
     assert told["lookedAt"] == ["Orders"]
 
 
-def test_the_report_says_that_it_is_on_a_part_and_is_not_the_latest(shop: Shop) -> None:
+def test_partial_report_is_marked_and_does_not_replace_latest(shop: Shop) -> None:
     shop.scan()
     latest = shop.world.body(LATEST)
     shop.edit("Orders")
     report = shop.world.report(shop.scan("Orders")["report"])
     assert report["lookedAt"] == ["Orders"]
-    assert "nothing is known of the rest" in report["report"]["warnings"][0]
+    assert "the rest of the stack was not scanned" in report["report"]["warnings"][0]
     assert shop.world.body(LATEST) == latest
 
 
-def test_the_next_schedule_finds_the_rest_and_repeats_nothing(shop: Shop) -> None:
+def test_next_full_scan_alerts_only_on_other_findings(shop: Shop) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan("Orders")
@@ -143,7 +142,7 @@ def test_the_next_schedule_finds_the_rest_and_repeats_nothing(shop: Shop) -> Non
     assert shop.world.alerts() == []
 
 
-def test_a_part_resolves_its_own_findings_alone(shop: Shop) -> None:
+def test_resolves_only_findings_in_scope(shop: Shop) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan()
@@ -159,7 +158,7 @@ def test_a_part_resolves_its_own_findings_alone(shop: Shop) -> None:
     assert states == {"Orders": "resolved", "Retry": "new"}
 
 
-def test_a_part_writes_no_metrics_that_stand_for_the_stack(shop: Shop) -> None:
+def test_emits_no_stack_metrics(shop: Shop) -> None:
     shop.scan("Orders")
     assert shop.world.metrics() == []
     shop.scan()
@@ -167,7 +166,7 @@ def test_a_part_writes_no_metrics_that_stand_for_the_stack(shop: Shop) -> None:
 
 
 class TestDuringADeploy:
-    def test_it_is_put_off(self, shop: Shop) -> None:
+    def test_partial_scan_is_postponed(self, shop: Shop) -> None:
         shop.edit("Orders")
         shop.lock()
         answer = shop.scan("Orders")
@@ -177,7 +176,7 @@ class TestDuringADeploy:
         shop.unlock()
         assert shop.scan("Orders", postponed=1)["exitStatus"] == 1
 
-    def test_what_a_scan_of_the_whole_finds_is_looked_at_after_it(
+    def test_full_scan_queues_rescan_of_deferred_findings(
         self, shop: Shop, calls: list[tuple[str, Any]]
     ) -> None:
         shop.scan()
@@ -192,23 +191,21 @@ class TestDuringADeploy:
         (alert,) = shop.world.alerts()
         assert json.loads(alert["Message"])["change"] == "new"
 
-    def test_that_began_meanwhile_it_is_put_off_too(
-        self, shop: Shop, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_postponed_if_deploy_starts_mid_scan(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
         looks = iter(["", "the stack is locked"])
         monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: next(looks))
         shop.edit("Orders")
         assert shop.scan("Orders")["postponed"] == 1
         assert shop.world.alerts() == []
 
-    def test_it_is_not_put_off_for_ever(self, shop: Shop) -> None:
+    def test_postponements_are_limited(self, shop: Shop) -> None:
         shop.edit("Orders")
         shop.lock()
         answer = shop.scan("Orders", postponed=MOST_PAUSES)
         assert answer["exitStatus"] == 1
         assert shop.put_off() == []
 
-    def test_a_queue_that_takes_nothing_is_an_error(self, shop: Shop) -> None:
+    def test_missing_queue_raises(self, shop: Shop) -> None:
         shop.lock()
         shop.world.sqs.delete_queue(QueueUrl=shop.changes)
         with pytest.raises(DriftwardenError, match="waits for the next schedule"):
@@ -216,32 +213,32 @@ class TestDuringADeploy:
 
 
 class TestTheDeployItself:
-    def test_is_left_out_by_principal_and_time(self, shop: Shop) -> None:
+    def test_deployer_write_before_state_is_ignored(self, shop: Shop) -> None:
         before = datetime.now(UTC) - timedelta(minutes=3)
         shop.edit("Orders")
         answer = shop.scan(touch("Orders", before, deployer=True))
-        assert "last deploy made these changes" in answer["skipped"]
+        assert "made by the last deployment" in answer["skipped"]
         assert shop.put_off() == []
 
-    def test_is_not_what_the_deployer_wrote_afterwards(self, shop: Shop) -> None:
+    def test_deployer_write_after_state_is_scanned(self, shop: Shop) -> None:
         shop.edit("Orders")
         after = datetime.now(UTC) + timedelta(minutes=3)
         assert shop.scan(touch("Orders", after, deployer=True))["exitStatus"] == 1
 
-    def test_is_not_what_others_wrote(self, shop: Shop) -> None:
+    def test_write_by_other_principal_is_scanned(self, shop: Shop) -> None:
         shop.edit("Orders")
         before = datetime.now(UTC) - timedelta(minutes=3)
         assert shop.scan(touch("Orders", before), touch("Orders", before, deployer=True))["exitStatus"] == 1
 
 
-def test_what_the_state_does_not_know_is_not_looked_at(shop: Shop) -> None:
+def test_unknown_logical_ids_are_skipped(shop: Shop) -> None:
     assert "skipped" in shop.scan("Nobody")
     answer = shop.scan("Nobody", "Orders")
     assert shop.world.report(answer["report"])["lookedAt"] == ["Orders"]
 
 
 class TestOtherScans:
-    def test_of_the_stack_make_it_wait(self, shop: Shop) -> None:
+    def test_held_lease_postpones_partial_scan(self, shop: Shop) -> None:
         marker = {"scanId": "other", "startedAt": "2026-03-01T00:00:00Z", "expiresAt": "2100-01-01T00:00:00Z"}
         shop.world.s3.put_object(Bucket="reports", Key=RUNNING, Body=json.dumps(marker))
         assert shop.scan("Orders")["postponed"] == 1
@@ -249,7 +246,7 @@ class TestOtherScans:
         assert "skipped" in answer
         assert "postponed" not in answer
 
-    def test_of_the_whole_do_not_wait_for_it(self, shop: Shop) -> None:
+    def test_full_scan_preempts_partial_scan(self, shop: Shop) -> None:
         marker = {
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
@@ -261,7 +258,7 @@ class TestOtherScans:
 
 
 class TestNames:
-    def test_are_told_by_a_scan_of_the_whole(self, shop: Shop) -> None:
+    def test_saved_by_full_scan(self, shop: Shop) -> None:
         shop.scan()
         names = Names.model_validate_json(shop.world.body(NAMES))
         assert (names.account, names.scanner) == (
@@ -270,22 +267,20 @@ class TestNames:
         )
         assert [one.logical_id for one in names.resources] == ["Orders", "Retry"]
 
-    def test_are_told_to_nobody_where_changes_are_not_watched(
-        self, shop: Shop, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_not_saved_without_change_events(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CHANGES_QUEUE")
         shop.scan()
         assert NAMES not in shop.world.stored()
         shop.edit("Orders")
-        assert "not watched" in shop.scan("Orders")["skipped"]
+        assert "change events are disabled" in shop.scan("Orders")["skipped"]
 
-    def test_that_cannot_be_told_hide_no_scan(self, shop: Shop, denied: Callable[..., None]) -> None:
+    def test_write_failure_does_not_fail_scan(self, shop: Shop, denied: Callable[..., None]) -> None:
         denied(prefix="names/")
         assert shop.scan()["exitStatus"] == 0
         assert "names/123456789012/us-east-1/Shop" in shop.world.log()
 
 
-def test_a_crash_is_told_and_says_nothing_of_the_rest(shop: Shop) -> None:
+def test_failure_alerts_and_keeps_other_findings(shop: Shop) -> None:
     shop.edit("Retry")
     shop.scan()
     shop.world.alerts()
@@ -301,14 +296,12 @@ def test_a_crash_is_told_and_says_nothing_of_the_rest(shop: Shop) -> None:
 @pytest.mark.parametrize(
     "touched", ["Orders", [3], [{"logicalId": "Orders"}], [{"logicalId": "Orders", "at": "x"}]]
 )
-def test_an_event_that_makes_no_sense_is_an_error_and_not_a_scan_of_the_whole(
-    shop: Shop, touched: Any
-) -> None:
+def test_malformed_writes_are_rejected(shop: Shop, touched: Any) -> None:
     with pytest.raises(DriftwardenError, match="not a scan request"):
         shop.world.invoke({"stack": "Shop", "region": "us-east-1", "touched": touched})
 
 
-def test_a_memory_is_not_begun_with_what_was_just_written(shop: Shop) -> None:
+def test_partial_scan_does_not_create_snapshot(shop: Shop) -> None:
     shop.scan("Orders")
     assert "memory/123456789012/us-east-1/Shop.json" not in shop.world.stored()
     shop.scan()
@@ -316,7 +309,7 @@ def test_a_memory_is_not_begun_with_what_was_just_written(shop: Shop) -> None:
     assert set(memory.resources) == {"Orders", "Retry"}
 
 
-def test_a_planted_secret_leaves_a_scan_of_a_part_nowhere(shop: Shop) -> None:
+def test_partial_scan_leaks_no_secret(shop: Shop) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     shop.deployed(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])

@@ -1,4 +1,4 @@
-"""The scanner Lambda: it tells the truth to the right people in every ending, and tells no secret."""
+"""The scanner's reports, alerts, metrics and redaction for each scan outcome."""
 
 from __future__ import annotations
 
@@ -29,8 +29,6 @@ UNREAD = _finding(Outcome.NOT_COMPARED, "Queue", cause=Cause.READ_FAILED, reason
 
 
 class TestAFinishedScan:
-    """Report, latest report, alert when due, metrics, answer."""
-
     def test_drift_is_reported_alerted_counted_and_returned(
         self, world: Any, event: dict[str, Any], scanned: Make
     ) -> None:
@@ -45,7 +43,7 @@ class TestAFinishedScan:
         assert alert["Subject"] == "[drift] Shop us-east-1: 1 drifted"
         assert answer["report"] in json.loads(alert["Message"])["report"]["uri"]
 
-    def test_the_metrics_are_told_apart_by_account_region_and_stack(
+    def test_metrics_have_account_region_and_stack_dimensions(
         self, world: Any, event: dict[str, Any], scanned: Make
     ) -> None:
         scanned(DRIFTED)
@@ -55,7 +53,7 @@ class TestAFinishedScan:
         assert directive["Dimensions"] == [["account", "region", "stack"]]
         assert (record["account"], record["region"], record["stack"]) == ("123456789012", "us-east-1", "Shop")
 
-    def test_another_accounts_stack_is_reported_and_counted_under_that_account(
+    def test_cross_account_scan_uses_target_account_id(
         self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("ROLE_ARN", "arn:aws:iam::444455556666:role/reader")
@@ -65,7 +63,7 @@ class TestAFinishedScan:
         assert (record["account"], world.report(answer["report"])["account"]) == ("444455556666",) * 2
 
     @pytest.mark.parametrize(("by", "dimensions"), [("deployment", [["account", "region"]]), ("none", None)])
-    def test_fewer_metrics_are_written_where_the_configuration_says_so(
+    def test_metrics_setting_reduces_dimensions(
         self,
         world: Any,
         event: dict[str, Any],
@@ -80,7 +78,7 @@ class TestAFinishedScan:
         found = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in world.metrics()]
         assert found == ([dimensions] if dimensions else [])
 
-    def test_the_metrics_have_no_dimension_of_the_runtimes(
+    def test_metrics_omit_service_dimension(
         self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("POWERTOOLS_SERVICE_NAME", "must-not-become-a-dimension")
@@ -101,7 +99,7 @@ class TestAFinishedScan:
         }
         assert record["ScanSeconds"][0] >= 0
 
-    def test_a_clean_stack_alerts_nobody(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_clean_stack_sends_no_alert(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(CLEAN)
         answer = world.invoke(event)
         assert (answer["exitStatus"], answer["alerted"], answer["problems"]) == (0, False, [])
@@ -132,15 +130,13 @@ class TestAFinishedScan:
         (line,) = [json.loads(line) for line in world.log().splitlines()]
         assert (line["stack"], line["function_request_id"], line["result"]) == ("Shop", "request-1", answer)
 
-    def test_the_answer_is_json(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_response_is_json_serializable(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(DRIFTED)
         answer = world.invoke(event)
         assert json.loads(json.dumps(answer)) == answer
 
 
 class TestACrash:
-    """It is reported and alerted like any other outcome, then raised."""
-
     @pytest.fixture
     def crashed(self, world: Any, event: dict[str, Any], scanned: Make) -> Any:
         scanned(error=StateNotFound("There is no state for Shop. Deploy it first."))
@@ -148,28 +144,24 @@ class TestACrash:
             world.invoke(event)
         return world
 
-    def test_it_leaves_a_report_with_the_error(self, crashed: Any) -> None:
+    def test_stores_error_report(self, crashed: Any) -> None:
         report = crashed.report(LATEST)
         assert report["error"]["class"] == "StateNotFound"
         assert report["exitStatus"] == 1
 
-    def test_it_alerts(self, crashed: Any) -> None:
+    def test_publishes_failure_alert(self, crashed: Any) -> None:
         (alert,) = crashed.alerts()
         assert alert["Subject"] == "[failed] Shop us-east-1: StateNotFound"
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
-    def test_it_writes_no_metrics_so_that_their_absence_raises_an_alarm(self, crashed: Any) -> None:
+    def test_emits_no_metrics(self, crashed: Any) -> None:
         assert crashed.metrics() == []
 
-    def test_it_makes_room_for_the_next_scan(
-        self, crashed: Any, event: dict[str, Any], scanned: Make
-    ) -> None:
+    def test_releases_lease(self, crashed: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(CLEAN)
         assert crashed.invoke(event, request_id="request-2")["exitStatus"] == 0
 
-    def test_a_fault_of_the_program_is_told_just_as_well(
-        self, world: Any, event: dict[str, Any], scanned: Make
-    ) -> None:
+    def test_unexpected_exception_is_reported(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(error=ZeroDivisionError("division by zero"))
         with pytest.raises(DriftwardenError, match="ZeroDivisionError"):
             world.invoke(event)
@@ -178,8 +170,6 @@ class TestACrash:
 
 
 class TestABadEvent:
-    """Whatever names a stack is reported under it."""
-
     @pytest.mark.parametrize(
         ("change", "word"),
         [
@@ -191,7 +181,7 @@ class TestABadEvent:
             ({"stack": "S" * 600}, "stack"),
         ],
     )
-    def test_the_wrong_field_is_named_and_alerted(
+    def test_invalid_field_is_named_and_alerted(
         self, world: Any, event: dict[str, Any], scanned: Make, change: dict[str, Any], word: str
     ) -> None:
         scanned(CLEAN)
@@ -213,9 +203,7 @@ class TestABadEvent:
             world.invoke(event)
         assert world.stored() == []
 
-    def test_no_value_of_the_event_is_repeated(
-        self, world: Any, event: dict[str, Any], scanned: Make
-    ) -> None:
+    def test_event_values_are_not_echoed(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(CLEAN)
         with pytest.raises(DriftwardenError) as caught:
             world.invoke({**event, "password": "canary"})
@@ -229,7 +217,7 @@ class TestABadEvent:
             ("ROLE_ARN", "roleArn", "arn:aws:iam::444455556666:role/other"),
         ],
     )
-    def test_an_event_cannot_lead_the_function_elsewhere(
+    def test_event_cannot_override_environment(
         self,
         world: Any,
         event: dict[str, Any],
@@ -246,8 +234,6 @@ class TestABadEvent:
 
 
 class TestTheEnvironment:
-    """A function that is deployed wrongly says which variable is wrong."""
-
     @pytest.mark.parametrize(
         ("variable", "value"),
         [
@@ -257,7 +243,7 @@ class TestTheEnvironment:
             ("REPORTS_BUCKET_OWNER", "me"),
         ],
     )
-    def test_the_variable_is_named(
+    def test_error_names_invalid_variable(
         self, world: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch, variable: str, value: str
     ) -> None:
         monkeypatch.setenv(variable, value)
@@ -266,9 +252,7 @@ class TestTheEnvironment:
 
 
 class TestDelivery:
-    """Report and alert do not need each other."""
-
-    def test_an_alert_without_a_report_says_so(
+    def test_alert_includes_storage_error(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
         scanned(DRIFTED)
@@ -279,7 +263,7 @@ class TestDelivery:
         assert "AccessDenied" in json.loads(alert["Message"])["report"]["problem"]
         assert '"level":"ERROR"' in world.log()
 
-    def test_a_report_without_its_alert_is_kept_and_the_lost_alert_raised(
+    def test_publish_failure_stores_report_and_raises(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
         scanned(DRIFTED)
@@ -288,7 +272,7 @@ class TestDelivery:
             world.invoke(event)
         assert world.report(LATEST)["summary"]["drifted"] == 1
 
-    def test_both_failing_is_raised(
+    def test_storage_and_publish_failures_are_both_raised(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
         scanned(DRIFTED)
@@ -296,7 +280,7 @@ class TestDelivery:
         with pytest.raises(PublishError, match=r"PutObject.*Publish to"):
             world.invoke(event)
 
-    def test_a_crash_that_nobody_can_be_told_of_is_raised_with_everything(
+    def test_scan_error_includes_delivery_errors(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
         scanned(error=KeyError("x"))
@@ -306,9 +290,7 @@ class TestDelivery:
 
 
 class TestOverlap:
-    """One scan of a stack at a time."""
-
-    def test_a_scan_that_comes_while_another_runs_is_skipped(
+    def test_concurrent_scan_is_skipped(
         self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         inner: list[Any] = []
@@ -322,26 +304,28 @@ class TestOverlap:
 
         monkeypatch.setattr(scan_stack.pipeline, "scan_one", scan_one)
         outer = world.invoke(event)
-        assert inner[0]["skipped"].startswith("scan request-1 of this stack is running, at the latest until ")
+        assert inner[0]["skipped"].startswith(
+            "scan request-1 of this stack is running; its lease expires at "
+        )
         assert outer["exitStatus"] == 0
         assert "skipped" in world.log()
         assert len([key for key in world.stored() if key.startswith("reports/")]) == 1
 
-    def test_no_marker_is_left_behind(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_lease_is_released(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         scanned(CLEAN)
         world.invoke(event)
         assert not [key for key in world.stored() if key.startswith("running/")]
 
-    def test_a_marker_that_cannot_be_set_does_not_stop_the_scan(
+    def test_lease_failure_does_not_stop_scan(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
         scanned(DRIFTED)
         denied(prefix="running/")
         assert world.invoke(event)["alerted"] is True
-        assert "keeps scans of one stack apart" in world.log()
+        assert "Could not acquire the scan lease" in world.log()
 
 
-def test_a_scan_that_runs_out_of_time_alerts_before_lambda_ends_it(
+def test_alerts_before_lambda_timeout(
     world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scanned(CLEAN)
@@ -364,7 +348,7 @@ def test_a_scan_that_runs_out_of_time_alerts_before_lambda_ends_it(
 
 
 class TestSecrets:
-    """Nothing that leaves the function holds a secret that the scan met."""
+    """No output contains a secret that the scan resolved."""
 
     CANARY = "correct-horse/battery+staple"
 
@@ -376,7 +360,9 @@ class TestSecrets:
         alerts = json.dumps(world.alerts())
         return "\n".join((stored, alerts, world.log(), world.printed(), json.dumps(answer, default=str)))
 
-    def test_in_changes_reasons_and_warnings(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_redacted_in_changes_reasons_and_warnings(
+        self, world: Any, event: dict[str, Any], scanned: Make
+    ) -> None:
         change = Change(
             path=("Variables", self.CANARY), state=f"x{self.CANARY}", aws={self.CANARY: [self.CANARY]}
         )
@@ -389,58 +375,58 @@ class TestSecrets:
                 reason=f"could not log in with {self.CANARY}",
             ),
             warnings=(f"look: {self.CANARY}",),
-            learns=(self.CANARY,),
+            secrets=(self.CANARY,),
         )
         everything = self._everything(world, world.invoke(event))
         assert "***" in everything
         assert self.CANARY not in everything
 
     @pytest.mark.parametrize("kind", [StateNotFound, KeyError, UnicodeError])
-    def test_in_an_exception_and_its_cause(
+    def test_redacted_in_exception_and_cause(
         self, world: Any, event: dict[str, Any], scanned: Make, kind: type[Exception]
     ) -> None:
         error = kind(f"could not log in with {self.CANARY}")
         error.__cause__ = ValueError(f"server said: {self.CANARY}\n\x1b[31mforged line")
-        scanned(error=error, learns=(self.CANARY,))
+        scanned(error=error, secrets=(self.CANARY,))
         with pytest.raises(DriftwardenError) as caught:
             world.invoke(event)
         assert caught.value.__cause__ is None
         assert caught.value.__context__ is None
         everything = self._everything(world, str(caught.value))
-        # The text of an error of our own is shown, without the secret; that of any other error is not.
+        # Only Driftwarden's own error messages are shown, in redacted form.
         assert ("could not log in with ***" in everything) == (kind is StateNotFound)
         assert kind.__name__ in everything
         assert self.CANARY not in everything
         assert "\x1b" not in everything
 
-    def test_in_what_a_service_answers(
+    def test_redacted_in_service_errors(
         self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
     ) -> None:
-        scanned(DRIFTED, learns=(self.CANARY,))
+        scanned(DRIFTED, secrets=(self.CANARY,))
         denied(prefix="reports/", message=f"no {self.CANARY}")
         everything = self._everything(world, world.invoke(event))
         assert "no ***" in everything
         assert self.CANARY not in everything
 
     @pytest.mark.parametrize("library", ["driftwarden.scan", "botocore.retries", "urllib3.connectionpool"])
-    def test_in_what_a_library_logs(
+    def test_redacted_in_library_logs(
         self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch, library: str
     ) -> None:
-        scanned(CLEAN, learns=(self.CANARY,))
+        scanned(CLEAN, secrets=(self.CANARY,))
         real = scan_stack.pipeline.scan_one
 
-        def talkative(*arguments: Any) -> Any:
+        def scan_and_log(*arguments: Any) -> Any:
             report = real(*arguments)
             logging.getLogger(library).warning("retrying %s\n\x1b[31mforged", {"password": self.CANARY})
             return report
 
-        monkeypatch.setattr(scan_stack.pipeline, "scan_one", talkative)
+        monkeypatch.setattr(scan_stack.pipeline, "scan_one", scan_and_log)
         everything = self._everything(world, world.invoke(event))
         assert "retrying" in world.log()
         assert self.CANARY not in everything
         assert "\x1b" not in everything
 
-    def test_the_credentials_of_the_function_itself(
+    def test_function_credentials_are_redacted(
         self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         credential = "FwoGZXIvYXdzEXAMPLEsessionTOKEN0123456789"
@@ -450,9 +436,9 @@ class TestSecrets:
             world.invoke(event)
         assert credential not in self._everything(world, str(caught.value))
 
-    def test_they_are_forgotten_afterwards(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_cleared_after_invocation(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
         from runtime.function import redactor
 
-        scanned(CLEAN, learns=(self.CANARY,))
+        scanned(CLEAN, secrets=(self.CANARY,))
         world.invoke(event)
         assert redactor.redact_text(self.CANARY) == self.CANARY

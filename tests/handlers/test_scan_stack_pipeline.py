@@ -1,4 +1,4 @@
-"""The scanner with the real pipeline behind it, from the state record to the alert."""
+"""The scanner from state file to alert, without stubs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ACCOUNT = "123456789012"
 
 @pytest.fixture
 def record_queue(world: Any) -> Any:
-    """Makes a queue, and the state that a deploy of it leaves; returns what changes the live queue."""
+    """Create a queue, and return a function that writes its state and returns its URL."""
     queue = world.sqs.create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
     world.s3.create_bucket(Bucket="state")
 
@@ -37,7 +37,7 @@ def record_queue(world: Any) -> Any:
     return record
 
 
-def test_a_change_behind_the_state_arrives_as_an_alert(
+def test_drift_produces_alert(
     world: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
@@ -62,7 +62,7 @@ def test_a_deleted_resource_is_drift(
     assert (answer["exitStatus"], answer["summary"]["deleted"]) == (1, 1)
 
 
-def test_a_stack_without_state_is_a_crash_that_says_so(
+def test_missing_state_fails_with_alert(
     world: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world.s3.create_bucket(Bucket="state")
@@ -73,7 +73,7 @@ def test_a_stack_without_state_is_a_crash_that_says_so(
     assert alert["Subject"] == "[failed] Shop us-east-1: StateNotFound"
 
 
-def test_a_secret_that_the_scan_resolves_leaves_it_nowhere(
+def test_resolved_secret_does_not_leak(
     world: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")

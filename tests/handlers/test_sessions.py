@@ -1,4 +1,4 @@
-"""The sessions of a scan in another account's role: named after the scan, and narrowed to what it needs."""
+"""Session names and policies for cross-account scans."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ Assumed = list[dict[str, Any]]
 
 @pytest.fixture
 def assumed(world: Any, monkeypatch: pytest.MonkeyPatch) -> Assumed:
-    """What STS is asked for."""
+    """Record the parameters of sts:AssumeRole calls."""
     assert world
     return _recording(monkeypatch, lambda _: "")
 
@@ -58,7 +58,7 @@ def allowed(parameters: dict[str, Any]) -> set[str]:
     return {*statement["Action"]}
 
 
-def test_the_record_and_the_resources_are_read_in_sessions_that_can_do_no_more(
+def test_state_and_resource_sessions_are_least_privilege(
     assumed: Assumed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(EXTERNAL_ID, "watch-42")
@@ -73,7 +73,7 @@ def test_the_record_and_the_resources_are_read_in_sessions_that_can_do_no_more(
     assert not {action for action in allowed(second) if action.startswith(("s3:", "iam:", "dynamodb:"))}
 
 
-def test_what_cloud_control_reads_is_read_with_the_services_that_its_handler_calls(assumed: Assumed) -> None:
+def test_cloud_control_session_allows_handler_services(assumed: Assumed) -> None:
     record = for_record(EVENT)
     for_resources(EVENT, resources("AWS::IoT::Authorizer"), record)
     for_resources(EVENT, resources("AWS::SQS::Queue", provisioned_by="cc-api"), record)
@@ -83,21 +83,21 @@ def test_what_cloud_control_reads_is_read_with_the_services_that_its_handler_cal
     assert not [action for action in authorizer | queue if action.startswith(("s3:", "iam:"))]
 
 
-def test_a_stack_of_the_scanners_own_account_needs_no_session(assumed: Assumed) -> None:
+def test_same_account_assumes_no_role(assumed: Assumed) -> None:
     event = EVENT.model_copy(update={"role_arn": None})
     record = for_record(event)
     assert for_resources(event, resources("AWS::SQS::Queue"), record) is record
     assert assumed == []
 
 
-def test_in_the_scanners_own_account_and_region_its_clients_read_the_stack(assumed: Assumed) -> None:
+def test_same_account_and_region_reuses_default_clients(assumed: Assumed) -> None:
     own, here = Clients(region=EVENT.region), EVENT.model_copy(update={"role_arn": None})
     assert for_record(here, own) is own
     assert for_record(here.model_copy(update={"region": "eu-north-1"}), own).region == "eu-north-1"
     assert for_record(EVENT, own) is not own
 
 
-def test_a_policy_that_sts_cannot_pack_costs_no_scan(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_policy_falls_back_to_unscoped_session(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     assert world
     asked = _recording(monkeypatch, lambda given: "PackedPolicyTooLarge" if "Policy" in given else "")
     clients = for_resources(EVENT, resources("AWS::SQS::Queue"), for_record(EVENT))
@@ -105,7 +105,7 @@ def test_a_policy_that_sts_cannot_pack_costs_no_scan(world: Any, monkeypatch: py
     assert ["Policy" in each for each in asked] == [True, False]
 
 
-def test_a_role_that_refuses_is_named(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_assume_role_error_names_role(world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     assert world
     _recording(monkeypatch, lambda _: "AccessDenied")
     with pytest.raises(ConfigurationError, match=r"role/driftwarden-reader could not be assumed"):
@@ -113,7 +113,7 @@ def test_a_role_that_refuses_is_named(world: Any, monkeypatch: pytest.MonkeyPatc
 
 
 class TestThePolicy:
-    def test_names_whole_services_where_the_actions_are_too_long(self) -> None:
+    def test_uses_service_wildcards_when_too_long(self) -> None:
         types = ["AWS::S3::Bucket", "AWS::IAM::Role", "AWS::Lambda::Function", "AWS::EC2::Instance"]
         types += ["AWS::CloudFront::Distribution", "AWS::DynamoDB::Table", "AWS::RDS::DBInstance"]
         types += ["AWS::ECS::Service", "AWS::Logs::LogGroup", "AWS::SNS::Topic", "AWS::SQS::Queue"]
@@ -125,9 +125,9 @@ class TestThePolicy:
         assert services <= {action.partition(":")[0] for action in named}
         assert "s3:*" in named
 
-    def test_keeps_what_the_options_of_a_stack_take(self) -> None:
+    def test_allows_attribution_and_security_hub(self) -> None:
         named = allowed({"Policy": reading_session(["AWS::SQS::Queue"])})
         assert {"cloudtrail:LookupEvents", "securityhub:BatchImportFindings"} <= set(named)
 
-    def test_is_none_where_nobody_lists_what_a_type_takes(self) -> None:
+    def test_is_empty_for_unknown_type(self) -> None:
         assert reading_session(["AWS::SQS::Queue", "AWS::Unheard::Of"], ["AWS::Unheard::Of"]) == ""

@@ -1,4 +1,4 @@
-"""A stack that several invocations look at is told of as if one had: siblings, rules, status and alert."""
+"""Sharded scans of large stacks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ COUNT = 23
 def calling_itself(
     world: Any, monkeypatch: pytest.MonkeyPatch, fails: Callable[[dict[str, Any]], bool] = lambda _: False
 ) -> None:
-    """Have the scanner invoke its own handler, as Lambda would; not where the part `fails`."""
+    """Route lambda:Invoke to the handler, returning a function error for shards that match `fails`."""
     real = BaseClient._make_api_call
     one_at_a_time = RLock()
     """moto closes an object that is replaced while another thread still works on it."""
@@ -40,7 +40,7 @@ def calling_itself(
 
 
 class Sharded:
-    """A stack of queues, some of them changed by hand; parts are scanned by calling the handler again."""
+    """A stack of queues whose shards are scanned in-process."""
 
     def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         self.world = world
@@ -61,7 +61,7 @@ class Sharded:
         return self.failing(shard)
 
     def deploy(self, **recorded: Any) -> None:
-        """Write the state that a deploy leaves, another one each time."""
+        """Write a new version of the state."""
         self.deploys += 1
         rows = {
             f"Queue{n:02}": {
@@ -77,7 +77,7 @@ class Sharded:
 
     @staticmethod
     def culprit(record: Record, *_: Any, **__: Any) -> Answer:
-        """CloudTrail knows of everything who did it."""
+        """Return an exact attribution for any resource."""
         deed = Deed(
             event_id="1",
             time="2026-03-01T10:00:00Z",
@@ -98,7 +98,7 @@ class Sharded:
             )
 
     def scan(self, most: int, request_id: str) -> tuple[dict[str, Any], dict[str, Any]]:
-        """The answer and the report of a scan that takes at most so many resources an invocation."""
+        """Run a scan and return its response and report."""
         event = {"stack": "Shop", "region": "us-east-1", "shardResources": most}
         answer = self.world.invoke(event, request_id=request_id)
         return answer, self.world.report(answer["report"])
@@ -109,7 +109,7 @@ def sharded(world: Any, monkeypatch: pytest.MonkeyPatch) -> Sharded:
     return Sharded(world, monkeypatch)
 
 
-def test_the_report_is_the_one_of_a_scan_of_the_whole(sharded: Sharded) -> None:
+def test_merged_report_equals_unsharded_report(sharded: Sharded) -> None:
     sharded.edit(1, 2, 22)
     in_parts, split = sharded.scan(10, "split")
     assert sorted(part["number"] for part in sharded.parts) == [0, 1, 2]
@@ -122,7 +122,7 @@ def test_the_report_is_the_one_of_a_scan_of_the_whole(sharded: Sharded) -> None:
     assert (split["state"], "lookedAt" in split) == (whole["state"], False)
 
 
-def test_a_deploy_between_the_parts_has_all_of_them_look_again(sharded: Sharded) -> None:
+def test_deploy_between_shards_triggers_rescan(sharded: Sharded) -> None:
     sharded.edit(0)
     deploys = iter([True])
 
@@ -138,7 +138,7 @@ def test_a_deploy_between_the_parts_has_all_of_them_look_again(sharded: Sharded)
     assert "duringDeployment" not in document
 
 
-def test_deploys_without_end_are_told(sharded: Sharded) -> None:
+def test_repeated_deploys_mark_report_during_deployment(sharded: Sharded) -> None:
     def deploy(shard: dict[str, Any]) -> bool:
         if shard["number"] == 1:
             sharded.deploy(VisibilityTimeout=30)
@@ -146,12 +146,10 @@ def test_deploys_without_end_are_told(sharded: Sharded) -> None:
 
     sharded.failing = deploy
     _, document = sharded.scan(10, "split")
-    assert document["duringDeployment"] == "its state was replaced while parts of it were looked at"
+    assert document["duringDeployment"] == "the state changed while shards were being scanned"
 
 
-def test_who_made_the_differences_is_asked_for_the_whole(
-    sharded: Sharded, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_attribution_covers_all_shards(sharded: Sharded, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ATTRIBUTION", "true")
     monkeypatch.setattr("driftwarden.attribution.lookup.look_up", sharded.culprit)
     sharded.edit(2, 22)
@@ -162,7 +160,7 @@ def test_who_made_the_differences_is_asked_for_the_whole(
     }
 
 
-def test_what_a_lost_part_was_to_look_at_is_not_compared_and_never_clean(sharded: Sharded) -> None:
+def test_failed_shard_resources_are_not_compared(sharded: Sharded) -> None:
     sharded.failing = lambda shard: bool(shard["number"] == 1)
     answer, document = sharded.scan(10, "split")
     lost = [f"Queue{n:02}" for n in range(1, COUNT, 3)]
@@ -170,12 +168,12 @@ def test_what_a_lost_part_was_to_look_at_is_not_compared_and_never_clean(sharded
     assert [row["logicalId"] for row in document["report"]["notCompared"]] == lost
     assert len(document["report"]["clean"]) == COUNT - len(lost)
     assert {row["reason"].partition(";")[0] for row in document["reasons"]} == {
-        "the invocation that was to look at it failed or took too long"
+        "the shard containing this resource failed or timed out"
     }
     assert answer["summary"]["resources"] == COUNT
 
 
-def test_drift_elsewhere_outranks_a_lost_part(sharded: Sharded) -> None:
+def test_drift_exit_status_outranks_failed_shard(sharded: Sharded) -> None:
     sharded.edit(0)
     sharded.failing = lambda shard: bool(shard["number"] == 1)
     assert sharded.scan(10, "split")[0]["exitStatus"] == 1

@@ -1,4 +1,4 @@
-"""Two scanners of one stack at once: whenever the first waits for AWS, the second does all that it wants."""
+"""Interleaves a second scan of the same stack at each AWS request of the first."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ STATE = f"cdkd/{HERE.name}/{HERE.region}/state.json"
 
 
 class Shop:
-    """A stack of one queue in a bucket, and the scanners that look at it."""
+    """A deployed stack with one queue."""
 
     def __init__(self, world: Any) -> None:
         self.world = world
@@ -31,7 +31,7 @@ class Shop:
         world.s3.put_object(Bucket="state", Key=STATE, Body=json.dumps(state))
 
     def anew(self) -> None:
-        """As recorded, and never scanned."""
+        """Undo the drift and delete all reports."""
         for key in self.world.stored():
             self.world.s3.delete_object(Bucket="reports", Key=key)
         self.edit(30)
@@ -48,7 +48,7 @@ class Shop:
         return Program(name, lambda: self.world.invoke(EVENT, request_id=name))
 
     def told(self) -> list[tuple[str, str]]:
-        """What those on call heard since the last look: (kind, change)."""
+        """Return `(kind, change)` for each alert since the last call."""
         bodies = (json.loads(alert["Message"]) for alert in self.world.alerts())
         return [(body["kind"], body["change"]) for body in bodies]
 
@@ -60,21 +60,20 @@ def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
 
 
 def ended(*programs: Program) -> list[dict[str, Any]]:
-    """What scanners answered; none of them failed."""
     assert [one.error for one in programs] == [None] * len(programs)
     return [one.answer for one in programs]
 
 
 def has_orders_open(shop: Shop) -> bool:
-    """Whether the history knows the edit, and the newest report shows it."""
+    """Return whether both the history and the latest report contain the drift."""
     history = shop.world.report(history_key(HERE))
     latest = shop.world.report(latest_key(HERE))
     shown = [row["logicalId"] for row in latest["report"]["drifted"]]
     return "Orders" in json.dumps(history) and shown == ["Orders"]
 
 
-@pytest.mark.parametrize("kept_apart", [True, False], ids=["kept apart", "nobody can set the marker"])
-def test_a_change_between_two_scans_at_once_is_told_and_stays_on_record(
+@pytest.mark.parametrize("kept_apart", [True, False], ids=["with lease", "lease denied"])
+def test_change_during_concurrent_scans_is_alerted_and_stored(
     shop: Shop, denied: Any, kept_apart: bool
 ) -> None:
     if not kept_apart:
@@ -86,7 +85,7 @@ def test_a_change_between_two_scans_at_once_is_told_and_stays_on_record(
 
 
 def interrupted(shop: Shop, step: int, kept_apart: bool) -> bool:
-    """An edit and a whole scan after so many requests of another scan; true when that was its end."""
+    """Edit and rescan after `step` requests of the first scan; return whether it had already finished."""
     shop.anew()
     ended(shop.scanner().finish())
     remembered = shop.world.report(memory_key(HERE))
@@ -97,7 +96,7 @@ def interrupted(shop: Shop, step: int, kept_apart: bool) -> bool:
     ended(one.finish(), other)
     ended(shop.scanner().finish())
     where, told = f"after {one.made[:step]}", shop.told()
-    # Who looked before the edit may call it over; whoever looks next tells it anew.
+    # A scan that read before the edit may resolve the finding; the next scan must reopen it.
     assert told.count(("drift", "new")) > told.count(("resolved", "resolved")), where
     assert told == [("drift", "new")] or not kept_apart, where
     assert has_orders_open(shop), where

@@ -1,4 +1,4 @@
-"""The example configuration, synthesized once: every test here looks at the same template."""
+"""Fixtures that synthesize the CDK app once per test session."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-# Before anything of the CDK: it names the Node.js that importing the CDK starts.
+# Import before the CDK: this selects the Node.js binary.
 import infra
 from tests.shared import made_once
 
@@ -19,7 +19,7 @@ EXAMPLE = ROOT / "watched-stacks.example.toml"
 
 
 class Synthesized:
-    """All templates of a deployment, read as one, and what cdk-nag said about them."""
+    """A merged view of a deployment's templates and its cdk-nag report."""
 
     def __init__(self, assembly: Path) -> None:
         self.paths = sorted(assembly.glob("*.template.json"), key=lambda path: len(path.name))
@@ -38,13 +38,13 @@ class Synthesized:
         self.stack_of: dict[str, str] = {}
         for stack, template in self.templates.items():
             for key, resource in template["Resources"].items():
-                # What every scanners stack has is told apart by a number.
+                # Disambiguate logical ids that occur in several stacks.
                 name = key if key not in self.resources else f"{key}@{len(self.resources)}"
                 self.resources[name] = imported(resource, exports)
                 self.stack_of[name] = stack
 
     def accepted(self, logical_id: str) -> str:
-        """The reasons for which findings were accepted on a resource and on all constructs around it."""
+        """Return the metadata, including cdk-nag suppressions, of a resource and its ancestors as JSON."""
         kept: dict[str, list[dict[str, Any]]] = json.loads(
             self.path.with_name(f"{self.stack_of[logical_id]}.metadata.json").read_text()
         )
@@ -57,19 +57,19 @@ class Synthesized:
         return json.dumps([entries for at, entries in kept.items() if f"{path}/".startswith(f"{at}/")])
 
     def of_type(self, name: str) -> dict[str, dict[str, Any]]:
-        """Properties by logical id."""
+        """Return the properties of all resources of a type, by logical id."""
         return {key: r["Properties"] for key, r in self.resources.items() if r["Type"] == name}
 
     def policy(self, stack: str) -> list[dict[str, Any]]:
-        """Every statement of the scanner's role for a watched stack."""
+        """Return the allow statements of a watched stack's scanner role."""
         return self.policy_of(f"Scan{stack}")
 
     def policy_of(self, start: str) -> list[dict[str, Any]]:
-        """Every statement that allows the roles something whose logical ids begin so."""
+        """Return the allow statements of the roles whose logical id starts with `prefix`."""
         return [s for s in self._statements(start) if s["Effect"] == "Allow"]
 
     def denied_to(self, start: str) -> list[dict[str, Any]]:
-        """Every statement that denies them something."""
+        """Return the deny statements of the roles whose logical id starts with `prefix`."""
         return [s for s in self._statements(start) if s["Effect"] == "Deny"]
 
     def _statements(self, start: str) -> list[dict[str, Any]]:
@@ -90,10 +90,7 @@ def synthesize(
     add: Callable[[Any], object] | None = None,
     validated: bool = False,
 ) -> Synthesized:
-    """Synthesize the app as the CDK command does, without bundling: nothing is installed or copied.
-
-    `validated`: whether the CDK looks at the templates too, which takes most of the time of a small one.
-    """
+    """Synthesize the app without bundling. `validated` enables the CDK's slow template validation."""
     import aws_cdk as cdk
 
     from infra.app import build
@@ -111,7 +108,7 @@ def synthesize(
 
 
 def imported(value: Any, exports: dict[str, Any]) -> Any:
-    """The same with what other stacks export in place of its import."""
+    """Replace each `Fn::ImportValue` with the exported value."""
     if isinstance(value, list):
         return [imported(item, exports) for item in value]
     if not isinstance(value, dict):
@@ -123,16 +120,13 @@ def imported(value: Any, exports: dict[str, Any]) -> Any:
 
 @pytest.fixture(scope="session")
 def example(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
-    """The committed example: `Shop` with declared types, `Billing` with all, `Partner` in another account.
-
-    Whichever of the processes that test needs it first makes it for all of them.
-    """
+    """The example configuration: `Shop` lists its types, `Billing` uses all, `Partner` is cross-account."""
     return Synthesized(made_once(tmp_path_factory, "example", partial(synthesize, EXAMPLE, validated=True)))
 
 
 @pytest.fixture(scope="session")
 def crowd(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
-    """More stacks than fit into the environment of a function, all watched and open for reverts."""
+    """A deployment with more stack settings than fit in a Lambda environment."""
     stacks = "".join(
         f'[[stacks]]\nname = "Stack{"x" * 60}{n}"\nregion = "us-east-1"\nstate_prefix = "other"\n'
         'resource_types = ["AWS::SQS::Queue"]\nrevert = true\nwatch_events = true\n'
@@ -149,7 +143,7 @@ def crowd(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
 
 @pytest.fixture
 def write_config(tmp_path: Path) -> Callable[[str], Path]:
-    """Writes a configuration file and says where it is."""
+    """Return a function that writes a configuration file and returns its path."""
 
     def write(text: str) -> Path:
         path = tmp_path / "watched-stacks.toml"

@@ -1,7 +1,4 @@
-"""The policies of the gate and the watcher as text: `infra/POLICIES.md`, of the example configuration.
-
-Run the module to write the page again.
-"""
+"""Generate `POLICIES.md` from the example configuration. Run this module to update it."""
 
 from __future__ import annotations
 
@@ -15,24 +12,24 @@ from tests.infra.conftest import EXAMPLE, ROOT, Synthesized, synthesize
 
 PAGE: Final = ROOT / "POLICIES.md"
 ROLES: Final = {
-    "GatePlannerRole": "The planner reads and plans",
-    "GateRequesterRole": "The requester asks, reminds and tells",
-    "GateRecorderRole": "The recorder takes decisions",
-    "GateExecutorRole": "The executor reads what was approved, locks stacks, and assumes the writer",
-    "ChangesWatcherRole": "The watcher of changes reads messages and starts scanners",
-    "GateWriterRole": "The writer updates, in a session that may update one resource",
+    "GatePlannerRole": "Planner: reads resources and creates plans",
+    "GateRequesterRole": "Requester: publishes approval requests, reminders and outcomes",
+    "GateRecorderRole": "Recorder: records decisions",
+    "GateExecutorRole": "Executor: reads approved plans, locks stacks and assumes the revert role",
+    "ChangesWatcherRole": "Change watcher: reads events and invokes scanners",
+    "GateWriterRole": "Revert role: updates one resource per session",
 }
-_HEAD: Final = """# What the functions of the approval gate, and the watcher of changes, may do
+_HEAD: Final = """# IAM permissions of the approval gate and the change watcher
 
-Generated from the example configuration by `python -m tests.infra.papers`; a test keeps it fresh. Sizes are
-characters without spaces, of at most 10,240 for all inline policies of a role. Where a statement names no
-resource, the reason stands in `infra/accepted.py` or beside the role.
+Generated from the example configuration by `python -m tests.infra.policy_page`; a test checks that it is
+current. Sizes are characters without whitespace; IAM allows 10,240 for all inline policies of a role. Each
+`Resource: *` statement is justified by a cdk-nag suppression on its role.
 """
 _MOST_ACTIONS: Final = 12
 
 
 def page(example: Synthesized) -> str:
-    """The page, from a synthesized example."""
+    """Render the Markdown page."""
     return "\n".join([_HEAD, *(_role(example, start, what) for start, what in ROLES.items())])
 
 
@@ -65,7 +62,7 @@ def _many(value: Any) -> list[Any]:
 
 
 def _plain(value: Any) -> str:
-    """A value of a template with references by their names, without the hashes that the CDK adds."""
+    """Format a template value, showing references by logical id without the CDK's hash."""
     if isinstance(value, dict) and len(value) == 1:
         ((name, inner),) = value.items()
         if name == "Ref":

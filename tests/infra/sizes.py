@@ -1,7 +1,4 @@
-"""How large a deployment is for so many watched stacks: the table in `infra/README.md`.
-
-Run the module to measure again and write the table.
-"""
+"""Measure deployment size by number of watched stacks. Run this module to update the documented table."""
 
 from __future__ import annotations
 
@@ -20,14 +17,12 @@ _ROW: Final = re.compile(r"^\| ([\d,]+) \|" + r" ([\d,]+) \|" * 5 + "$", re.MULT
 
 
 def listed(count: int) -> str:
-    """A configuration that says nothing of its stacks but where they are."""
+    """Return a minimal TOML configuration with `count` stacks."""
     return "".join(f'[[stacks]]\nname = "Stack{n}"\nregion = "{REGIONS[n % 3]}"\n' for n in range(count))
 
 
 def figures(made: Synthesized) -> tuple[int, ...]:
-    """CloudFormation stacks; resources, in all and of the largest; KB of the largest; characters of the
-    longest inline policy.
-    """
+    """Return (stacks, total resources, max resources, max template KB, max inline policy characters)."""
     resources = [len(template["Resources"]) for template in made.templates.values()]
     kilobytes = [path.stat().st_size // 1000 for path in made.paths]
     policies = [len(rendered(p["PolicyDocument"])) for p in made.of_type("AWS::IAM::Policy").values()]
@@ -35,13 +30,13 @@ def figures(made: Synthesized) -> tuple[int, ...]:
 
 
 def written() -> dict[int, tuple[int, ...]]:
-    """The same as the page says it, by the number of watched stacks."""
+    """Return the documented measurements by number of watched stacks."""
     rows = _ROW.findall(PAGE.read_text(encoding="utf-8"))
     return {int(first): tuple(int(each.replace(",", "")) for each in rest) for first, *rest in rows}
 
 
 def main() -> None:
-    """Measure all, and write each row in its place."""
+    """Measure every size and update the table."""
     text = PAGE.read_text(encoding="utf-8")
     for count in STACKS:
         with tempfile.TemporaryDirectory() as folder:

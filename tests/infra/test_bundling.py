@@ -1,4 +1,4 @@
-"""Bundles: complete, for the right processor, and the same on every build."""
+"""Lambda bundles are complete, reproducible and built for the target architecture."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from infra.trimming import services_in_use
 
 @pytest.fixture(autouse=True)
 def no_downloads(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Tests install nothing: an interpreter that is not here is not fetched."""
+    """Prevent uv from downloading an interpreter."""
     monkeypatch.setenv("UV_PYTHON_DOWNLOADS", "never")
 
 
@@ -56,7 +56,7 @@ def wheel(folder: Path, tag: str) -> Path:
 
 
 def digest(folder: Path) -> str:
-    """Names, modes, times and bytes of everything below a folder."""
+    """Hash the names, modes, timestamps and contents under a directory."""
     told = hashlib.sha256()
     for path in sorted(folder.rglob("*")):
         content = path.read_bytes() if path.is_file() else b""
@@ -78,13 +78,13 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return build(folder / "made", wheel(folder, "py3-none-any"), HERE)
 
 
-def test_the_same_input_gives_the_same_bytes(made: Path, tmp_path: Path) -> None:
+def test_bundle_is_reproducible(made: Path, tmp_path: Path) -> None:
     later = wheel(tmp_path, "py3-none-any")
     os.utime(later, (time.time() + 60, time.time() + 60))
     assert digest(made) == digest(build(tmp_path / "again", later, HERE))
 
 
-def test_byte_code_is_taken_without_a_look_at_the_source(made: Path) -> None:
+def test_bytecode_uses_unchecked_hashes(made: Path) -> None:
     compiled = sorted(made.rglob("*.pyc"))
     assert {path.name.split(".")[0] for path in compiled} == {"__init__", "inner"}
     # PEP 552: bit 0 says hash-based, bit 1 says that the hash is checked.
@@ -92,24 +92,24 @@ def test_byte_code_is_taken_without_a_look_at_the_source(made: Path) -> None:
     assert not any(str(made).encode() in path.read_bytes() for path in compiled)
 
 
-def test_nothing_is_kept_that_differs_between_machines(made: Path) -> None:
+def test_installer_metadata_is_removed(made: Path) -> None:
     assert {path.name for path in made.glob("python/*.dist-info/*")} == {"METADATA", "WHEEL"}
 
 
-def test_wheels_are_those_of_the_target(tmp_path: Path) -> None:
+def test_installs_wheels_for_target(tmp_path: Path) -> None:
     arm = wheel(tmp_path, "cp313-cp313-manylinux2014_aarch64")
     assert (build(tmp_path / "made", arm, LAMBDA) / "python" / "tiny").is_dir()
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="the tag is of another system there anyway")
-def test_a_wheel_for_another_processor_is_refused(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="manylinux tags apply only on Linux")
+def test_rejects_wheel_for_other_architecture(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     other = wheel(tmp_path, "cp313-cp313-manylinux2014_s390x")
     with pytest.raises(Exception, match="exit status 1"):
         install(tmp_path / "made", LAMBDA, "--no-index", str(other))
     assert "not a supported wheel" in capfd.readouterr().err
 
 
-def test_the_functions_are_bundled_without_what_only_the_checkout_needs(tmp_path: Path) -> None:
+def test_source_bundle_excludes_development_files(tmp_path: Path) -> None:
     Sources(HERE).try_bundle(str(tmp_path / "made"))
     top = {path.name for path in (tmp_path / "made").iterdir()} - {"__pycache__"}
     assert {"driftwarden", "runtime", "scan_stack"} <= top
@@ -139,7 +139,7 @@ def layer() -> Path:
     return dependencies(HERE) / "python"
 
 
-def test_every_handler_and_every_client_works_from_the_bundle_alone(layer: Path) -> None:
+def test_bundle_is_self_contained(layer: Path) -> None:
     handlers = [f"{path.parent.name}.handler" for path in sorted(FUNCTIONS.glob("*/handler.py"))]
     assert len(handlers) >= 5
     given = [[str(layer), str(FUNCTIONS)], handlers, sorted(services_in_use())]
@@ -149,7 +149,7 @@ def test_every_handler_and_every_client_works_from_the_bundle_alone(layer: Path)
     )
 
 
-def test_an_emulator_on_this_machine_is_led_to_the_bundle(layer: Path, tmp_path: Path) -> None:
+def test_local_layer_links_to_cached_bundle(layer: Path, tmp_path: Path) -> None:
     Dependencies(HERE).try_bundle(str(tmp_path))
     (packages,) = tmp_path.glob("python/lib/python*/site-packages")
     program = "import site, sys; site.addsitedir(sys.argv[1]); import botocore; print(botocore.__file__)"
@@ -157,12 +157,12 @@ def test_an_emulator_on_this_machine_is_led_to_the_bundle(layer: Path, tmp_path:
     assert Path(found).is_relative_to(layer)
 
 
-def test_nothing_of_the_command_line_is_in_the_bundle(layer: Path) -> None:
+def test_bundle_excludes_cli_dependencies(layer: Path) -> None:
     packages = {path.name for path in layer.iterdir()}
     assert not packages & {"click", "rich", "pygments", "typer"}
 
 
-def test_every_service_that_the_code_names_is_in_the_bundle() -> None:
+def test_bundle_includes_every_used_service() -> None:
     named = {
         call.args[0].value
         for path in FUNCTIONS.rglob("*.py")
@@ -177,14 +177,14 @@ def test_every_service_that_the_code_names_is_in_the_bundle() -> None:
 
 
 @pytest.mark.parametrize("service", ["ec2", "s3", "sqs", "dynamodb", "apigateway"])
-def test_a_trimmed_model_sends_and_reads_the_same(layer: Path, service: str) -> None:
+def test_trimming_preserves_service_model(layer: Path, service: str) -> None:
     data = str(layer / "botocore" / "data")
     trimmed = Loader(extra_search_paths=[data], include_default_search_paths=False)
     assert model(trimmed, service) == model(Loader(), service)
 
 
 @pytest.mark.parametrize("region", ["eu-west-1", "cn-north-1", "us-gov-west-1"])
-def test_every_service_is_asked_at_the_same_address(layer: Path, region: str) -> None:
+def test_trimming_preserves_endpoints(layer: Path, region: str) -> None:
     whole, trimmed = (
         json.loads((data / "endpoints.json").read_bytes())
         for data in (Path(botocore.__file__).parent / "data", layer / "botocore" / "data")
@@ -196,7 +196,6 @@ def test_every_service_is_asked_at_the_same_address(layer: Path, region: str) ->
 
 
 def model(loader: Loader, service: str) -> Any:
-    """All of a service's model that is no prose."""
     return without_prose(loader.load_service_model(service, "service-2"))
 
 

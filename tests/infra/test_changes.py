@@ -1,4 +1,4 @@
-"""Seeing changes within minutes: what reaches the queue, who may put something there, and what it starts."""
+"""Rules, queue, function and permissions of the change event pipeline."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def rules(found: Synthesized) -> list[dict[str, Any]]:
     return [rule for name, rule in found.of_type("AWS::Events::Rule").items() if name.startswith("Changes")]
 
 
-def test_a_rule_takes_writes_to_the_watched_types_that_went_through(example: Synthesized) -> None:
+def test_rule_matches_successful_writes_to_watched_types(example: Synthesized) -> None:
     (rule,) = rules(example)
     detail = rule["EventPattern"]["detail"]
     assert detail["eventSource"] == [
@@ -34,17 +34,17 @@ def test_a_rule_takes_writes_to_the_watched_types_that_went_through(example: Syn
     ]
     assert (detail["readOnly"], detail["errorCode"]) == ([False], [{"exists": False}])
     assert rule["EventPattern"]["detail-type"] == ["AWS API Call via CloudTrail"]
-    assert rule["EventPattern"]["source"] == [{"prefix": "aws."}], "nobody else can put that on a bus"
+    assert rule["EventPattern"]["source"] == [{"prefix": "aws."}], "only AWS can publish this source"
 
 
-def test_no_pattern_is_longer_than_eventbridge_takes() -> None:
+def test_pattern_fits_eventbridge_quota() -> None:
     every = sources_of([WatchedStack(name="Shop", region="eu-central-1")])
     assert len(every) > MOST_SOURCES, "more than one rule is needed"
     longest = sorted(every, key=len)[-MOST_SOURCES:]
     assert len(json.dumps(pattern(longest))) <= MOST_PATTERN
 
 
-def test_what_cannot_be_delivered_or_handled_is_kept(example: Synthesized) -> None:
+def test_failed_events_go_to_dead_letter_queue(example: Synthesized) -> None:
     (rule,) = rules(example)
     failures = rule["Targets"][0]["DeadLetterConfig"]["Arn"]
     queue = only(example.of_type("AWS::SQS::Queue"), "Changes")
@@ -52,14 +52,14 @@ def test_what_cannot_be_delivered_or_handled_is_kept(example: Synthesized) -> No
     assert queue["RedrivePolicy"]["deadLetterTargetArn"] == failures
 
 
-def test_the_queue_outlives_the_watcher_and_is_encrypted(example: Synthesized) -> None:
+def test_queue_visibility_timeout_and_encryption(example: Synthesized) -> None:
     queue = only(example.of_type("AWS::SQS::Queue"), "Changes")
     watcher = only(example.of_type("AWS::Lambda::Function"), "ChangesWatcher")
     assert queue["VisibilityTimeout"] >= 6 * watcher["Timeout"]
     assert queue["KmsMasterKeyId"]["Fn::GetAtt"][0].startswith("EncryptionKey")
 
 
-def test_the_rules_of_the_deployment_alone_may_put_events_there(example: Synthesized) -> None:
+def test_only_own_rules_can_send_to_queues(example: Synthesized) -> None:
     for start in ("ChangesQueue", "Failures"):
         policy = only(example.of_type("AWS::SQS::QueuePolicy"), start)["PolicyDocument"]["Statement"]
         (allowed,) = (s for s in policy if s["Effect"] == "Allow")
@@ -69,13 +69,13 @@ def test_the_rules_of_the_deployment_alone_may_put_events_there(example: Synthes
         assert source["Fn::GetAtt"][0].startswith("ChangesRule")
 
 
-def test_events_may_use_the_key_for_this_account_alone(example: Synthesized) -> None:
+def test_eventbridge_key_use_is_limited_to_account(example: Synthesized) -> None:
     (key,) = example.of_type("AWS::KMS::Key").values()
     statement = named(key["KeyPolicy"]["Statement"], "EventsToQueue")
     assert statement["Condition"] == {"StringEquals": {"aws:SourceAccount": {"Ref": "AWS::AccountId"}}}
 
 
-def test_the_watcher_reads_messages_and_names_and_starts_scanners_and_nothing_else(
+def test_watcher_has_least_privilege(
     example: Synthesized,
 ) -> None:
     policy = example.policy_of("ChangesWatcher")
@@ -98,7 +98,7 @@ def test_the_watcher_reads_messages_and_names_and_starts_scanners_and_nothing_el
     assert all(one["Resource"] != "*" for one in policy if "Sid" in one)
 
 
-def test_the_watcher_knows_who_deploys_and_who_reverts(example: Synthesized) -> None:
+def test_watcher_environment_lists_deployers_and_revert_roles(example: Synthesized) -> None:
     watcher = only(example.of_type("AWS::Lambda::Function"), "ChangesWatcher")
     variables = watcher["Environment"]["Variables"]
     assert json.loads(variables["WATCHED_STACKS"]) == {"/eu-central-1/Shop": "drift"}
@@ -106,12 +106,12 @@ def test_the_watcher_knows_who_deploys_and_who_reverts(example: Synthesized) -> 
     assert "GateWriterRole" in json.dumps(variables["OWN_ROLES"])
 
 
-def test_bursts_are_folded(example: Synthesized) -> None:
+def test_events_are_batched(example: Synthesized) -> None:
     (feed,) = example.of_type("AWS::Lambda::EventSourceMapping").values()
     assert (feed["MaximumBatchingWindowInSeconds"], feed["ScalingConfig"]) == (60, {"MaximumConcurrency": 2})
 
 
-def test_only_the_scanner_of_a_watched_stack_tells_names_and_puts_off(example: Synthesized) -> None:
+def test_only_event_watched_scanner_writes_index_and_requeues(example: Synthesized) -> None:
     shop, billing = (example.policy(stack) for stack in ("Shop", "Billing"))
     assert "/names/" in json.dumps(named(shop, "WriteReports")["Resource"])
     assert set(named(shop, "PutOff")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
@@ -124,20 +124,20 @@ def test_only_the_scanner_of_a_watched_stack_tells_names_and_puts_off(example: S
     assert only(example.of_type("AWS::SQS::Queue"), "Changes")["QueueName"] == "Driftwarden-changes"
 
 
-def test_nothing_of_it_is_there_where_nobody_asks_for_it(write_config: Write, tmp_path: Path) -> None:
+def test_pipeline_is_absent_by_default(write_config: Write, tmp_path: Path) -> None:
     found = synthesize(write_config(SHOP), tmp_path / "out")
     assert not [name for name in found.resources if name.startswith("Changes")]
     (key,) = found.of_type("AWS::KMS::Key").values()
     assert "events.amazonaws.com" not in json.dumps(key)
 
 
-def test_more_stacks_than_an_environment_holds_lie_in_a_layer(crowd: Synthesized) -> None:
+def test_large_settings_use_layer(crowd: Synthesized) -> None:
     watcher = only(crowd.of_type("AWS::Lambda::Function"), "ChangesWatcher")
     assert "WATCHED_STACKS" not in watcher["Environment"]["Variables"]
     assert len(watcher["Layers"]) == 2
 
 
-def test_a_role_of_another_account_that_reverts_is_our_own_too(write_config: Write, tmp_path: Path) -> None:
+def test_cross_account_revert_role_is_ignored(write_config: Write, tmp_path: Path) -> None:
     account = "arn:aws:iam::444455556666:role"
     config = write_config(
         SHOP.replace('resource_types = ["AWS::SQS::Queue"]\n', "watch_events = true\nrevert = true\n")
@@ -152,14 +152,12 @@ def test_a_role_of_another_account_that_reverts_is_our_own_too(write_config: Wri
     [
         (
             '[defaults]\ndeployers = ["arn:aws:sts::111122223333:assumed-role/p/*"]\n' + SHOP,
-            "deployers: not looked at where no stack has watch_events",
+            "deployers: not used unless a stack has watch_events",
         ),
         ('[defaults]\ndeployers = ["pipeline"]\n' + SHOP + "watch_events = true\n", "defaults.deployers.0"),
         ("[defaults]\nfold_seconds = 301\n" + SHOP, "defaults.fold_seconds"),
     ],
 )
-def test_a_setting_that_has_no_effect_or_makes_no_sense_is_refused(
-    write_config: Write, text: str, says: str
-) -> None:
+def test_rejects_invalid_or_unused_settings(write_config: Write, text: str, says: str) -> None:
     with pytest.raises(ConfigurationError, match=says.replace(".", r"\.")):
         load(write_config(text))

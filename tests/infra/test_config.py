@@ -1,4 +1,4 @@
-"""The configuration file: what it accepts, and what it says when it does not."""
+"""Configuration file validation and error messages."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ def test_the_committed_example_is_valid() -> None:
 
 
 @pytest.mark.parametrize("name", ["one-stack", "hundreds-of-stacks"])
-def test_there_is_a_valid_example_for_every_size(name: str) -> None:
+def test_size_examples_are_valid(name: str) -> None:
     assert load(Path(__file__).parents[2] / "infra" / "examples" / f"{name}.toml").stacks
 
 
-def test_a_stack_needs_a_name_and_a_region_and_nothing_else(write_config: Write) -> None:
+def test_stack_requires_only_name_and_region(write_config: Write) -> None:
     watch = load(write_config(SHOP))
     assert watch.defaults.state_prefix == "cdkd"
     assert watch.stacks[0].undeclared is None
@@ -38,30 +38,30 @@ def test_a_stack_needs_a_name_and_a_region_and_nothing_else(write_config: Write)
     ("text", "line", "says"),
     [
         (SHOP + 'schedul = "rate(1 hour)"\n', 4, "stacks.0.schedul: no such setting"),
-        (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 7, "stacks.1.region: does not look right"),
+        (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 7, "stacks.1.region: invalid value"),
         ('[[stacks]]\nname = "Shop"\n', 1, "stacks.0.region: Field required"),
-        ('[defaults]\nschedule = "hourly"\n\n' + SHOP, 2, "defaults.schedule: does not look right"),
+        ('[defaults]\nschedule = "hourly"\n\n' + SHOP, 2, "defaults.schedule: invalid value"),
         ("[defaults]\nreport_retention_days = 0\n" + SHOP, 2, "defaults.report_retention_days"),
-        (SHOP + 'secrets = [\n  "db-password",\n]\n', 4, "stacks.0.secrets.0: does not look right"),
+        (SHOP + 'secrets = [\n  "db-password",\n]\n', 4, "stacks.0.secrets.0: invalid value"),
         (SHOP + 'extra_read_actions = ["s3:PutObject"]\n', 4, "stacks.0.extra_read_actions.0"),
         (SHOP + 'extra_read_actions = ["s3:Get*"]\n', 4, "stacks.0.extra_read_actions.0"),
         (SHOP.replace("eu-central-1", "eu-centrall-1"), 3, "AWS has no region eu-centrall-1; did you mean"),
-        (SHOP + 'timezone = "Europe/Berlim"\n', 4, "Europe/Berlim is no time zone of the IANA database; did"),
+        (SHOP + 'timezone = "Europe/Berlim"\n', 4, "Europe/Berlim is not an IANA time zone; did"),
         (SHOP + 'schedule = "rate(0 hours)"\n', 4, "stacks.0.schedule: write rate(5 minutes)"),
         (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 4, "stacks.0.schedule: hours: '25' is not 0 to 23"),
         (
             '[defaults]\nfour_eyes = false\napprovers = ["arn:aws:iam::111122223333:user/ann"]\n' + SHOP,
             1,
-            "approvers: not looked at with four_eyes = false",
+            "approvers: not used with four_eyes = false",
         ),
         (
             "[defaults]\nfour_eyes = false\napprovals = 2\n" + SHOP,
             1,
-            "approvals: not looked at with four_eyes",
+            "approvals: not used with four_eyes",
         ),
         ("[defaults]\napprovals = 0\n" + SHOP, 2, "defaults.approvals"),
         ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
-        ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the longest"),
+        ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
         (SHOP + SHOP, 1, "stack Shop in eu-central-1 is listed twice"),
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
         (
@@ -77,13 +77,11 @@ def test_a_stack_needs_a_name_and_a_region_and_nothing_else(write_config: Write)
         (
             '[defaults]\nstate_prefix = "cdkd"\n',
             1,
-            "stacks: name at least one in a [[stacks]] table, or have [[fleets]] find them",
+            "stacks: add at least one [[stacks]] or [[fleets]] table",
         ),
     ],
 )
-def test_a_fault_is_named_with_file_line_and_key(
-    write_config: Write, text: str, line: int, says: str
-) -> None:
+def test_error_names_file_line_and_key(write_config: Write, text: str, line: int, says: str) -> None:
     path = write_config(text)
     with pytest.raises(ConfigurationError) as fault:
         load(path)
@@ -92,47 +90,45 @@ def test_a_fault_is_named_with_file_line_and_key(
     assert f"{path}:{line}" in message or f"line {line}" in message
 
 
-def test_two_accounts_may_have_a_stack_of_the_same_name(write_config: Write) -> None:
+def test_same_stack_name_allowed_in_two_accounts(write_config: Write) -> None:
     here, there = load(write_config(SHOP + SHOP + READER)).stacks
     assert here.identity == ("", "eu-central-1", "Shop")
     assert there.identity == ("444455556666", "eu-central-1", "Shop")
 
 
-def test_all_faults_are_told_at_once(write_config: Write) -> None:
+def test_reports_all_errors(write_config: Write) -> None:
     path = write_config('[defaults]\ntimezone = "+2"\n[[stacks]]\nname = "1"\nregion = "eu-central-1"\n')
     with pytest.raises(ConfigurationError) as fault:
         load(path)
     assert [line.split(": ")[0] for line in str(fault.value).splitlines()] == [f"{path}:2", f"{path}:4"]
 
 
-def test_a_missing_file_says_how_to_make_one(tmp_path: Path) -> None:
+def test_missing_file_error_points_to_example(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match=r"watched-stacks\.example\.toml"):
         load(tmp_path / "none.toml")
 
 
-def test_the_settings_of_the_own_role_are_refused_beside_another_accounts_role(write_config: Write) -> None:
+def test_scanner_role_settings_conflict_with_role_arn(write_config: Write) -> None:
     path = write_config(SHOP + READER + 'resource_types = ["AWS::SQS::Queue"]\n')
     with pytest.raises(ConfigurationError, match="resource_types: not used with role_arn"):
         load(path)
 
 
-def test_types_come_from_one_place(write_config: Write, tmp_path: Path) -> None:
+def test_resource_types_conflict_with_state_file(write_config: Write, tmp_path: Path) -> None:
     (tmp_path / "state.json").write_text('{"resources": {}}')
     path = write_config(SHOP + 'resource_types = ["AWS::SQS::Queue"]\nstate_file = "state.json"\n')
     with pytest.raises(ConfigurationError, match="give resource_types or state_file, not both"):
         load(path)
 
 
-def test_a_state_file_is_found_beside_the_configuration(write_config: Write, tmp_path: Path) -> None:
+def test_state_file_is_relative_to_config(write_config: Write, tmp_path: Path) -> None:
     (tmp_path / "state.json").write_text('{"resources": {}}')
     watched = load(write_config(SHOP + 'state_file = "state.json"\n')).stacks[0]
     assert watched.state_file == str(tmp_path / "state.json")
 
 
 @pytest.mark.parametrize("content", [None, "not json", "[]", "{}", '{"resources": 1}'])
-def test_a_state_file_that_is_none_is_refused(
-    write_config: Write, tmp_path: Path, content: str | None
-) -> None:
+def test_rejects_invalid_state_file(write_config: Write, tmp_path: Path, content: str | None) -> None:
     if content is not None:
         (tmp_path / "state.json").write_text(content)
     path = write_config(SHOP + 'state_file = "state.json"\n')
@@ -140,7 +136,7 @@ def test_a_state_file_that_is_none_is_refused(
         load(path)
 
 
-def test_a_state_file_gives_types_and_parameters_and_skips_rows_it_cannot_read(tmp_path: Path) -> None:
+def test_state_file_summary_skips_malformed_entries(tmp_path: Path) -> None:
     rows = {
         "Queue": {"resourceType": "AWS::SQS::Queue", "physicalId": "q"},
         "Limit": {"resourceType": "AWS::SSM::Parameter", "physicalId": "/shop/limit"},

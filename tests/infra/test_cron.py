@@ -1,4 +1,4 @@
-"""Schedule expressions: what AWS would refuse is refused before, and gaps are the calendar's."""
+"""Schedule expression validation and interval computation."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ HOUR, DAY = 60, 24 * 60
         ("cron(30 6,18 * * ? *)", 12 * HOUR),
     ],
 )
-def test_the_longest_time_between_two_scans(expression: str, minutes: int) -> None:
+def test_max_interval(expression: str, minutes: int) -> None:
     assert longest_gap(expression) == minutes
 
 
@@ -57,7 +57,7 @@ def test_the_longest_time_between_two_scans(expression: str, minutes: int) -> No
         ("hourly", "write rate"),
     ],
 )
-def test_what_aws_refuses_is_told_by_field(expression: str, says: str) -> None:
+def test_invalid_expression_error_names_field(expression: str, says: str) -> None:
     with pytest.raises(ValueError) as refused:
         longest_gap(expression)
     assert says in str(refused.value)

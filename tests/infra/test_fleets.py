@@ -1,4 +1,4 @@
-"""What finds and scans the stacks of fleets: one scanner, and one machine for each fleet."""
+"""Fleet functions, state machines, monitoring and configuration."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ RUN = FleetRun(
 
 @pytest.fixture(scope="module")
 def fleets(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
-    """A deployment that lists no stack, checked by cdk-nag."""
+    """A deployment with fleets only, checked by cdk-nag."""
     folder = tmp_path_factory.mktemp("fleets")
     (folder / "fleets.toml").write_text(CONFIG)
     return synthesize(folder / "fleets.toml", folder / "out", validated=True)
@@ -64,7 +64,7 @@ def fleets(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
 class TestTheMachine:
     scans = fleet_definition(RUN)["States"]["Scan"]
 
-    def test_reads_what_was_found_and_writes_results_where_the_run_lies(self) -> None:
+    def test_map_reads_and_writes_s3(self) -> None:
         reader, writer = self.scans["ItemReader"], self.scans["ResultWriter"]
         assert reader["Resource"].endswith(":s3:getObject")
         assert reader["ReaderConfig"] == {"InputType": "JSONL"}
@@ -73,22 +73,22 @@ class TestTheMachine:
             "States.Format('runs/shops/{}/results', $$.Execution.Name)"
         )
 
-    def test_bounds_how_many_scans_run_and_how_many_may_fail(self) -> None:
+    def test_limits_concurrency_and_failures(self) -> None:
         assert (self.scans["MaxConcurrency"], self.scans["ToleratedFailurePercentage"]) == (7, 10)
 
-    def test_fails_where_too_many_scans_do_so_that_a_redrive_goes_on_there(self) -> None:
+    def test_map_failure_can_be_redriven(self) -> None:
         assert "Catch" not in self.scans
         assert self.scans["ItemProcessor"]["ProcessorConfig"] == {
             "Mode": "DISTRIBUTED",
             "ExecutionType": "STANDARD",
         }
 
-    def test_pays_for_one_state_a_stack(self) -> None:
+    def test_uses_one_state_per_stack(self) -> None:
         assert len(self.scans["ItemProcessor"]["States"]) == 1
 
 
 def test_cdk_nag_and_cfn_lint_find_nothing(fleets: Synthesized) -> None:
-    from cfnlint.api import ManualArgs, lint  # every process of a test run would load it
+    from cfnlint.api import ManualArgs, lint  # Slow to import.
 
     assert fleets.validation["pluginReports"] == []
     for path in fleets.paths:
@@ -96,12 +96,12 @@ def test_cdk_nag_and_cfn_lint_find_nothing(fleets: Synthesized) -> None:
         assert [f"{path.name}: {match.rule.id} {match.message}" for match in found] == []
 
 
-def test_no_scanner_is_made_for_a_stack(fleets: Synthesized) -> None:
+def test_creates_no_per_stack_scanners(fleets: Synthesized) -> None:
     assert set(fleets.templates) == {"Driftwarden", "Driftwarden-fleets"}
     assert len(fleets.of_type("AWS::StepFunctions::StateMachine")) == 2
 
 
-def test_the_scanner_reads_nothing_but_in_a_readers_session(fleets: Synthesized) -> None:
+def test_scanner_reads_only_through_reader_role(fleets: Synthesized) -> None:
     statements = fleets.policy_of("Scanner")
     assumed = [each for each in statements if each["Action"] == "sts:AssumeRole"]
     assert [READER in each["Resource"] for each in assumed] == [True]
@@ -111,12 +111,12 @@ def test_the_scanner_reads_nothing_but_in_a_readers_session(fleets: Synthesized)
     assert [each["Resource"] for each in statements if each["Action"] == "events:PutEvents"]
 
 
-def test_a_machine_starts_its_own_children_and_no_other(fleets: Synthesized) -> None:
+def test_state_machine_can_start_only_itself(fleets: Synthesized) -> None:
     (start,) = [each for each in fleets.policy_of("Roleshops") if each["Action"] == "states:StartExecution"]
     assert json.dumps(start["Resource"]).count(":stateMachine:Driftwarden-fleets-shops") == 1
 
 
-def test_a_scanner_is_told_what_its_fleet_is_connected_to(fleets: Synthesized) -> None:
+def test_definition_includes_sink_settings(fleets: Synthesized) -> None:
     machines = fleets.of_type("AWS::StepFunctions::StateMachine")
     said = {name: json.dumps(each["DefinitionString"]) for name, each in machines.items()}
     connected = {name: '"securityHub\\":true' in text.replace(" ", "") for name, text in said.items()}
@@ -124,7 +124,7 @@ def test_a_scanner_is_told_what_its_fleet_is_connected_to(fleets: Synthesized) -
     assert '"digest\\":true' in next(text for name, text in said.items() if connected[name])
 
 
-def test_one_dashboard_shows_every_figure_that_a_run_writes(fleets: Synthesized) -> None:
+def test_dashboard_shows_every_metric(fleets: Synthesized) -> None:
     shown = [json.dumps(each) for each in fleets.of_type("AWS::CloudWatch::Dashboard").values()]
     (dashboard,) = [each for each in shown if "StacksWatched" in each]
     written = {*figures_of(fleet_report([], now=datetime.now(UTC)), datetime.now(UTC)), "ComparedPercent"}
@@ -137,7 +137,7 @@ def test_a_fleet_has_one_set_of_alarms(fleets: Synthesized) -> None:
     assert sorted(re.sub("shops.*", "", name) for name in names) == ["Failed", "Incomplete", "Silent"]
 
 
-def test_an_owner_has_a_topic_of_his_own_that_the_scanner_finds_by_his_name(fleets: Synthesized) -> None:
+def test_scanner_can_publish_to_owner_topic(fleets: Synthesized) -> None:
     topics = fleets.of_type("AWS::SNS::Topic")
     told = {
         each["Endpoint"]: topics[each["TopicArn"]["Ref"]].get("TopicName")
@@ -157,25 +157,25 @@ def test_an_owner_has_a_topic_of_his_own_that_the_scanner_finds_by_his_name(flee
 @pytest.mark.parametrize(
     ("table", "wrong"),
     [
-        ('name = "a"\ndigest = true\nchat = true', "chat: takes alerts on single stacks"),
+        ('name = "a"\ndigest = true\nchat = true', "chat: needs per-stack alerts"),
         ('name = "a"\nprofile = "hub"', "profile: only the command line has profiles"),
-        ('name = "a"\n[[fleets]]\nname = "a"', "a names 2 of them"),
+        ('name = "a"\n[[fleets]]\nname = "a"', "a is used 2 times"),
         ('name = "a"\nschedule = "hourly"', "schedule"),
         ('include = ["Shop"]', "name"),
         ('name = "a"\nscans_at_once = 0', "scans_at_once"),
     ],
 )
-def test_a_mistake_in_a_table_is_named(write_config: Write, table: str, wrong: str) -> None:
+def test_rejects_invalid_fleet_table(write_config: Write, table: str, wrong: str) -> None:
     with pytest.raises(ConfigurationError, match=wrong):
         load(write_config(f"[[fleets]]\n{table}\n"))
 
 
-def test_a_file_that_watches_nothing_is_refused(write_config: Write) -> None:
-    with pytest.raises(ConfigurationError, match=r"name at least one in a \[\[stacks\]\] table"):
+def test_rejects_empty_config(write_config: Write) -> None:
+    with pytest.raises(ConfigurationError, match=r"add at least one \[\[stacks\]\]"):
         load(write_config("[defaults]\n"))
 
 
-def test_what_a_run_is_told_is_what_its_table_says_of_places(write_config: Write) -> None:
+def test_discovery_settings_exclude_scheduling_settings(write_config: Write) -> None:
     (_, shops) = load(write_config(CONFIG)).fleets
     assert shops.places == {
         "name": "shops",

@@ -1,4 +1,4 @@
-"""The approval gate: who may write, who may decide, and what the state machines do in every case."""
+"""Approval gate permissions, state machine definitions and configuration."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ SHOP_TYPES = (
 )
 HARMLESS = {"kms:Decrypt", "xray:PutTelemetryRecords", "xray:PutTraceSegments", "s3express:CreateSession"}
 OWN = ("Gate", "Scan", "Reports", "Alerts", "Encryption", "Failures", ":Driftwarden-")
-"""How the logical ids of the deployment's own constructs begin, and its names in ARNs."""
+"""Logical id and name prefixes of the deployment's own resources."""
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\n'
 FUNCTIONS = Functions(
     partition="aws",
@@ -61,7 +61,6 @@ DEFINITIONS = {
 
 
 def writes(statements: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """The statements that allow more than reading."""
     return [
         s
         for s in statements
@@ -74,7 +73,6 @@ def sid(statement: dict[str, Any]) -> str:
 
 
 RECEIVERS: Final = {"securityhub:BatchImportFindings", "events:PutEvents"}
-"""How findings are told to the receivers that a configuration names."""
 
 
 def is_own(resource: Any) -> bool:
@@ -82,10 +80,8 @@ def is_own(resource: Any) -> bool:
 
 
 class TestRoles:
-    """Least privilege, action by action."""
-
     @pytest.mark.parametrize("role", ROLES)
-    def test_every_action_exists_and_none_is_a_pattern(self, example: Synthesized, role: str) -> None:
+    def test_actions_exist_and_have_no_wildcards(self, example: Synthesized, role: str) -> None:
         known = {action.lower() for action in get_all_actions()}
         asked = actions(example.policy_of(role))
         assert asked
@@ -95,9 +91,7 @@ class TestRoles:
     @pytest.mark.parametrize(
         "role", ["GatePlanner", "GateRequester", "ScanShop", "ScanBilling", "ScanPartner"]
     )
-    def test_whoever_does_not_execute_writes_to_the_deployments_own_resources_alone(
-        self, example: Synthesized, role: str
-    ) -> None:
+    def test_non_executors_write_only_own_resources(self, example: Synthesized, role: str) -> None:
         written = [
             resource
             for statement in writes(example.policy_of(role))
@@ -106,16 +100,14 @@ class TestRoles:
         ]
         assert [resource for resource in written if not is_own(resource)] == []
 
-    def test_the_executor_writes_what_the_types_of_revertible_stacks_need(self, example: Synthesized) -> None:
+    def test_revert_role_writes_match_stack_types(self, example: Synthesized) -> None:
         open_to_all = [s for s in example.policy_of("GateWriter") if "*" in many(s["Resource"])]
         allowed = actions(writes(open_to_all)) - {"xray:PutTelemetryRecords", "xray:PutTraceSegments"}
         expected = {*write_actions(SHOP_TYPES), *CLOUD_CONTROL_WRITES}
         assert {a for a in allowed if access_level(a) not in ("Read", "List")} <= expected
         assert set(expected) <= actions(open_to_all)
 
-    def test_the_executors_own_role_writes_locks_and_its_own_documents_and_assumes_the_writer(
-        self, example: Synthesized
-    ) -> None:
+    def test_executor_role_has_minimal_writes(self, example: Synthesized) -> None:
         own = writes(example.policy_of("GateExecutor"))
         written = {a for s in own for a in many(s["Action"]) if access_level(a) not in ("Read", "List")}
         assert written - HARMLESS == {
@@ -130,18 +122,14 @@ class TestRoles:
         (assume,) = (s for s in own if s["Action"] == "sts:AssumeRole")
         assert assume["Resource"]["Fn::GetAtt"][0].startswith("GateWriterRole")
 
-    def test_the_writer_is_assumed_by_the_executor_alone_and_is_denied_the_same(
-        self, example: Synthesized
-    ) -> None:
+    def test_revert_role_trusts_only_executor_and_shares_denies(self, example: Synthesized) -> None:
         (role,) = (r for k, r in example.of_type("AWS::IAM::Role").items() if k.startswith("GateWriterRole"))
         (trust,) = role["AssumeRolePolicyDocument"]["Statement"]
         assert trust["Principal"]["AWS"]["Fn::GetAtt"][0].startswith("GateExecutorRole")
         writer, executor = (example.denied_to(name) for name in ("GateWriter", "GateExecutor"))
         assert sorted(writer, key=sid) == sorted(executor, key=sid)
 
-    def test_no_policy_is_larger_than_iam_takes_however_many_stacks_and_types(
-        self, write_config: Callable[[str], Path], tmp_path: Path
-    ) -> None:
+    def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:
         regions = ("eu-central-1", "eu-west-1", "ap-south-1")
         stacks = "".join(
             f'[[stacks]]\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\nrevert = true\n' for n in range(9)
@@ -155,7 +143,7 @@ class TestRoles:
         limits = {"AWS::IAM::Policy": 10_240, "AWS::IAM::ManagedPolicy": 6_144}
         assert {key: size for key, size in sizes.items() if size > limits[key[0]]} == {}
 
-    def test_the_executor_is_bound_to_the_regions_of_its_stacks(self, example: Synthesized) -> None:
+    def test_writes_are_limited_to_stack_regions(self, example: Synthesized) -> None:
         for statement in writes(example.policy_of("GateWriter")):
             if "*" in many(statement["Resource"]) and not set(many(statement["Action"])) <= HARMLESS:
                 regions = statement["Condition"]["StringEquals"]["aws:RequestedRegion"]
@@ -163,9 +151,7 @@ class TestRoles:
                 worldwide = services <= {"iam", "cloudfront", "route53"}
                 assert regions == (["us-east-1", "us-west-2"] if worldwide else ["eu-central-1"])
 
-    def test_roles_are_passed_to_named_services_alone_and_only_those_that_are_known(
-        self, example: Synthesized
-    ) -> None:
+    def test_pass_role_is_limited_to_configured_roles_and_services(self, example: Synthesized) -> None:
         (passing,) = (s for s in example.policy_of("GateWriter") if s["Action"] == "iam:PassRole")
         assert passing["Resource"] == "arn:aws:iam::111122223333:role/shop-worker"
         assert set(many(passing["Condition"]["StringEquals"]["iam:PassedToService"])) == {
@@ -173,7 +159,7 @@ class TestRoles:
             "s3.amazonaws.com",
         }
 
-    def test_the_roles_of_a_known_state_are_the_ones_that_may_be_passed(
+    def test_pass_role_uses_state_file_roles(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         given = "arn:aws:iam::111122223333:role/service/given"
@@ -196,7 +182,7 @@ class TestRoles:
         assert len(passing["Resource"]) == 2
         assert passing["Condition"] == {"StringEquals": {"iam:PassedToService": ["lambda.amazonaws.com"]}}
 
-    def test_the_writes_of_a_known_state_are_bound_to_its_resources(
+    def test_state_file_scopes_writes_to_resources(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         rows = {
@@ -247,7 +233,7 @@ class TestRoles:
             ("EncryptionKey", ["kms:Decrypt", "kms:GenerateDataKey"]),
         ],
     )
-    def test_the_executor_is_denied_all_of_driftwardens_own_but_what_it_needs(
+    def test_executor_is_denied_own_resources(
         self, example: Synthesized, kind: str, spared: list[str]
     ) -> None:
         denied = [s for s in example.denied_to("GateExecutor") if kind in json.dumps(s["Resource"])]
@@ -255,13 +241,13 @@ class TestRoles:
         assert whole
         assert many(whole[-1].get("NotAction", [])) == spared
 
-    def test_the_executor_cannot_write_the_documents_of_others(self, example: Synthesized) -> None:
+    def test_executor_cannot_write_other_roles_documents(self, example: Synthesized) -> None:
         (denied,) = (s for s in example.denied_to("GateExecutor") if s.get("Action") == "s3:PutObject")
         for kind in ("plans", "approvals", "decisions", "outcomes", "verifications", "reports", "latest"):
             assert f"/{kind}/*" in json.dumps(denied["Resource"])
         assert "/results/*" not in json.dumps(denied["Resource"])
 
-    def test_every_role_has_the_boundary_that_the_configuration_names(
+    def test_every_role_has_permissions_boundary(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         boundary = "arn:aws:iam::111122223333:policy/bounds"
@@ -269,13 +255,13 @@ class TestRoles:
         roles = synthesize(write_config(text), tmp_path / "out").of_type("AWS::IAM::Role")
         assert {role["PermissionsBoundary"] for role in roles.values()} == {boundary}
 
-    def test_the_executor_locks_its_stacks_and_never_writes_their_state(self, example: Synthesized) -> None:
+    def test_executor_writes_lock_but_not_state(self, example: Synthesized) -> None:
         (locking,) = (s for s in example.policy_of("GateExecutor") if "s3:DeleteObject" in many(s["Action"]))
         if isinstance(locking["Resource"], list):
             pytest.fail("one stack allows reverts, so there is one place to lock")
         assert "/cdkd/Shop/eu-central-1/lock.json" in json.dumps(locking["Resource"])
 
-    def test_task_tokens_are_read_and_used_by_the_recorder_alone(self, example: Synthesized) -> None:
+    def test_only_recorder_accesses_task_tokens(self, example: Synthesized) -> None:
         users = {
             role
             for role in (*ROLES, "ScanShop", "ScanBilling")
@@ -287,7 +273,7 @@ class TestRoles:
             sees = "/approvals/*" in json.dumps([s["Resource"] for s in reading])
             assert sees is (role == "GateRecorder")
 
-    def test_the_bucket_itself_denies_tokens_to_everybody_else(self, example: Synthesized) -> None:
+    def test_bucket_policy_protects_task_tokens(self, example: Synthesized) -> None:
         policies = [
             p["PolicyDocument"]["Statement"] for p in example.of_type("AWS::S3::BucketPolicy").values()
         ]
@@ -297,7 +283,7 @@ class TestRoles:
         (role,) = denied["Condition"]["ArnNotEquals"]["aws:PrincipalArn"]["Fn::GetAtt"][:1]
         assert role.startswith("GateRecorder")
 
-    def test_another_accounts_stack_is_written_through_a_role_of_its_own(
+    def test_cross_account_revert_uses_separate_role(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         reader, writer = (f"arn:aws:iam::444455556666:role/{name}" for name in ("reader", "writer"))
@@ -316,8 +302,6 @@ class TestRoles:
 
 
 class TestPeople:
-    """Asking and deciding are two permissions."""
-
     def started(self, example: Synthesized, policy: str) -> list[str]:
         (found,) = (
             p
@@ -330,13 +314,13 @@ class TestPeople:
             if "states:StartExecution" in many(s["Action"])
         ]
 
-    def test_a_requester_starts_revert_and_an_approver_decide(self, example: Synthesized) -> None:
+    def test_requester_and_approver_start_different_machines(self, example: Synthesized) -> None:
         (asking,), (deciding,) = (self.started(example, f"Revert{p}") for p in ("Requester", "Approver"))
         assert ":stateMachine:Driftwarden-revert" in asking
         assert ":stateMachine:Driftwarden-decide" in deciding
 
     @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
-    def test_neither_sees_task_tokens_nor_uses_them(self, example: Synthesized, policy: str) -> None:
+    def test_users_cannot_access_task_tokens(self, example: Synthesized, policy: str) -> None:
         (found,) = (
             p
             for key, p in example.of_type("AWS::IAM::ManagedPolicy").items()
@@ -351,7 +335,7 @@ class TestPeople:
         assert not [s for s in history if ":execution:Driftwarden-run" in json.dumps(s["Resource"])]
 
     @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
-    def test_neither_may_do_more_than_start_and_look(self, example: Synthesized, policy: str) -> None:
+    def test_users_can_only_start_executions_and_read(self, example: Synthesized, policy: str) -> None:
         (found,) = (
             p
             for key, p in example.of_type("AWS::IAM::ManagedPolicy").items()
@@ -362,12 +346,10 @@ class TestPeople:
 
 
 class TestStateMachines:
-    """Every way through ends in words."""
-
     STATES = DEFINITIONS["run"]["States"]
 
     @pytest.mark.parametrize("machine", ["GateRevert", "GateRun", "GateRemind", "GateDecide"])
-    def test_they_log_without_the_data_and_are_traced(self, example: Synthesized, machine: str) -> None:
+    def test_traced_and_logged_without_execution_data(self, example: Synthesized, machine: str) -> None:
         machines = example.of_type("AWS::StepFunctions::StateMachine")
         (found,) = (m for key, m in machines.items() if key.startswith(machine))
         assert found["LoggingConfiguration"]["Level"] == "ALL"
@@ -375,7 +357,7 @@ class TestStateMachines:
         assert found["TracingConfiguration"] == {"Enabled": True}
 
     @pytest.mark.parametrize("name", list(DEFINITIONS))
-    def test_every_state_leads_to_one_that_exists(self, name: str) -> None:
+    def test_transitions_match_defined_states(self, name: str) -> None:
         definition = DEFINITIONS[name]
         states = definition["States"]
         targets = {definition["StartAt"]}
@@ -397,7 +379,7 @@ class TestStateMachines:
         assert '"execute"' not in json.dumps(DEFINITIONS["revert"])
 
     @pytest.mark.parametrize("name", ["revert", "run"])
-    def test_every_task_catches_whatever_fails_and_ends_in_words(self, name: str) -> None:
+    def test_every_task_has_catch_all(self, name: str) -> None:
         words = ("NotifyFailed", "NotifyOutcome", "NobodyTold", "Refused")
         goes_on = ("WaitForApproval", "ExecuteOnceUnlocked")
         for state_name, state in DEFINITIONS[name]["States"].items():
@@ -405,34 +387,32 @@ class TestStateMachines:
                 (every,) = (c for c in state["Catch"] if c["ErrorEquals"] == ["States.ALL"])
                 assert every["Next"] in words + goes_on, state_name
 
-    def test_the_wait_ends_after_the_time_to_decide_and_the_reminder_comes_before(self) -> None:
+    def test_approval_timeout_and_reminder_delay(self) -> None:
         wait = self.STATES["WaitForApproval"]
         assert wait["TimeoutSeconds"] == 3600
         assert DEFINITIONS["remind"]["States"]["Wait"]["Seconds"] == 2700
         assert {"States.Timeout"} not in [set(r["ErrorEquals"]) for r in wait["Retry"]]
 
-    def test_a_run_is_named_after_its_plan_and_is_of_another_machine(self) -> None:
+    def test_run_is_named_after_plan(self) -> None:
         opening = DEFINITIONS["revert"]["States"]["Open"]["Parameters"]
         assert (opening["Name.$"], opening["StateMachineArn"]) == ("$.plan.name", "run")
 
     @pytest.mark.parametrize("name", list(DEFINITIONS))
-    def test_a_step_cannot_be_given_by_whoever_starts_a_machine(self, name: str) -> None:
-        """Whatever a starter puts into the input, the answers of the functions lie over it."""
+    def test_execution_input_cannot_control_choices(self, name: str) -> None:
+        """Task results overwrite the execution input at every path that a Choice state reads."""
         states = DEFINITIONS[name]["States"]
         kept = {state.get("ResultPath") for state in states.values() if state["Type"] == "Task"}
         choices = {c["Variable"] for s in states.values() for c in s.get("Choices", [])} - {"$.cancel"}
         assert {choice.rpartition(".")[0] for choice in choices} <= kept
 
     @pytest.mark.parametrize("name", list(DEFINITIONS))
-    def test_functions_are_told_of_their_execution_and_of_nothing_that_a_person_wrote(
-        self, name: str
-    ) -> None:
+    def test_payloads_contain_no_user_input(self, name: str) -> None:
         for state in DEFINITIONS[name]["States"].values():
             payload = state.get("Parameters", {}).get("Payload", {})
             given = {value for key, value in payload.items() if key.endswith(".$")}
             assert given <= {"$$.Execution.Id", "$$.Task.Token", "$.execution"}
 
-    def test_every_error_that_is_waited_out_or_caught_is_one_that_somebody_raises(self) -> None:
+    def test_handled_error_names_exist(self) -> None:
         ours = {kind.__name__ for kind in _family(DriftwardenError)}
         theirs = {*OF_LAMBDA, *CRASHED, *NAME_TAKEN, "States.ALL", "States.Timeout"}
         for definition in DEFINITIONS.values():
@@ -443,8 +423,6 @@ class TestStateMachines:
 
 
 class TestTheRecord:
-    """What the bucket itself denies, whatever a role or a person is allowed."""
-
     OWNERS: ClassVar = {
         "plans": "GatePlanner",
         "verifications": "GatePlanner",
@@ -455,7 +433,7 @@ class TestTheRecord:
     }
 
     def denied(self, example: Synthesized, action: str, kind: str) -> list[str]:
-        """Who alone is let through by each statement that denies an action on a kind of document."""
+        """Return the exempt role of each bucket statement that denies the action on a prefix."""
         policies = example.of_type("AWS::S3::BucketPolicy").values()
         return [
             s["Condition"]["ArnNotEquals"]["aws:PrincipalArn"]["Fn::GetAtt"][0]
@@ -471,18 +449,18 @@ class TestTheRecord:
     @pytest.mark.parametrize(
         "action", ["s3:PutObject", "s3:PutObjectTagging", "s3:DeleteObject", "s3:DeleteObjectVersion"]
     )
-    def test_each_kind_of_document_is_written_by_the_one_role_that_owns_it(
+    def test_only_owner_role_writes_each_document_type(
         self, example: Synthesized, kind: str, action: str
     ) -> None:
         (owner,) = self.denied(example, action, kind)
         assert owner.startswith(self.OWNERS[kind])
 
-    def test_no_role_is_allowed_to_delete_any(self, example: Synthesized) -> None:
+    def test_no_role_can_delete_records(self, example: Synthesized) -> None:
         for role in ROLES:
             deleting = [s for s in example.policy_of(role) if "s3:DeleteObject" in many(s.get("Action", []))]
             assert "ReportsBucket" not in json.dumps([s["Resource"] for s in deleting])
 
-    def test_what_was_overwritten_is_kept_as_long_as_the_reports(self, example: Synthesized) -> None:
+    def test_noncurrent_versions_follow_report_retention(self, example: Synthesized) -> None:
         rules = [
             rule
             for bucket in example.of_type("AWS::S3::Bucket").values()
@@ -497,7 +475,7 @@ class TestTheRecord:
         assert "" not in kept
 
     @pytest.mark.parametrize("mode", ["governance", "compliance"])
-    def test_s3_itself_locks_versions_where_that_is_wanted(
+    def test_object_lock_is_configurable(
         self, write_config: Callable[[str], Path], tmp_path: Path, mode: str
     ) -> None:
         text = f'[defaults]\nobject_lock = "{mode}"\nreport_retention_days = 100\n{SHOP}'
@@ -506,7 +484,7 @@ class TestTheRecord:
         retention = locked["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]
         assert retention == {"Mode": mode.upper(), "Days": 100}
 
-    def test_every_function_may_ask_about_whoever_calls_it(self, example: Synthesized) -> None:
+    def test_functions_can_verify_calling_execution(self, example: Synthesized) -> None:
         for role in ROLES:
             (asking,) = (
                 s for s in example.policy_of(role) if "states:GetExecutionHistory" in many(s["Action"])
@@ -515,16 +493,14 @@ class TestTheRecord:
             assert ":execution:Driftwarden-run:*" in where
             assert ":execution:Driftwarden-revert:*" in where
 
-    def test_whoever_stops_a_run_cannot_stop_that_from_being_told(self, example: Synthesized) -> None:
+    def test_stopped_execution_triggers_rule(self, example: Synthesized) -> None:
         (rule,) = (
             r for key, r in example.of_type("AWS::Events::Rule").items() if key.startswith("GateRunStopped")
         )
         assert rule["EventPattern"]["detail"]["status"] == ["ABORTED", "TIMED_OUT"]
         assert ":stateMachine:Driftwarden-run" in json.dumps(rule["EventPattern"])
 
-    def test_people_start_the_machines_of_people_and_revert_alone_opens_runs(
-        self, example: Synthesized
-    ) -> None:
+    def test_only_state_machines_start_run_and_remind(self, example: Synthesized) -> None:
         starting = {
             (key[:13], json.dumps(s["Resource"]).rpartition("Driftwarden-")[2].split('"')[0])
             for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy")
@@ -545,8 +521,6 @@ def _family(kind: type[Exception]) -> Iterator[type[Exception]]:
 
 
 class TestConfiguration:
-    """Reverts are off unless somebody turned them on."""
-
     def test_without_revert_there_is_no_gate(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
@@ -558,7 +532,7 @@ class TestConfiguration:
         ("text", "says"),
         [
             ('extra_write_actions = ["iam:PassRole"]', "not used without revert = true"),
-            ('revert = true\nextra_write_actions = ["iam:*"]', "extra_write_actions.0: does not look right"),
+            ('revert = true\nextra_write_actions = ["iam:*"]', "extra_write_actions.0: invalid value"),
             ('revert = true\nrole_arn = "arn:aws:iam::444455556666:role/r"', "needs revert_role_arn"),
             (
                 'revert = true\nrevert_role_arn = "arn:aws:iam::444455556666:role/w"',
@@ -567,7 +541,7 @@ class TestConfiguration:
             ('revert = "yes"', "stacks.0.revert"),
         ],
     )
-    def test_what_makes_no_sense_is_refused(
+    def test_rejects_invalid_revert_settings(
         self, write_config: Callable[[str], Path], text: str, says: str
     ) -> None:
         with pytest.raises(ConfigurationError, match=says.replace(".", r"\.")):
@@ -576,21 +550,21 @@ class TestConfiguration:
     @pytest.mark.parametrize(
         ("text", "seconds"), [("45s", 45), ("30m", 1800), ("24h", 86_400), ("7d", 604_800)]
     )
-    def test_the_time_to_decide_is_written_with_its_unit(
+    def test_approval_timeout_units(
         self, write_config: Callable[[str], Path], text: str, seconds: int
     ) -> None:
         watch = load(write_config(f'[defaults]\napproval_timeout = "{text}"\n{SHOP}'))
         assert watch.defaults.approval_seconds == seconds
 
     @pytest.mark.parametrize(("text", "identifies"), [("", True), ("[defaults]\nfour_eyes = false\n", False)])
-    def test_two_people_are_needed_unless_a_configuration_says_otherwise(
+    def test_four_eyes_is_enabled_by_default(
         self, write_config: Callable[[str], Path], tmp_path: Path, text: str, identifies: bool
     ) -> None:
         made = synthesize(write_config(f"{text}{SHOP}revert = true\n"), tmp_path / "out")
         machines = json.dumps(list(made.of_type("AWS::StepFunctions::StateMachine").values()))
         assert ("Identify" in machines) is identifies
 
-    def test_approvers_are_the_subscribers_of_alerts_and_requesters_hear_how_it_ended(
+    def test_approval_and_outcome_subscriptions(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
         told = 'outcome_subscriptions = ["ops@example.com", "dev@example.com"]'
@@ -604,7 +578,7 @@ class TestConfiguration:
             "Gate",
         ]
 
-    def test_more_stacks_than_an_environment_holds_are_a_document_that_the_functions_find(
+    def test_functions_load_large_settings_from_layer(
         self, crowd: Synthesized, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         functions = crowd.of_type("AWS::Lambda::Function")

@@ -1,4 +1,4 @@
-"""The template of member accounts: who may come in, for what, and what CloudFormation and StackSets take."""
+"""Trust policies, permissions and quotas of the member account template."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ DEFAULTS = Defaults(deployment="Watch", external_id="watch-42", extra_types=["AW
 
 @pytest.fixture(scope="module")
 def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The template as `make synth` writes it, checked by cdk-nag, which fails on what nobody accepted."""
+    """The path of the synthesized template, checked by cdk-nag."""
     import aws_cdk as cdk
     from cdk_nag import AwsSolutionsChecks
 
@@ -44,7 +44,6 @@ def role(template: dict[str, Any], name: str) -> dict[str, Any]:
 
 
 def actions(template: dict[str, Any], name: str) -> set[str]:
-    """Everything that the role's policies allow."""
     made = role(template, name)
     attached = [template["Resources"][arn["Ref"]] for arn in made["Properties"]["ManagedPolicyArns"]]
     inline = [
@@ -69,7 +68,7 @@ def actions(template: dict[str, Any], name: str) -> set[str]:
         ("driftwarden-reverter", ["gate", "revert"]),
     ],
 )
-def test_only_roles_of_the_deployment_come_in_and_only_for_their_work(
+def test_trust_is_limited_to_deployment_roles_and_session_names(
     template: dict[str, Any], name: str, works: list[str]
 ) -> None:
     statement, *others = role(template, name)["Properties"]["AssumeRolePolicyDocument"]["Statement"]
@@ -86,7 +85,7 @@ def test_only_roles_of_the_deployment_come_in_and_only_for_their_work(
     assert template["Parameters"]["ExternalId"]["Default"] == "watch-42"
 
 
-def test_people_whom_the_account_names_may_read_with_the_external_id_and_nothing_else(
+def test_listed_users_can_assume_reader_with_external_id(
     template: dict[str, Any],
 ) -> None:
     _, people = role(template, "driftwarden-reader")["Properties"]["AssumeRolePolicyDocument"]["Statement"]
@@ -101,12 +100,12 @@ def test_people_whom_the_account_names_may_read_with_the_external_id_and_nothing
     assert not any(re.fullmatch(given["AllowedPattern"], text) for text in ("*", f"{sso},", f"{sso},*"))
 
 
-def test_trust_works_one_way(template: dict[str, Any]) -> None:
+def test_member_roles_cannot_assume_roles(template: dict[str, Any]) -> None:
     for name in ("driftwarden-reader", "driftwarden-reverter"):
         assert not {each for each in actions(template, name) if each.startswith("sts:Assume")}
 
 
-def test_the_reader_reads_and_no_values_that_people_keep_secret(template: dict[str, Any]) -> None:
+def test_reader_is_read_only_and_cannot_read_secrets(template: dict[str, Any]) -> None:
     allowed = actions(template, "driftwarden-reader") - {"securityhub:BatchImportFindings"}
     verbs = {action.partition(":")[2] for action in allowed}
     reading = ("Describe", "List", "Get", "BatchGet", "BatchDescribe", "Lookup", "Decrypt", "CreateSession")
@@ -116,7 +115,7 @@ def test_the_reader_reads_and_no_values_that_people_keep_secret(template: dict[s
     assert "iot:DescribeAuthorizer" in allowed
 
 
-def test_findings_are_imported_only_where_the_account_wants_it(template: dict[str, Any]) -> None:
+def test_security_hub_import_is_opt_in(template: dict[str, Any]) -> None:
     importing = [
         each
         for each in template["Resources"].values()
@@ -126,7 +125,7 @@ def test_findings_are_imported_only_where_the_account_wants_it(template: dict[st
     assert template["Parameters"]["ImportFindings"]["Default"] == "no"
 
 
-def test_writing_is_off_unless_the_account_wants_it(template: dict[str, Any]) -> None:
+def test_reverts_are_opt_in(template: dict[str, Any]) -> None:
     assert template["Parameters"]["AllowReverts"]["Default"] == "no"
     reader = role(template, "driftwarden-reader")
     wanted = {
@@ -140,9 +139,7 @@ def test_writing_is_off_unless_the_account_wants_it(template: dict[str, Any]) ->
     assert '"iam:PassRole"' not in json.dumps(template)
 
 
-def test_it_is_within_the_limits_and_needs_no_bootstrapping(
-    synthesized: Path, template: dict[str, Any]
-) -> None:
+def test_template_fits_quotas_without_bootstrapping(synthesized: Path, template: dict[str, Any]) -> None:
     assert synthesized.stat().st_size <= BYTES
     assert "BootstrapVersion" not in template["Parameters"]
     for each in template["Resources"].values():
@@ -154,7 +151,7 @@ def test_it_is_within_the_limits_and_needs_no_bootstrapping(
 
 
 def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
-    from cfnlint.api import ManualArgs, lint  # every process of a test run would load it
+    from cfnlint.api import ManualArgs, lint  # Slow to import.
 
     found = lint(synthesized.read_text(), config=ManualArgs(regions=["us-east-1"]))
     assert [f"{match.rule.id} {match.message}" for match in found] == []

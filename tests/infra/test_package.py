@@ -1,4 +1,4 @@
-"""The package: a CDK app of somebody else, who has nothing but what it installs."""
+"""The installed package works in a third-party CDK app."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-# Before anything of the CDK: it names the Node.js that importing the CDK starts.
+# Import before the CDK: this selects the Node.js binary.
 import infra  # noqa: F401
 from driftwarden.errors import ConfigurationError
 
@@ -21,7 +21,7 @@ DIST = Path(__file__).resolve().parents[2] / ".ci" / "dist.py"
 
 @pytest.fixture(scope="module")
 def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The package's sources as it installs them."""
+    """The staged sources of the distribution."""
     spec = importlib.util.spec_from_file_location("dist", DIST)
     assert spec
     assert spec.loader
@@ -33,11 +33,11 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def run(program: Path, sources: Path, out: Path) -> subprocess.CompletedProcess[str]:
-    """Run an app as its author does, far from this checkout; nothing is installed or copied into bundles."""
+    """Run a CDK app outside the checkout, without bundling."""
     given = {
         "CDK_OUTDIR": str(out),
         "CDK_CONTEXT_JSON": json.dumps({"aws:cdk:bundling-stacks": []}),
-        # It would only warn, and takes longer than the rest.
+        # Validation is slow and only produces warnings.
         "CDK_VALIDATION": "false",
     }
     environment = {**os.environ, **given, "PYTHONPATH": str(sources)}
@@ -45,7 +45,7 @@ def run(program: Path, sources: Path, out: Path) -> subprocess.CompletedProcess[
     return subprocess.run(command, env=environment, cwd=out, capture_output=True, text=True, check=False)
 
 
-def test_the_example_of_an_app_that_uses_the_constructs_is_synthesized(sources: Path, tmp_path: Path) -> None:
+def test_example_app_synthesizes(sources: Path, tmp_path: Path) -> None:
     done = run(sources / "driftwarden_cdk" / "examples" / "in_your_app.py", sources, tmp_path)
     assert done.returncode == 0, done.stderr
     resources = json.loads((tmp_path / "Operations.template.json").read_text())["Resources"]
@@ -61,12 +61,12 @@ def test_the_example_of_an_app_that_uses_the_constructs_is_synthesized(sources: 
         f"Operations-{name}" for name in ("revert", "run", "remind", "decide", "fleets-previews")
     }
     (watcher,) = (f for f in functions if f["Handler"] == "notice_changes.handler.handler")
-    assert "WriterRole" in json.dumps(watcher["Environment"]["Variables"]["OWN_ROLES"]), "no drift of ours"
+    assert "WriterRole" in json.dumps(watcher["Environment"]["Variables"]["OWN_ROLES"]), "ignores reverts"
     tagged = {tag["Value"] for f in functions for tag in f["Tags"] if tag["Key"] == "application"}
     assert tagged == {"driftwarden"}
 
 
-def test_a_gate_for_stacks_that_allow_no_reverts_is_refused() -> None:
+def test_gate_requires_revertible_stack() -> None:
     import aws_cdk as cdk
 
     from infra.library import ApprovalGate, DriftScanner, WatchedStack
@@ -78,6 +78,6 @@ def test_a_gate_for_stacks_that_allow_no_reverts_is_refused() -> None:
         ApprovalGate(stack, "Gate", scanner=scanner)
 
 
-def test_the_functions_come_along(sources: Path) -> None:
+def test_package_includes_all_handlers(sources: Path) -> None:
     packed = {path.parent.name for path in (sources / "driftwarden_cdk" / "functions").glob("*/handler.py")}
     assert packed == {path.parent.name for path in (DIST.parents[1] / "functions").glob("*/handler.py")}

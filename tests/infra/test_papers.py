@@ -1,4 +1,4 @@
-"""The papers say what is deployed, name tests that exist, and lead where they say."""
+"""The documentation matches the templates, and its links and test references resolve."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def definitions() -> list[dict[str, Any]]:
 
 
 def followers(states: dict[str, Any], name: str) -> set[str]:
-    """Where a state leads, past the choices that only look at what is there."""
+    """Return the next states, skipping over Choice states."""
     state = states[name]
     found = [state.get("Next"), state.get("Default")]
     found += [one["Next"] for one in (*state.get("Choices", []), *state.get("Catch", []))]
@@ -39,7 +39,7 @@ def followers(states: dict[str, Any], name: str) -> set[str]:
     return (named - choices).union(*(followers(states, one) for one in choices))
 
 
-def test_the_diagram_has_the_states_of_the_machines() -> None:
+def test_diagram_has_all_states() -> None:
     drawn = {name for arrow in ARROWS for name in arrow} - {"[*]"}
     states = {
         name
@@ -47,11 +47,11 @@ def test_the_diagram_has_the_states_of_the_machines() -> None:
         for name, state in machine["States"].items()
         if state["Type"] != "Choice"
     }
-    assert states - drawn == {"RecordDecision"}, "the machine decide has this one state alone"
+    assert states - drawn == {"RecordDecision"}, "only the decide state machine is omitted"
     assert drawn <= states
 
 
-def test_every_arrow_is_one_that_a_machine_can_take() -> None:
+def test_diagram_transitions_exist() -> None:
     states = {name: state for machine in definitions() for name, state in machine["States"].items()}
     starts = {"Plan", "Cancel"}
     opened = ("Open", "RemindLater")
@@ -64,19 +64,19 @@ def test_every_arrow_is_one_that_a_machine_can_take() -> None:
 
 
 @pytest.mark.parametrize("name", ATTACKS)
-def test_an_attack_of_the_table_is_tried(name: str) -> None:
+def test_documented_attack_has_test(name: str) -> None:
     tests = Path(__file__).parents[1]
     held = [path for path in tests.rglob("test_*.py") if f"def {name}(" in path.read_text(encoding="utf-8")]
     assert held
 
 
-def test_the_table_is_read() -> None:
+def test_attack_table_is_parsed() -> None:
     assert len(ATTACKS) > 10
 
 
-def test_the_policies_are_those_of_the_template(example: Synthesized) -> None:
+def test_policy_page_is_current(example: Synthesized) -> None:
     written = papers.PAGE.read_text(encoding="utf-8")
-    assert written == papers.page(example), "write it again: python -m tests.infra.papers"
+    assert written == papers.page(example), "run python -m tests.infra.policy_page"
 
 
 PAGES: Final = [
@@ -87,12 +87,12 @@ PAGES: Final = [
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT.parent)))
-def test_every_link_leads_to_a_file(page: Path) -> None:
+def test_links_resolve(page: Path) -> None:
     links = re.findall(r"\]\((?!https?:)([^)#]+)", page.read_text(encoding="utf-8"))
     assert [link for link in links if not (page.parent / link).exists()] == []
 
 
-def test_the_changelog_knows_the_version_of_the_package() -> None:
+def test_changelog_matches_version() -> None:
     changes = (ROOT.parent / "CHANGELOG.md").read_text(encoding="utf-8")
     released = re.findall(r"^## \[(\d+\.\d+\.\d+)\] - \d{4}-\d\d-\d\d$", changes, re.MULTILINE)
     assert released[0] == __version__

@@ -1,4 +1,4 @@
-"""Least privilege: what a scanner's role may do, action by action."""
+"""Scanner roles have least privilege."""
 
 from __future__ import annotations
 
@@ -15,9 +15,8 @@ from tests.infra.conftest import Synthesized, synthesize
 
 STACKS = ("Shop", "Billing", "Partner")
 OWN = ("Scan", "Reports", "Alerts", "Failures", "Encryption", ":Driftwarden-")
-"""How the logical ids of the deployment's own constructs begin, and its names in ARNs."""
+"""Logical id and name prefixes of the deployment's own resources."""
 TOLD = {"securityhub:BatchImportFindings", "events:PutEvents"}
-"""What tells other systems, where the configuration names them."""
 UNBOUND = {
     "kms:Decrypt",
     "s3express:CreateSession",
@@ -25,7 +24,7 @@ UNBOUND = {
     "xray:PutTelemetryRecords",
     "xray:PutTraceSegments",
 }
-"""What AWS counts as writes without a resource of ours: each has a test or a reason of its own."""
+"""Actions that AWS classifies as writes, and that are tested or justified separately."""
 NEWER = {
     "lambda:GetMicrovmImage",
     "s3express:GetInventoryConfiguration",
@@ -57,14 +56,14 @@ def access_level(action: str) -> str:
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_every_action_exists_and_none_is_a_pattern(example: Synthesized, stack: str) -> None:
+def test_actions_exist_and_have_no_wildcards(example: Synthesized, stack: str) -> None:
     known = {action.lower() for action in get_all_actions()}
     asked = actions(example.policy(stack))
     assert not [action for action in asked if "*" in action]
     assert not [action for action in asked - NEWER if action.lower() not in known]
 
 
-def test_only_the_scanner_of_a_stack_that_may_be_large_calls_itself(example: Synthesized) -> None:
+def test_only_sharded_scanner_invokes_itself(example: Synthesized) -> None:
     resource = json.dumps(named(example.policy("Shop"), "LookAtParts")["Resource"])
     assert '"ScanShop' in resource
     assert "Function" in resource
@@ -78,7 +77,7 @@ def test_watched_resources_are_only_read(example: Synthesized, stack: str) -> No
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_whatever_writes_goes_to_the_deployments_own_resources(example: Synthesized, stack: str) -> None:
+def test_writes_are_limited_to_own_resources(example: Synthesized, stack: str) -> None:
     for statement in example.policy(stack):
         asked = set(many(statement["Action"])) - UNBOUND - NEWER - TOLD
         if any(access_level(action) not in ("Read", "List") for action in asked):
@@ -86,7 +85,7 @@ def test_whatever_writes_goes_to_the_deployments_own_resources(example: Synthesi
             assert not [r for r in resources if not any(f'"{own}' in r for own in OWN)]
 
 
-def test_a_stack_may_read_what_its_types_need_and_no_more(example: Synthesized) -> None:
+def test_reads_match_stack_types(example: Synthesized) -> None:
     allowed = actions([named(example.policy("Shop"), "ReadResources")])
     services = {action.split(":")[0] for action in allowed}
     assert services >= {"cloudformation", "dynamodb", "glue", "iam", "lambda", "s3", "sqs"}
@@ -94,39 +93,37 @@ def test_a_stack_may_read_what_its_types_need_and_no_more(example: Synthesized) 
     assert {"sqs:GetQueueAttributes", "cloudformation:GetResource", "glue:GetDatabase"} <= allowed
 
 
-def test_reads_are_bound_to_the_stacks_region_and_those_of_global_services(example: Synthesized) -> None:
+def test_reads_are_limited_to_stack_and_global_regions(example: Synthesized) -> None:
     condition = named(example.policy("Shop"), "ReadResources")["Condition"]
     regions = {"aws:RequestedRegion": ["eu-central-1", "us-east-1", "us-west-2"]}
     assert condition == {"StringEquals": regions}
 
 
-def test_directory_buckets_are_opened_for_reading_alone(example: Synthesized) -> None:
+def test_directory_bucket_sessions_are_read_only(example: Synthesized) -> None:
     (statement,) = (s for s in example.policy("Billing") if "s3express:CreateSession" in many(s["Action"]))
     assert statement["Condition"]["StringEquals"]["s3express:SessionMode"] == "ReadOnly"
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_values_are_never_read_on_everything(example: Synthesized, stack: str) -> None:
+def test_secret_reads_never_use_wildcard_resource(example: Synthesized, stack: str) -> None:
     open_to_all = [s for s in example.policy(stack) if "*" in many(s["Resource"])]
     assert not actions(open_to_all) & VALUES
 
 
-def test_secrets_are_read_only_where_the_configuration_names_them(example: Synthesized) -> None:
+def test_only_configured_secrets_are_readable(example: Synthesized) -> None:
     secret = named(example.policy("Shop"), "ReadNamedSecrets")
     assert secret["Resource"] == "arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop/db-AbCdEf"
     assert not {"secretsmanager:GetSecretValue", "ssm:GetParameter"} & actions(example.policy("Billing"))
 
 
-def test_another_account_is_reached_through_its_role_alone(example: Synthesized) -> None:
+def test_cross_account_scanner_only_assumes_role(example: Synthesized) -> None:
     policy = example.policy("Partner")
     assume = named(policy, "AssumeReader")
     assert assume["Resource"] == "arn:aws:iam::444455556666:role/driftwarden-reader"
     assert not {"ReadResources", "ReadState", "FindState"} & {s.get("Sid") for s in policy}
 
 
-def test_state_is_read_under_the_names_of_the_stack_and_its_parents(
-    write_config: Callable[[str], Path], tmp_path: Path
-) -> None:
+def test_state_reads_cover_stack_and_parents(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     state = {"resources": {"Limit": {"resourceType": "AWS::SSM::Parameter", "physicalId": "/shop/limit"}}}
     (tmp_path / "state.json").write_text(json.dumps(state))
     config = write_config(
@@ -142,7 +139,7 @@ def test_state_is_read_under_the_names_of_the_stack_and_its_parents(
     assert ":parameter/shop/limit" in parameters
 
 
-def test_a_scanner_writes_under_the_keys_of_its_own_stack(example: Synthesized) -> None:
+def test_writes_are_limited_to_own_stack_keys(example: Synthesized) -> None:
     policy = example.policy("Shop")
     written = [named(policy, sid)["Resource"] for sid in ("WriteReports", "MarkRunning", "Remember")]
     found = {arn["Fn::Join"][1][1]: arn["Fn::Join"][1][2:] for arn in (*written[0], written[1], *written[2])}
@@ -153,9 +150,7 @@ def test_a_scanner_writes_under_the_keys_of_its_own_stack(example: Synthesized) 
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_a_schedule_may_start_the_scanners_of_its_cloudformation_stack_and_nothing_else(
-    example: Synthesized, stack: str
-) -> None:
+def test_scheduler_role_invokes_only_own_scanners(example: Synthesized, stack: str) -> None:
     schedules = example.of_type("AWS::Scheduler::Schedule")
     (place,) = (example.stack_of[key] for key in schedules if key.startswith(f"Schedule{stack}"))
     (starter,) = (
@@ -180,17 +175,17 @@ def test_a_schedule_may_start_the_scanners_of_its_cloudformation_stack_and_nothi
     }
 
 
-def test_a_scanner_asks_who_did_it_only_where_that_is_wanted(example: Synthesized) -> None:
+def test_cloudtrail_lookup_requires_attribution(example: Synthesized) -> None:
     asking = {stack for stack in STACKS if "cloudtrail:LookupEvents" in actions(example.policy(stack))}
     assert asking == {"Shop"}
 
 
-def test_other_systems_are_told_only_where_that_is_wanted_and_in_their_own_place(
+def test_sink_permissions_are_opt_in_and_scoped(
     example: Synthesized,
 ) -> None:
     telling = {stack for stack in STACKS if TOLD & actions(example.policy(stack))}
     assert telling == {"Shop"}
-    assert not TOLD & actions(example.policy_of("Gate")), "the approval gate tells nobody of findings"
+    assert not TOLD & actions(example.policy_of("Gate")), "the approval gate publishes no findings"
     policy = example.policy("Shop")
     hub, bus, topics = (
         json.dumps(named(policy, sid)["Resource"]) for sid in ("TellSecurityHub", "TellEvents", "Alert")
@@ -202,7 +197,7 @@ def test_other_systems_are_told_only_where_that_is_wanted_and_in_their_own_place
     assert "-chat" not in json.dumps(named(example.policy("Billing"), "Alert")["Resource"])
 
 
-def test_a_scanner_is_told_of_the_systems_of_its_own_stack_alone(example: Synthesized) -> None:
+def test_sink_environment_is_per_stack(example: Synthesized) -> None:
     connected = {"SECURITY_HUB", "EVENT_BUS", "CHAT_TOPIC_ARN"}
     variables = {
         key.partition("@")[0]: function["Environment"]["Variables"].keys() & connected

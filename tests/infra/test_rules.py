@@ -1,4 +1,4 @@
-"""The template holds against the rules of others: cdk-nag's AwsSolutions pack and cfn-lint."""
+"""The templates pass cdk-nag's AwsSolutions pack and cfn-lint."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def test_cdk_nag_finds_nothing(example: Synthesized) -> None:
     assert example.validation["pluginReports"] == []
 
 
-def test_cdk_nag_would_find_what_nobody_accepted(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+def test_cdk_nag_detects_unsuppressed_finding(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     from aws_cdk import aws_sqs as sqs
 
     with pytest.raises(RuntimeError, match="AwsSolutions-SQS4"):
@@ -27,7 +27,7 @@ def test_cdk_nag_would_find_what_nobody_accepted(write_config: Callable[[str], P
 
 
 def test_cfn_lint_finds_nothing(example: Synthesized) -> None:
-    from cfnlint.api import ManualArgs, lint  # every process of a test run would load it
+    from cfnlint.api import ManualArgs, lint  # Slow to import.
 
     assert len(example.paths) > 1
     for path in example.paths:
@@ -35,7 +35,7 @@ def test_cfn_lint_finds_nothing(example: Synthesized) -> None:
         assert [f"{path.name}: {match.rule.id} {match.message}" for match in found] == []
 
 
-def test_synthesis_calls_nothing_in_aws(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_synthesis_makes_no_aws_calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         monkeypatch.delenv(name)
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:9")
@@ -46,9 +46,7 @@ def test_synthesis_calls_nothing_in_aws(tmp_path: Path, monkeypatch: pytest.Monk
 
 
 @pytest.mark.parametrize("kind", ["AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"])
-def test_every_statement_on_all_resources_is_accepted_for_a_reason_of_its_own(
-    example: Synthesized, kind: str
-) -> None:
+def test_every_wildcard_statement_has_justification(example: Synthesized, kind: str) -> None:
     for key, policy in example.of_type(kind).items():
         told = re.findall(r"\[([\w:]+)\] ", example.accepted(key))
         for statement in policy["PolicyDocument"]["Statement"]:

@@ -1,4 +1,4 @@
-"""Many watched stacks: spread over CloudFormation stacks without moving, and refused where AWS would."""
+"""Stable assignment of scanners to CloudFormation stacks, and quota checks."""
 
 from __future__ import annotations
 
@@ -46,28 +46,28 @@ def test_removing_a_stack_moves_no_other_scanner(write_config: Write) -> None:
     assert after.items() <= before.items()
 
 
-def test_sixty_stacks_have_sixty_scanners_and_stay_far_below_every_limit(sixty: Synthesized) -> None:
+def test_sixty_stacks_fit_quotas(sixty: Synthesized) -> None:
     assert len(sixty.of_type("AWS::Lambda::Function")) == 60
     assert len(sixty.of_type("AWS::Scheduler::Schedule")) == 60
     assert max(len(template["Resources"]) for template in sixty.templates.values()) < 150
     assert sixty.validation["pluginReports"] == []
 
 
-def test_it_is_as_large_as_the_paper_says(sixty: Synthesized) -> None:
+def test_documented_sizes_are_current(sixty: Synthesized) -> None:
     told = sizes.written()
     assert tuple(told) == sizes.STACKS
     assert told[60] == pytest.approx(sizes.figures(sixty), rel=0.1), "run python -m tests.infra.sizes"
 
 
-def test_the_deployment_is_named_by_its_configuration(sixty: Synthesized) -> None:
+def test_stack_names_use_deployment_name(sixty: Synthesized) -> None:
     assert all(name == "Fleet" or name.startswith("Fleet-scanners-") for name in sixty.templates)
 
 
-def test_templates_spend_no_bytes_on_indentation(sixty: Synthesized) -> None:
+def test_templates_are_not_indented(sixty: Synthesized) -> None:
     assert [path.name for path in sixty.paths if "\n " in path.read_text()] == []
 
 
-def test_the_stacks_of_one_region_share_the_policies_that_are_the_same_for_all(sixty: Synthesized) -> None:
+def test_scanners_share_regional_read_policies(sixty: Synthesized) -> None:
     own = [len(rendered(p["PolicyDocument"])) for p in sixty.of_type("AWS::IAM::Policy").values()]
     assert max(own) < 3000
     reads = sixty.of_type("AWS::IAM::ManagedPolicy")
@@ -86,18 +86,21 @@ LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
 @pytest.mark.parametrize(
     ("resources", "says"),
     [
-        ({f"Q{n}": QUEUE for n in range(501)}, "501 resources a template (CloudFormation), of at most 500"),
+        (
+            {f"Q{n}": QUEUE for n in range(501)},
+            "501 resources per template (CloudFormation) exceeds the quota of 500",
+        ),
         (
             {"Q": {**QUEUE, "Properties": {"QueueName": "x" * 1_000_000}}},
-            "bytes a template (CloudFormation), of at most 1000000; raise scanner_stacks",
+            "bytes per template (CloudFormation) exceeds the quota of 1000000; raise scanner_stacks",
         ),
         (
             {"P": {"Type": "AWS::IAM::Policy", "Properties": {"PolicyDocument": LARGE}}},
-            " characters of inline policy a role (IAM), of at most 10240",
+            " characters of inline policy per role (IAM) exceeds the quota of 10240",
         ),
         (
             {"P": {"Type": "AWS::IAM::ManagedPolicy", "Properties": {"PolicyDocument": LARGE}}},
-            "characters a managed policy (IAM), of at most 6144",
+            "characters per managed policy (IAM) exceeds the quota of 6144",
         ),
         (
             {
@@ -106,7 +109,7 @@ LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
                     "Properties": {"Environment": {"Variables": {"A": "x" * 5000}}},
                 }
             },
-            "bytes of environment a function (Lambda), of at most 4096",
+            "bytes of environment per function (Lambda) exceeds the quota of 4096",
         ),
         (
             {
@@ -116,13 +119,11 @@ LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
                 }
                 for n in range(11)
             },
-            "Role: 11 managed policies a role (IAM), of at most 10",
+            "Role: 11 managed policies per role (IAM) exceeds the quota of 10",
         ),
     ],
 )
-def test_more_than_aws_takes_is_refused_with_the_limits_name(
-    tmp_path: Path, resources: dict[str, Any], says: str
-) -> None:
+def test_error_names_exceeded_quota(tmp_path: Path, resources: dict[str, Any], says: str) -> None:
     template(tmp_path, "Driftwarden-scanners-1", resources)
     with pytest.raises(ConfigurationError) as refused:
         check(tmp_path)
@@ -130,31 +131,29 @@ def test_more_than_aws_takes_is_refused_with_the_limits_name(
     assert "Driftwarden-scanners-1: " in str(refused.value)
 
 
-def test_more_roles_than_an_account_has_are_refused(tmp_path: Path) -> None:
+def test_rejects_too_many_roles(tmp_path: Path) -> None:
     for number in range(11):
         template(
             tmp_path,
             f"D-scanners-{number}",
             {f"R{n}": {"Type": "AWS::IAM::Role", "Properties": {}} for n in range(480)},
         )
-    with pytest.raises(ConfigurationError, match="5280 roles an account"):
+    with pytest.raises(ConfigurationError, match="5280 roles per account"):
         check(tmp_path)
 
 
-def test_a_template_with_more_resources_than_cloudformation_takes_is_a_sentence_and_no_traceback(
-    write_config: Write, tmp_path: Path
-) -> None:
+def test_too_many_resources_raises_configuration_error(write_config: Write, tmp_path: Path) -> None:
     import aws_cdk as cdk
 
-    def crowd(stack: cdk.Stack) -> None:
+    def add_resources(stack: cdk.Stack) -> None:
         for number in range(500):
             cdk.CfnWaitConditionHandle(stack, f"Resource{number}")
 
-    with pytest.raises(ConfigurationError, match=r"resources a template .*, of at most 500"):
-        synthesize(write_config(listed(1)), tmp_path / "out", add=crowd, validated=True)
+    with pytest.raises(ConfigurationError, match=r"resources per template .* exceeds the quota of 500"):
+        synthesize(write_config(listed(1)), tmp_path / "out", add=add_resources, validated=True)
 
 
-def test_what_deployment_fills_in_counts_as_an_arn_of_common_length() -> None:
+def test_intrinsics_count_as_placeholders() -> None:
     assert (
         rendered({"a": {"Fn::Join": ["", ["arn:", {"Ref": "AWS::Partition"}]]}})
         == '{"a":"arn:' + "x" * 6 + '"}'

@@ -1,4 +1,4 @@
-"""What is deployed: a scanner, role and schedule per watched stack, and production settings on everything."""
+"""Resources and production settings of the synthesized templates."""
 
 from __future__ import annotations
 
@@ -17,15 +17,13 @@ STACKS = ("Shop", "Billing", "Partner")
 
 
 def only(found: dict[str, dict[str, Any]], start: str) -> dict[str, Any]:
-    """The one resource whose logical id starts so."""
+    """Return the single resource whose logical id starts with `prefix`."""
     (properties,) = (value for key, value in found.items() if key.startswith(start))
     return properties
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_every_stack_has_a_function_a_role_and_a_schedule_of_its_own(
-    example: Synthesized, stack: str
-) -> None:
+def test_each_stack_has_function_role_and_schedule(example: Synthesized, stack: str) -> None:
     function = only(example.of_type("AWS::Lambda::Function"), f"Scan{stack}")
     schedule = only(example.of_type("AWS::Scheduler::Schedule"), f"Schedule{stack}")
     assert function["Role"]["Fn::GetAtt"][0].startswith(f"Scan{stack}")
@@ -53,7 +51,7 @@ def test_a_scanner_runs_with_production_settings(example: Synthesized, stack: st
     assert "KmsKeyId" in log
 
 
-def test_a_stack_may_have_its_own_schedule_and_timezone(example: Synthesized) -> None:
+def test_stack_overrides_schedule_and_timezone(example: Synthesized) -> None:
     schedules = example.of_type("AWS::Scheduler::Schedule")
     assert only(schedules, "ScheduleShop")["ScheduleExpression"] == "rate(1 hour)"
     billing = only(schedules, "ScheduleBilling")
@@ -61,7 +59,7 @@ def test_a_stack_may_have_its_own_schedule_and_timezone(example: Synthesized) ->
     assert billing["ScheduleExpressionTimezone"] == "Europe/Berlin"
 
 
-def test_what_a_schedule_cannot_deliver_and_a_scanner_cannot_finish_is_kept(example: Synthesized) -> None:
+def test_failures_go_to_dead_letter_queue(example: Synthesized) -> None:
     (queue,) = (name for name in example.of_type("AWS::SQS::Queue") if name.startswith("Failures"))
     kept = {"Fn::GetAtt": [queue, "Arn"]}
     for schedule in example.of_type("AWS::Scheduler::Schedule").values():
@@ -70,7 +68,7 @@ def test_what_a_schedule_cannot_deliver_and_a_scanner_cannot_finish_is_kept(exam
     assert [c["DestinationConfig"]["OnFailure"]["Destination"] for c in configured] == [kept] * len(STACKS)
 
 
-def test_the_reports_bucket_is_private_versioned_encrypted_logged_and_kept(example: Synthesized) -> None:
+def test_reports_bucket_is_hardened_and_retained(example: Synthesized) -> None:
     bucket = only(example.of_type("AWS::S3::Bucket"), "ReportsBucket")
     rule = bucket["BucketEncryption"]["ServerSideEncryptionConfiguration"][0]
     assert rule["ServerSideEncryptionByDefault"]["SSEAlgorithm"] == "aws:kms"
@@ -84,13 +82,13 @@ def test_the_reports_bucket_is_private_versioned_encrypted_logged_and_kept(examp
             assert resource["DeletionPolicy"] == "Retain"
 
 
-def test_the_newest_report_of_a_stack_never_expires(example: Synthesized) -> None:
+def test_latest_report_never_expires(example: Synthesized) -> None:
     rules = only(example.of_type("AWS::S3::Bucket"), "ReportsBucket")["LifecycleConfiguration"]["Rules"]
     assert [r.get("Prefix") for r in rules if "ExpirationInDays" in r] == ["reports/", "pages/", "runs/"]
 
 
 @pytest.mark.parametrize("kind", ["AWS::S3::BucketPolicy", "AWS::SNS::TopicPolicy", "AWS::SQS::QueuePolicy"])
-def test_nothing_is_reached_without_tls(example: Synthesized, kind: str) -> None:
+def test_tls_is_required(example: Synthesized, kind: str) -> None:
     for policy in example.of_type(kind).values():
         denied = [s for s in policy["PolicyDocument"]["Statement"] if s["Effect"] == "Deny"]
         assert {"Bool": {"aws:SecureTransport": "false"}} in [s["Condition"] for s in denied]
@@ -112,7 +110,7 @@ def test_alarms_can_reach_the_encrypted_topic(example: Synthesized) -> None:
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_a_failed_and_a_missing_scan_raise_an_alarm(example: Synthesized, stack: str) -> None:
+def test_failed_and_missed_scan_alarms(example: Synthesized, stack: str) -> None:
     alarms = example.of_type("AWS::CloudWatch::Alarm")
     (failed,) = (a for key, a in alarms.items() if key.startswith(f"Alarms{stack}") and "Failed" in key)
     assert (failed["Namespace"], failed["MetricName"]) == ("AWS/Lambda", "Errors")
@@ -123,8 +121,8 @@ def test_a_failed_and_a_missing_scan_raise_an_alarm(example: Synthesized, stack:
     assert dimensions == {"account": account, "region": region, "stack": stack}
 
 
-def test_an_alarm_on_silence_is_quiet_after_the_first_deployment(example: Synthesized) -> None:
-    """A new alarm begins without data: only what turns into that state afterwards is told."""
+def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: Synthesized) -> None:
+    """New alarms start in INSUFFICIENT_DATA; only a later transition to it notifies."""
     (topic,) = (name for name in example.of_type("AWS::SNS::Topic") if name.startswith("Alerts"))
     alarms = example.of_type("AWS::CloudWatch::Alarm")
     silent = [alarm for key, alarm in alarms.items() if "Silent" in key]
@@ -147,7 +145,7 @@ def test_an_alarm_on_silence_is_quiet_after_the_first_deployment(example: Synthe
         "cron(0 6 ? * MON-FRI *)",
     ],
 )
-def test_silence_is_told_after_two_pauses_within_what_cloudwatch_takes(
+def test_missed_scan_periods_fit_cloudwatch_limits(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
     watch = load(write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'))
@@ -160,7 +158,7 @@ def test_silence_is_told_after_two_pauses_within_what_cloudwatch_takes(
 
 
 @pytest.mark.parametrize("expression", ["cron(0 6 ? * SUN *)", "rate(7 days)", "cron(0 6 1 * ? *)"])
-def test_schedules_of_a_week_or_more_raise_no_alarm_between_two_scans(
+def test_weekly_schedules_have_no_missed_scan_alarm(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
     watch = load(write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'))
@@ -175,7 +173,7 @@ def test_schedules_of_a_week_or_more_raise_no_alarm_between_two_scans(
         ("rate(1 hour)", {"Mode": "FLEXIBLE", "MaximumWindowInMinutes": 15}),
     ],
 )
-def test_scans_of_one_deployment_do_not_start_in_the_same_second(
+def test_flexible_time_window(
     write_config: Callable[[str], Path], tmp_path: Path, expression: str, window: dict[str, Any]
 ) -> None:
     config = write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
@@ -183,9 +181,7 @@ def test_scans_of_one_deployment_do_not_start_in_the_same_second(
     assert schedule["FlexibleTimeWindow"] == window
 
 
-def test_a_configuration_may_have_fewer_metrics_and_one_set_of_alarms(
-    write_config: Callable[[str], Path], tmp_path: Path
-) -> None:
+def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     stacks = "".join(
         f'[[stacks]]\nname = "{name}"\nregion = "{region}"\n'
         for name in ("A", "B", "C")
@@ -203,7 +199,7 @@ def test_a_configuration_may_have_fewer_metrics_and_one_set_of_alarms(
     assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
 
 
-def test_a_filling_dead_letter_queue_raises_an_alarm_and_every_alarm_tells_somebody(
+def test_dead_letter_alarm_exists_and_all_alarms_notify(
     example: Synthesized,
 ) -> None:
     alarms = example.of_type("AWS::CloudWatch::Alarm")
@@ -214,7 +210,7 @@ def test_a_filling_dead_letter_queue_raises_an_alarm_and_every_alarm_tells_someb
         assert alarm["AlarmActions"] == [{"Ref": topic}]
 
 
-def test_the_dashboard_finds_every_stack_however_many(example: Synthesized) -> None:
+def test_dashboard_uses_search_expressions(example: Synthesized) -> None:
     (dashboard,) = example.of_type("AWS::CloudWatch::Dashboard").values()
     body = json.dumps(dashboard["DashboardBody"])
     for name in ("Drifted", "Deleted", "NotCompared", "ScanSeconds"):
@@ -222,7 +218,7 @@ def test_the_dashboard_finds_every_stack_however_many(example: Synthesized) -> N
     assert not [stack for stack in STACKS if stack in body]
 
 
-def test_subscribers_of_every_kind(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     config = write_config("""
         [defaults]
         reserved_concurrency = 1
@@ -242,7 +238,7 @@ def test_subscribers_of_every_kind(write_config: Callable[[str], Path], tmp_path
     assert function["ReservedConcurrentExecutions"] == 1
 
 
-def test_everything_that_takes_tags_is_tagged(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     config = write_config(
         '[defaults]\ntags = { team = "platform" }\n'
         '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\nrevert = true\n'
@@ -273,11 +269,11 @@ def test_the_deployment_is_protected_from_deletion(example: Synthesized) -> None
     assert all(stack["properties"]["terminationProtection"] is True for stack in stacks)
 
 
-def test_a_role_is_assumed_on_behalf_of_this_account_alone(example: Synthesized) -> None:
+def test_service_trust_requires_source_account(example: Synthesized) -> None:
     for role in example.of_type("AWS::IAM::Role").values():
         for statement in role["AssumeRolePolicyDocument"]["Statement"]:
             if "Service" not in statement["Principal"]:
-                # The writer's, whom the executor's role alone assumes.
+                # The revert role, which only the executor assumes.
                 assert statement["Principal"]["AWS"]["Fn::GetAtt"][0].startswith("GateExecutorRole")
                 continue
             ((check, condition),) = statement["Condition"].items()
@@ -285,7 +281,7 @@ def test_a_role_is_assumed_on_behalf_of_this_account_alone(example: Synthesized)
             assert condition["aws:SourceAccount"] == {"Ref": "AWS::AccountId"}
 
 
-def test_keys_are_used_through_the_services_that_hold_the_data_or_for_one_memory(
+def test_key_use_requires_via_service_or_snapshot_context(
     example: Synthesized,
 ) -> None:
     purpose = {f"kms:EncryptionContext:{name}" for name in ("driftwarden", "account", "region", "stack")}

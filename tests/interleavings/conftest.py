@@ -1,4 +1,4 @@
-"""A stack of two queues on an emulated AWS, and the programs that may work on it at the same time."""
+"""An emulated stack with two queues, and the programs that can run against it concurrently."""
 
 from __future__ import annotations
 
@@ -48,11 +48,11 @@ class Shop:
         return json.dumps(document).encode()
 
     def command(self, *arguments: str) -> Program:
-        """A run of the command line."""
+        """Create a program that runs the CLI."""
         return Program(f"driftwarden {' '.join(arguments)}", lambda: main(arguments))
 
     def deploy(self, seconds: int) -> Program:
-        """A run of the deploy tool that gives all queues another timeout. It may be "locked" out."""
+        """Create a program that deploys a new timeout as cdkd does. It returns "deployed" or "locked"."""
         return Program("deploy", lambda: self._deploy(seconds))
 
     def _deploy(self, seconds: int) -> str:
@@ -95,7 +95,7 @@ class Shop:
         return bool(self._s3.list_objects_v2(Bucket=BUCKET, Prefix=f"{FOLDER}/lock.json")["KeyCount"])
 
     def outlive_the_lock(self) -> None:
-        """The lock that a dead program left behind expires."""
+        """Expire the lock that a killed program left."""
         if self.locked:
             key = f"{FOLDER}/lock.json"
             lock = json.loads(self._s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
@@ -107,7 +107,7 @@ MakeShop = Callable[..., Any]
 
 @pytest.fixture
 def shop(monkeypatch: pytest.MonkeyPatch) -> Iterator[MakeShop]:
-    """`with shop(recorded=60, live=77) as it`: a new stack on a new AWS."""
+    """Yield a context manager factory that creates the stack in a fresh emulator."""
     from_nowhere(monkeypatch, REGION)
 
     @contextmanager

@@ -1,7 +1,7 @@
-"""Programs that go on only when a test says so, one request to AWS at a time.
+"""Run programs one AWS request at a time.
 
-Each runs in a thread of its own and stops before every request. Whatever order of requests a test wants to
-see, it plays; and a program can be killed at any of them.
+Each program runs in a thread and pauses before every request, so a test can choose any interleaving or kill a
+program at any point.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ _PATIENCE: Final = 60.0
 
 
 class Killed(BaseException):
-    """The process is gone: no request of it reaches AWS any more, and nobody hears what it says."""
+    """Simulates process death: no further request reaches AWS."""
 
 
 class Program:
-    """One program. `made` are the operations that it has asked for and got an answer to.
+    """A program under test control. `operations` lists its completed requests.
 
-    `stops`: whether it waits before a request (operation and parameters); all others pass and do not count.
+    `stops(operation, params)` selects the requests to pause at. Others are not paused or counted.
     """
 
     def __init__(
@@ -47,11 +47,11 @@ class Program:
 
     @property
     def over(self) -> bool:
-        """Whether it has ended, however it did."""
+        """Whether the program has returned or raised."""
         return self._over
 
     def go(self, requests: int) -> Program:
-        """Let so many requests pass, or as many as it makes; it then waits before the next one."""
+        """Allow up to `requests` requests, then pause before the next."""
         if not self._thread.ident:
             self._thread.start()
             self._settle()
@@ -65,13 +65,13 @@ class Program:
         return self
 
     def finish(self) -> Program:
-        """Let it run to its end."""
+        """Run to completion."""
         while not self.go(1).over:
             pass
         return self
 
     def kill(self) -> Program:
-        """End it where it waits, as `kill -9` does: without a last word to AWS."""
+        """Stop the program without cleanup requests, as `kill -9` does."""
         with self._turn:
             self._dead = True
             self._turn.notify_all()
@@ -80,11 +80,11 @@ class Program:
         return self
 
     def lets_pass(self, operation: str, params: Any) -> bool:
-        """Whether a request needs no turn. Those of the dead need one that never comes."""
+        """Return whether a request may skip the pause. A killed program's requests never do."""
         return not self._dead and not self._stops(operation, params)
 
     def passes(self, request: Callable[[], Any], operation: str) -> Any:
-        """Wait for the turn, then make the request."""
+        """Block until the test allows a request, then send it."""
         with self._turn:
             self._waiting += 1
             self._turn.notify_all()
@@ -103,12 +103,11 @@ class Program:
                 self._turn.notify_all()
 
     def _settle(self) -> None:
-        """Until it waits before a request, or has ended."""
         with self._turn:
             stopped = self._turn.wait_for(
                 lambda: self._over or (self._waiting and not self._allowed and not self._under_way), _PATIENCE
             )
-            assert stopped, f"{self._thread.name} neither asks for anything nor ends"
+            assert stopped, f"{self._thread.name} neither sent a request nor finished"
 
     def _run(self) -> None:
         try:
@@ -122,10 +121,10 @@ class Program:
 
 @contextmanager
 def stepping() -> Iterator[None]:
-    """Have the requests of programs wait for their turn; those of the test itself pass.
+    """Pause the requests of programs, but not those of the test itself.
 
-    Threads belong to the program that started them. Reads go one after another, so that each run of a program
-    makes its requests in the same order.
+    A thread belongs to the program that started it. Reads are sequential, so the request order is
+    deterministic.
     """
     request, start = BaseClient._make_api_call, threading.Thread.start
 
@@ -146,6 +145,6 @@ def stepping() -> Iterator[None]:
         patch.setattr(threading.Thread, "start", start_owned)
         patch.setattr(pool, "THREADS", 1)
         patch.setattr(revert, "_pause", lambda stop: lambda seconds: None)
-        # Of real processes none waits for another one's answer, as threads do for a cached property.
+        # A cached property's lock would make programs wait for each other, unlike real processes.
         patch.setattr(Clients, "account_id", "123456789012")
         yield

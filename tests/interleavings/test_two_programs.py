@@ -1,4 +1,4 @@
-"""Two programs work on one stack: whenever one of them waits for AWS, the other may do all that it wants."""
+"""Two programs on one stack, interleaved at every AWS request."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def deploy(shop: Shop) -> Program:
 def interrupted(
     make: MakeShop, first: Start, second: Start, **world: int
 ) -> Iterator[tuple[str, Shop, Program, Program]]:
-    """The second program as a whole at each request of the first: (where, what is left, first, second)."""
+    """Run `second` completely at each request of `first`. Yield (label, stack, first, second)."""
     for step in count():
         with make(**world) as shop:
             one = first(shop).go(step)
@@ -53,25 +53,21 @@ def status(program: Program) -> Any:
     return program.error.code
 
 
-def test_a_deploy_in_the_middle_of_a_scan_is_no_drift(shop: MakeShop) -> None:
+def test_deploy_during_a_scan_is_not_drift(shop: MakeShop) -> None:
     for where, _, scanned, deployed in interrupted(shop, scan, deploy):
         assert deployed.answer == "deployed"
         assert status(scanned) == 0, where
 
 
-def test_a_scan_in_the_middle_of_a_deploy_says_whose_work_it_may_have_seen(
-    shop: MakeShop, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_scan_during_a_deploy_mentions_the_deploy(shop: MakeShop, capsys: pytest.CaptureFixture[str]) -> None:
     for where, _, deployed, scanned in interrupted(shop, deploy, scan):
         assert deployed.answer == "deployed"
-        doubts = "may be the work of a deploy: the stack is locked for deploy" in capsys.readouterr().out
+        doubts = "may be caused by a deployment: the stack is locked for deploy" in capsys.readouterr().out
         assert doubts == (status(scanned) == 1), where
 
 
 @pytest.mark.parametrize(("first", "second"), [(revert, revert), (accept, revert), (revert, accept)])
-def test_of_two_who_resolve_the_same_drift_none_undoes_what_the_other_did(
-    shop: MakeShop, first: Start, second: Start
-) -> None:
+def test_concurrent_remediations_do_not_undo_each_other(shop: MakeShop, first: Start, second: Start) -> None:
     for where, left, one, other in interrupted(shop, first, second, recorded=60, live=77):
         assert left.recorded == left.live, where
         assert not left.locked, where
@@ -79,7 +75,7 @@ def test_of_two_who_resolve_the_same_drift_none_undoes_what_the_other_did(
 
 
 @pytest.mark.parametrize("resolve", [revert, accept])
-def test_a_deploy_is_never_undone_by_who_planned_before_it(shop: MakeShop, resolve: Start) -> None:
+def test_stale_plan_does_not_undo_a_deploy(shop: MakeShop, resolve: Start) -> None:
     for pair in ((resolve, deploy), (deploy, resolve)):
         for where, left, *programs in interrupted(shop, *pair, recorded=60, live=77):
             (deployed,) = (each for each in programs if each.error is None)
@@ -89,9 +85,7 @@ def test_a_deploy_is_never_undone_by_who_planned_before_it(shop: MakeShop, resol
 
 
 @pytest.mark.parametrize("start", [revert, accept])
-def test_who_is_killed_at_any_request_leaves_a_whole_state_and_the_next_one_finishes(
-    shop: MakeShop, start: Start
-) -> None:
+def test_killed_remediation_leaves_valid_state_and_can_be_retried(shop: MakeShop, start: Start) -> None:
     for step in count():
         with shop(recorded=60, live=77) as left:
             dead = start(left).go(step)

@@ -1,4 +1,4 @@
-"""Planted values. Every canary begins and ends with the mark, so that a part of one is found, too."""
+"""Plant canary secrets in a test stack. Each starts and ends with a marker, to detect partial leaks."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from tests.leaks.world import World, refused
 
 
 def canary(name: str) -> str:
-    """A value that nothing may show."""
+    """Return a value that must not appear in any output."""
     return named(name)
 
 
 WHOLE: Final = f'{MARK} "whole" a/b+c&d=<e> é {MARK}'
-"""A secret full of characters that every encoding spells in its own way."""
+"""A secret with characters that each encoding escapes differently."""
 
 MEMBER, OTHER, SECURE, NAME = (canary(name) for name in ("member", "other", "secure", "name"))
 PEM: Final = "\n".join(
@@ -60,7 +60,7 @@ def plant_secrets(world: World) -> None:
 
 
 def plant(world: World) -> None:
-    """A stack of many types with a canary at every kind of place: drifted, gone, unreadable, partly read."""
+    """Save a stack with canaries in drifted, deleted, unreadable and partly compared resources."""
     plant_secrets(world)
     _references(world)
     _masks(world)
@@ -247,7 +247,7 @@ def _in_the_clear(world: World) -> None:
             "DefaultArguments": {"--x": f"https://u:{canary('in-url')}@h/", "--y": f"ghp_{MARK * 6}"},
         },
     )
-    # The same values where nothing says that they are credentials.
+    # Repeat the values in properties that are not recognizable as credentials.
     for number, name in enumerate(("env", "attribute", "pair", "json", "tag", "env-2", "pair-2", "json-2")):
         world.add(
             f"Elsewhere{number}",
@@ -324,7 +324,7 @@ def _failures(world: World) -> None:
 
 
 def everything_planted(world: World) -> list[dict[str, Any]]:
-    """The stack as lines for an offline comparison."""
+    """Return the stack's resources as inputs for `driftwarden compare --jsonl`."""
     return [
         {
             "id": name,

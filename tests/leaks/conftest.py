@@ -1,4 +1,4 @@
-"""A watched world for every test, and the search of everything that came out of it."""
+"""Fixtures that capture every output and search it for canaries."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from tests.step_functions import ACCOUNT, MACHINES
 
 LIBRARIES = ("", "driftwarden", "botocore", "boto3", "urllib3")
 KNOWN_SPELLINGS = cache(spellings)
-"""All runs learn the same secrets, and each would spell them anew."""
+"""Cached because every test registers the same secrets."""
 
 
 @pytest.fixture(scope="session")
 def session() -> Session:
-    """One for all runs: what makes clients dear is loading the models of the services."""
+    """Share one botocore session, because loading service models is slow."""
     made = get_session()
     made.set_credentials("testing", "testing")
     made.set_config_variable("region", REGION)
@@ -62,7 +62,7 @@ def world(
     log = io.StringIO()
     monkeypatch.setattr(runtime.logger.registered_handler, "stream", log)
     monkeypatch.setattr(Clients, "_new_session", lambda clients: session)
-    # Every function starts cold, and leaves none of these clients to another test.
+    # Simulate a cold start and keep these clients out of other tests.
     monkeypatch.setattr("driftwarden.clients._own", {})
     monkeypatch.setattr("driftwarden.secrets.redact.spellings", KNOWN_SPELLINGS)
     monkeypatch.setattr(driftwarden.remedy.revert, "_pause", lambda stop: lambda seconds: None)
@@ -80,10 +80,10 @@ def world(
 
 @pytest.fixture
 def assert_silent(leaks: Callable[[str, str], bool]) -> Callable[[Mapping[str, str]], None]:
-    """Fails when an output holds a part of any canary, in any encoding."""
+    """Return a check that fails if any output contains part of a canary, in any encoding."""
 
     def check(outputs: Mapping[str, str]) -> None:
-        assert any(outputs.values()), "there was something to look at"
+        assert any(outputs.values()), "no output was captured"
         telling = [name for name, text in outputs.items() if leaks(text, MARK)]
         assert not telling, "\n".join(f"{name}: {outputs[name]}" for name in telling)
 

@@ -1,4 +1,4 @@
-"""Canaries that only their look, their spelling or their part in a known secret gives away."""
+"""Canaries that are detectable only by pattern or as an encoded part of a known secret."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FUNCTION: Final = "AWS::Lambda::Function"
 
 
 def named(name: str) -> str:
-    """A canary of this name: the mark at both ends, so that a part of one is found, too."""
+    """Wrap a name in the canary marker on both ends, so that partial leaks are detected."""
     return f"{MARK}-{re.sub('[^A-Za-z0-9]+', '-', name)}-{MARK}"
 
 
@@ -29,7 +29,7 @@ PARTS: Final = {
     "note": ACCENTS,
     "deep": {"list": [named("deep-member")]},
 }
-"""A JSON secret whose members are not called like credentials."""
+"""A JSON secret whose keys are not credential names."""
 
 REF_PARTS: Final = "{{resolve:secretsmanager:prod/parts}}"
 
@@ -62,7 +62,7 @@ BY_LOOK: Final[dict[str, Any]] = {
     ).decode(),
     "cloud-config": f"write_files:\n- content: {encoded(yaml('cloud-config'))}\n",
 }
-"""Values by placement; each holds the canary of its own name. Nothing records them as secrets."""
+"""Values that the state does not mark as secret. Each contains the canary named after its key."""
 
 
 def entities(text: str) -> str:
@@ -79,7 +79,7 @@ SPELLED: Final[dict[str, str]] = {
     "accents apart": unicodedata.normalize("NFD", ACCENTS),
     "compressed": base64.b64encode(gzip.compress(SLOT.encode(), mtime=0)).decode(),
 }
-"""Spellings of parts of the secret `PARTS`, which nothing but the resolved secret gives away."""
+"""Encoded parts of `PARTS`, detectable only after that secret is resolved."""
 
 
 def plant_looks(world: World) -> None:
@@ -104,7 +104,7 @@ def plant_looks(world: World) -> None:
 
 
 def _joined(world: World) -> None:
-    """The old secret in a joined text, and what was captured at a referenced place, shown elsewhere too."""
+    """Plant an old interpolated secret and an observed secret, and repeat both in other resources."""
     world.add(
         "Joined",
         FUNCTION,

@@ -1,4 +1,4 @@
-"""Every placement by every output: none shows with masking on, each shows somewhere with masking off."""
+"""Each canary is absent from all outputs with masking, and present in at least one without it."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ PLACEMENTS: dict[str, str] = {
     **{name: named(name) for name in BY_LOOK if "user data" not in name and name != "cloud-config"},
     **{name: BY_LOOK[name][:60] for name in ("user data", "compressed user data", "cloud-config")},
 }
-"""What to look for by placement. Encoded documents by their first characters."""
+"""The search string for each placement. Encoded documents are identified by a prefix."""
 
 
 def outputs_of(world: World) -> Outputs:
-    """Whatever a scan, a rehearsed plan and the asking for an approval let out."""
+    """Return the outputs of a scan, a dry run and an approval request."""
     found = {
         "for people": world.cli("drift", STACK, "--verbose"),
         "in JSON": world.cli("drift", STACK, "--json", "--undeclared", "drift"),
@@ -50,7 +50,7 @@ def outputs_of(world: World) -> Outputs:
 
 
 def counted(outputs: Outputs, needles: Iterable[str]) -> dict[str, int]:
-    """In how many of the outputs each needle shows, in whatever encoding."""
+    """Count the outputs that contain each value, in any encoding."""
     texts = ["\n".join((text, *decoded(text))).lower() for text in outputs.values()]
     spelled = {
         needle: {needle.lower(), json.dumps(needle, ensure_ascii=False)[1:-1].lower()} for needle in needles
@@ -86,7 +86,7 @@ def test_every_placement_would_show_without_masking(planted: World, monkeypatch:
     assert {name for name, needle in PLACEMENTS.items() if not counts[needle]} == set()
 
 
-def test_requests_carry_secrets_only_where_they_belong_and_no_mask(planted: World, leaks: Leaks) -> None:
+def test_requests_contain_no_masks_or_stray_secrets(planted: World, leaks: Leaks) -> None:
     planted.cli("drift", STACK, "--revert", "--yes")
     planted.cli("drift", STACK, "--accept", "--yes")
     updates = [params for operation, params in planted.requests if operation == "UpdateResource"]

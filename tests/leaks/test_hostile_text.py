@@ -1,4 +1,4 @@
-"""Names, values and messages that try to forge a line, a colour, a link or markup, in every output."""
+"""Untrusted names and values cannot inject lines, colours, links or markup into any output."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def finding(text: str) -> Finding:
         appeared=(change,),
         ignored=(IgnoredChange(change=change, reason=text),),
         masked=((text,),),
-        unanswered=(Unanswered(path=(text,), reason="nobody tells"),),
+        unanswered=(Unanswered(path=(text,), reason="not returned"),),
         cause=Cause.REFUSED,
         reason=text,
     )
@@ -112,7 +112,7 @@ def plant_hostile(world: World, text: str) -> None:
 
 
 def unsafe(text: str) -> set[str]:
-    """Characters that a reader does not see for what they are."""
+    """Return the control and invisible characters in a string, except newline."""
     hidden = {c for c in text if unicodedata.category(c) in {"Cc", "Cf", "Zl", "Zp", "Cs", "Co"}}
     return (hidden | (set("\u3164\u115f\ufe0f") & set(text))) - {"\n"}
 
@@ -126,7 +126,7 @@ def assert_plain(outputs: Outputs, text: str) -> None:
 
 
 @pytest.mark.parametrize("names", GROUPS, ids=" and ".join)
-def test_no_program_lets_it_through(world: World, names: tuple[str, ...]) -> None:
+def test_all_entry_points_escape_control_characters(world: World, names: tuple[str, ...]) -> None:
     text = "".join(HOSTILE[name] for name in names)
     plant_hostile(world, text)
     outputs = {
@@ -142,10 +142,10 @@ def test_no_program_lets_it_through(world: World, names: tuple[str, ...]) -> Non
     steps = dict(world.gate())
     for found in steps.values():
         assert_plain(found, text)
-    assert "Somebody wants to push recorded values back" in steps["ask"]["ask: email"]
+    assert "A revert to the recorded values was requested" in steps["ask"]["ask: email"]
 
 
-def test_a_terminal_gets_our_colours_and_nothing_else(
+def test_terminal_output_contains_only_colour_escapes(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
@@ -165,14 +165,14 @@ def test_a_terminal_gets_our_colours_and_nothing_else(
     assert not unsafe(COLOUR.sub("", shown))
 
 
-def test_lines_of_the_log_and_of_the_metrics_stay_one_object_each(world: World) -> None:
+def test_log_and_metric_lines_cannot_be_forged(world: World) -> None:
     plant_hostile(world, HOSTILE["log line"])
     outputs = world.scanner()
     for line in [*outputs["scan: log"].splitlines(), *outputs["scan: printed"].splitlines()]:
         assert "forged" not in json.loads(line).get("message", "")
 
 
-def test_readable_messages_have_no_line_that_a_value_began(world: World) -> None:
+def test_notification_lines_cannot_be_forged(world: World) -> None:
     plant_hostile(world, HOSTILE["line"])
     outputs = world.scanner()
     for protocol in ("default", "email", "sms", "Subject", "MessageAttributes"):
@@ -192,7 +192,7 @@ ANYTHING = st.text(
 
 @settings(max_examples=8, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(text=ANYTHING)
-def test_generated_text(world: World, text: str) -> None:
+def test_generated_text_is_escaped(world: World, text: str) -> None:
     world.rows.clear()
     plant_hostile(world, text)
     outputs = {"human": world.cli("drift", STACK, "--verbose"), "json": world.cli("drift", STACK, "--json")}
@@ -200,7 +200,7 @@ def test_generated_text(world: World, text: str) -> None:
     assert_plain(world.scanner(), text)
 
 
-def test_ignore_rules(world: World, tmp_path: Path) -> None:
+def test_ignore_rule_text_is_escaped(world: World, tmp_path: Path) -> None:
     world.add("A", "AWS::SNS::Topic", {"A": "a"}, {"A": "b"})
     world.save()
     text = CLICKABLE + HOSTILE["line"] + HOSTILE["bidi"]

@@ -1,4 +1,4 @@
-"""Secrets at generated places: whatever the shape of a resource, no program shows one."""
+"""Property-based test that the CLI and scanner leak no secret from randomly shaped resources."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ PLAIN_PAIRS: st.SearchStrategy[Pair] = st.sampled_from(
 
 
 def together(pairs: Any) -> Pair:
-    """Two containers of a container of pairs."""
+    """Split a container of pairs into a recorded container and a live container."""
     if isinstance(pairs, dict):
         return {key: pair[0] for key, pair in pairs.items()}, {key: pair[1] for key, pair in pairs.items()}
     return [pair[0] for pair in pairs], [pair[1] for pair in pairs]
@@ -103,7 +103,7 @@ STACKS = st.lists(RESOURCES, min_size=1, max_size=5)
 
 
 def disturbed(value: Any, chance: random.Random) -> Any:
-    """A live value with lists in another order, and here and there something gone."""
+    """Shuffle lists and randomly drop entries."""
     if isinstance(value, dict):
         return {key: disturbed(item, chance) for key, item in value.items() if chance.random() < 0.95}
     if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""A canary at every kind of place, and everything that any program of the project lets out."""
+"""No output of the CLI, scanner or approval gate contains a planted canary."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def planted(world: World) -> World:
 
 @pytest.fixture
 def writable(planted: World) -> World:
-    """The same without rows that nobody can read, which make a remedy refuse the whole stack."""
+    """The planted stack without malformed entries, which would block remediation."""
     planted.rows = {
         name: row for name, row in planted.rows.items() if isinstance(row, dict) and "properties" in row
     }
@@ -53,9 +53,7 @@ class TestTheCommandLine:
         assert "Policy" in printed
         assert_silent({"drift": printed})
 
-    def test_kept_reports_and_what_is_made_of_them(
-        self, planted: World, assert_silent: Check, tmp_path: Path
-    ) -> None:
+    def test_stored_reports_and_index(self, planted: World, assert_silent: Check, tmp_path: Path) -> None:
         planted.cli("drift", STACK, "--keep", str(tmp_path))
         (kept,) = tmp_path.rglob("*.json")
         assert "Policy" in kept.read_text()
@@ -65,30 +63,24 @@ class TestTheCommandLine:
         assert_silent({"kept": kept.read_text(), "page": page, "document": document})
 
     @pytest.mark.parametrize("name", FORMATS)
-    def test_detection_in_the_format_of_another_tool(
-        self, planted: World, assert_silent: Check, name: str
-    ) -> None:
+    def test_export_formats(self, planted: World, assert_silent: Check, name: str) -> None:
         printed = planted.cli("drift", STACK, "--format", name, "--undeclared", "report")
         assert "Policy" in printed
         assert_silent({name: printed})
 
-    def test_a_rehearsed_plan(self, writable: World, assert_silent: Check) -> None:
+    def test_dry_run_plan(self, writable: World, assert_silent: Check) -> None:
         for way in ("--accept", "--revert"):
             printed = writable.cli("drift", STACK, way, "--dry-run", "--verbose", "--undeclared", "drift")
             assert f"{way} plan" in printed
             assert_silent({way: printed})
 
-    def test_accepting_prints_nothing_and_records_nothing_new(
-        self, writable: World, assert_silent: Check
-    ) -> None:
+    def test_accept_output_and_state(self, writable: World, assert_silent: Check) -> None:
         before = writable.state()
         printed = writable.cli("drift", STACK, "--accept", "--yes", "--undeclared", "drift", "--verbose")
         assert "✓ State updated" in printed
         assert_silent({"accept": printed, "what is new in the state": _what_is_new(before, writable.state())})
 
-    def test_reverting_whose_requests_aws_repeats_in_its_refusals(
-        self, writable: World, assert_silent: Check
-    ) -> None:
+    def test_revert_errors_that_echo_the_request(self, writable: World, assert_silent: Check) -> None:
         before = writable.state()
         printed = writable.cli("drift", STACK, "--revert", "--yes", "--verbose")
         assert "InvalidRequest (Invalid request provided: " in printed
@@ -104,7 +96,7 @@ class TestTheCommandLine:
         assert any("NEXT STEP" in told for told in outputs.values())
         assert_silent(outputs)
 
-    def test_findings_over_time(self, planted: World, assert_silent: Check) -> None:
+    def test_finding_history(self, planted: World, assert_silent: Check) -> None:
         planted.scanner()
         where = ("--reports-bucket", REPORTS_BUCKET)
         outputs = {
@@ -129,7 +121,7 @@ class TestTheCommandLine:
         assert answers.count("drifted") > 10
         assert_silent({"compare": answers})
 
-    def test_what_libraries_log(
+    def test_library_logs(
         self, planted: World, assert_silent: Check, monkeypatch: pytest.MonkeyPatch
     ) -> None:
 
@@ -144,7 +136,7 @@ class TestTheCommandLine:
 
 
 class TestTheScanner:
-    def test_report_alert_log_metrics_and_answer(self, planted: World, assert_silent: Check) -> None:
+    def test_report_alert_log_metrics_and_response(self, planted: World, assert_silent: Check) -> None:
         outputs = planted.scanner()
         assert {
             "scan: email",
@@ -160,17 +152,17 @@ class TestTheScanner:
 
 
 class TestTheGate:
-    def test_plan_notices_documents_and_logs(self, writable: World, assert_silent: Check) -> None:
+    def test_plan_notifications_documents_and_logs(self, writable: World, assert_silent: Check) -> None:
         steps = {}
         for step, outputs in writable.gate():
             steps[step] = outputs
             assert_silent(outputs)
-        assert "not everything that was approved could be reverted" in steps["tell"]["tell: email"]
+        assert "some approved changes could not be reverted" in steps["tell"]["tell: email"]
         assert any(key.startswith("s3 results/") for key in steps["execute"])
 
 
 def echo(code: str = "AccessDenied") -> Callable[[Any], None]:
-    """A refusal in whose text AWS repeats what it should not."""
+    """Return a fault that raises an AWS error whose message contains secrets."""
     told = f"not {WHOLE}, {quote(WHOLE)}, {SECURE}, {MEMBER} or {canary('env')}"
 
     def fail(params: Any) -> None:
@@ -207,11 +199,11 @@ STAGES: dict[str, dict[str, Fault]] = {
     "resolving crashes": {"GetSecretValue": crash},
     "the caller is unknown": {"GetCallerIdentity": crash},
     "the state cannot be read": {"GetObject": crash},
-    "S3 takes nothing": {"PutObject": echo_of_the_request},
+    "S3 denies the write": {"PutObject": echo_of_the_request},
     "S3 crashes": {"PutObject": crash},
-    "SNS takes nothing": {"Publish": echo_of_the_request},
+    "SNS denies the publish": {"Publish": echo_of_the_request},
     "SNS crashes": {"Publish": crash},
-    "no other system takes anything": {
+    "the other sinks deny requests": {
         "PutEvents": echo_of_the_request,
         "BatchImportFindings": echo_of_the_request,
     },
@@ -222,13 +214,13 @@ STAGES: dict[str, dict[str, Fault]] = {
 
 @pytest.mark.parametrize("stage", STAGES)
 class TestAFailure:
-    """At whatever stage, in every program."""
+    """A failure at any stage must not leak a secret."""
 
     @pytest.fixture
     def broken(self, writable: World, stage: str) -> World:
         writable.rows = {name: writable.rows[name] for name in SOME}
         writable.save()
-        # Values that only a resolved secret makes recognisable are not, where none can be resolved.
+        # Some canaries are undetectable when references cannot be resolved.
         if "resolv" in stage:
             _without_resolved_places(writable)
         writable.faults |= STAGES[stage]
@@ -251,13 +243,13 @@ class TestAFailure:
             assert_silent(outputs)
 
 
-def test_an_unreadable_state_shows_nothing_of_itself(planted: World, assert_silent: Check) -> None:
+def test_malformed_state_is_not_echoed(planted: World, assert_silent: Check) -> None:
     for body in (f'{{"version": 11, "x": {WHOLE}', f'{{"version": 11, "resources": "{SECURE}"}}'):
         planted.save(body.encode())
         assert_silent({"drift": planted.cli("drift", STACK, "--verbose"), **planted.scanner()})
 
 
-def test_a_lock_that_cannot_be_given_back(
+def test_lock_release_failure_is_redacted(
     writable: World, assert_silent: Check, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     writable.faults["DeleteObject"] = echo("InternalError")
@@ -267,7 +259,7 @@ def test_a_lock_that_cannot_be_given_back(
 
 
 def _without_resolved_places(world: World) -> None:
-    """Take away what shows a secret's value where nothing but the resolved secret tells that it is one."""
+    """Remove resources whose canaries are detectable only after resolving a reference."""
     known_by_value = (
         "Policy",
         "Encoded",
@@ -286,14 +278,13 @@ def _without_resolved_places(world: World) -> None:
 
 
 def _without_values_of_others(world: World) -> None:
-    """Take away what shows values that only another resource's live answer tells to be secret."""
+    """Remove resources whose canaries are detectable only from another resource's live values."""
     for name in ("Echo", "Elsewhere5", "Elsewhere6", "Elsewhere7", "Againjoined"):
         del world.rows[name]
     world.save()
 
 
 def _what_is_new(before: str, after: str) -> str:
-    """The texts of a state record that an earlier one did not hold."""
     return "\n".join(sorted(set(_texts(json.loads(after))) - set(_texts(json.loads(before))))) or "nothing"
 
 

@@ -1,7 +1,7 @@
-"""The search for leaks is no blind one: what each output's own redaction is there for, is found without it.
+"""Each output channel redacts independently, and the leak check fails when it does not.
 
-Masking has layers: a scan redacts its report once, and every output redacts again. Here the scan does not, so
-that an output's own call is the only one left: with it nothing shows, without it the harness finds what does.
+A scan redacts its report once, and each channel redacts again. These tests disable the scan's redaction, then
+run each channel with and without its own.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ TELLING = f"because password={canary('reason')}"
 
 
 def without(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
-    """Have the redactor do nothing for calls from these `file:function`s; "*" is everywhere but in itself."""
+    """Disable the redactor for calls from these `file:function` sites. "*" means all outside `secrets`."""
 
     def leaky(original: Any) -> Any:
         def call(redactor: Redactor, value: Any) -> Any:
@@ -54,7 +54,7 @@ def _is_one_of(sites: frozenset[str], code: Any) -> bool:
 
 @dataclass(frozen=True)
 class Run:
-    """A run of a program, and the parts of its outputs that are meant: what their names begin with."""
+    """An entry point to run, and the name prefixes of the outputs to check."""
 
     walk: Callable[[World], Outputs]
     parts: tuple[str, ...] = ("",)
@@ -65,12 +65,12 @@ def drift(*arguments: str) -> Run:
 
 
 def scanned(*parts: str) -> Run:
-    """What the scanner lets out, narrowed to these parts."""
+    """Select scanner outputs by name prefix."""
     return Run(World.scanner, parts)
 
 
 def gated(*parts: str, until: str = "") -> Run:
-    """What the gate lets out, narrowed to these parts. `until`: a step that none of them comes after."""
+    """Select approval gate outputs by name prefix, stopping after the step `until`."""
     return Run(_gate_until(until), parts)
 
 
@@ -89,7 +89,7 @@ def _gate_until(last: str) -> Callable[[World], Outputs]:
 
 @dataclass(frozen=True)
 class Way:
-    """One way out: how to walk it, what redacts there, what redacts before it, and what has to go wrong."""
+    """An output, the call sites that redact it, the sites that redact earlier, and any fault setup."""
 
     run: Run
     sites: tuple[str, ...]
@@ -98,7 +98,6 @@ class Way:
 
 
 def noisy(world: World, patch: pytest.MonkeyPatch) -> None:
-    """A library logs what it should not."""
 
     def compared(*arguments: Any) -> Any:
         logging.getLogger("botocore.hooks").warning("sent password=%s", canary("logged"))
@@ -189,7 +188,7 @@ SOME = (
 
 @pytest.fixture
 def planted(world: World) -> World:
-    """A part of what is planted elsewhere: a kind of everything that some output redacts."""
+    """A subset of the planted stack that covers each kind of redaction."""
     plant(world)
     world.rows = {name: world.rows[name] for name in SOME}
     world.save()
@@ -201,13 +200,13 @@ LetOut = Callable[[Way, tuple[str, ...]], Outputs]
 
 @pytest.fixture(scope="module")
 def known() -> dict[Any, Outputs]:
-    """What runs let out: several ways out are parts of the same one."""
+    """Cache outputs, because several channels share one invocation."""
     return {}
 
 
 @pytest.fixture
 def let_out(planted: World, monkeypatch: pytest.MonkeyPatch, known: dict[Any, Outputs]) -> LetOut:
-    """What comes out on a way while these places redact nothing."""
+    """Return a function that captures a channel's outputs with the given sites disabled."""
 
     def look(way: Way, silenced: tuple[str, ...]) -> Outputs:
         run = way.run.walk, way.prepare, silenced
@@ -222,9 +221,11 @@ def let_out(planted: World, monkeypatch: pytest.MonkeyPatch, known: dict[Any, Ou
 
 @pytest.mark.parametrize("way", WAYS.values(), ids=WAYS)
 class TestEveryWayOut:
-    def test_redacts_by_itself(self, let_out: LetOut, assert_silent: Check, way: Way) -> None:
+    def test_channel_redacts_independently(self, let_out: LetOut, assert_silent: Check, way: Way) -> None:
         assert_silent(let_out(way, way.before))
 
-    def test_is_found_out_when_it_does_not(self, let_out: LetOut, assert_silent: Check, way: Way) -> None:
+    def test_leak_is_detected_without_channel_redaction(
+        self, let_out: LetOut, assert_silent: Check, way: Way
+    ) -> None:
         with pytest.raises(AssertionError, match=MARK):
             assert_silent(let_out(way, (*way.before, *way.sites)))

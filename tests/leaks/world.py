@@ -1,7 +1,6 @@
-"""An account, a state record and every way out of the program, for watching what leaves it.
+"""Run each entry point against a fake account and capture all of its output.
 
-Live values of resources behind Cloud Control, secrets and parameters come from tables; buckets, topics and
-the caller's identity from an emulated AWS.
+Cloud Control resources, secrets and parameters come from in-memory tables. S3, SNS and STS use moto.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ def refused(code: str, message: str, operation: str = "Anything") -> ClientError
 
 
 class World:
-    """One stack, its live resources, and what every program of the project prints, stores and sends."""
+    """A test stack with live resources. Captures everything that is printed, stored or published."""
 
     def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
         self.rows: dict[str, Any] = {}
@@ -61,7 +60,7 @@ class World:
         self.topic = boto3.client("sns", region_name=REGION).create_topic(Name="alerts")["TopicArn"]
 
     def add(self, name: str, kind: str, properties: Any, live: Any, **fields: Any) -> None:
-        """Record a resource. `live`: its properties, None when it is gone, or what reading it raises."""
+        """Add a resource. `live` is its properties, None if it is deleted, or an error to raise on read."""
         row = {
             "physicalId": f"id-{name}",
             "resourceType": kind,
@@ -83,20 +82,20 @@ class World:
         self.s3.put_object(Bucket=STATE_BUCKET, Key=STATE_KEY, Body=body or json.dumps(document).encode())
 
     def state(self) -> str:
-        """The state record as it lies in the bucket."""
+        """Return the state file's content from S3."""
         return str(self.s3.get_object(Bucket=STATE_BUCKET, Key=STATE_KEY)["Body"].read().decode())
 
-    # --- the ways out
+    # --- entry points
 
     def cli(self, *arguments: str, stdin: str = "") -> str:
-        """Everything one run of the command line prints."""
+        """Run the CLI and return its stdout and stderr."""
         with pytest.MonkeyPatch.context() as patch, pytest.raises(SystemExit):
             patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin.encode())))
             main(arguments)
         return self._printed()
 
     def stored(self) -> Outputs:
-        """Every object of the reports bucket that is new since the last look, with its key and metadata."""
+        """Return the key, metadata and body of each report object written since the last call."""
         self.faults, faults = {}, self.faults
         found = {}
         for item in self.s3.list_objects_v2(Bucket=REPORTS_BUCKET).get("Contents", []):
@@ -110,13 +109,13 @@ class World:
         return found
 
     def scanner(self) -> Outputs:
-        """One run of the scanner Lambda."""
+        """Invoke the scanner Lambda function and return its outputs."""
         return self._lambda("scan", scan_stack.handler.handler, {"stack": STACK, "region": REGION})
 
     def gate(self, reason: str = "because") -> Iterator[tuple[str, Outputs]]:
-        """A revert from its request to the last notice; stops where no plan is made.
+        """Run a revert through the approval gate and yield each step's outputs. Stops if planning fails.
 
-        `reason` is what the people of the revert say, and what whatever fails is said to have failed with.
+        `reason` is used for the request, the decision and every failure cause.
         """
         request = {"stack": STACK, "region": REGION, "reason": reason, "requestedBy": "ann"}
         asked = self.states.start(f"{REVERT}:one", request)
@@ -134,7 +133,7 @@ class World:
         yield from self._told(run, reason)
 
     def _on_the_way(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
-        """From the question to the proof."""
+        """Run the steps from the approval request through verification."""
         talker, recorder = request_approval.handler.handler, record_decision.handler.handler
         self.states.enter(run, "WaitForApproval", LATER)
         self.states.waiting["token"] = run
@@ -153,7 +152,7 @@ class World:
             yield step, self._step(step, run, handler)
 
     def _told(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
-        """How it ended: as it was approved, with a failure, and stopped by somebody."""
+        """Send the outcome notifications for a completed, a failed and an aborted execution."""
         talker = request_approval.handler.handler
         self.states.enter(run, "NotifyOutcome")
         yield "tell", self._step("tell", run, talker)
@@ -163,7 +162,7 @@ class World:
         yield "tell of a stop", self._step("stopped", run, talker, name="tell of a stop")
 
     def _step(self, step: str, execution: str, handler: Any, *, name: str = "", **more: Any) -> Outputs:
-        """One state of a machine calls a function."""
+        """Invoke a handler as a Step Functions task does."""
         return self._lambda(name or step, handler, {"step": step, "execution": execution, **more})
 
     def _lambda(self, name: str, handler: Any, event: Any, answered: dict[str, Any] | None = None) -> Outputs:
@@ -193,7 +192,7 @@ class World:
         }
 
     def _told_others(self) -> Outputs:
-        """What was sent to topics, to Security Hub and as events, by the parts of the messages."""
+        """Return what was sent to SNS, Security Hub and EventBridge, by message field."""
         parts: dict[str, list[str]] = {}
         for sent in self.sent:
             for part, text in sent.items():
@@ -204,10 +203,10 @@ class World:
         captured = self._capsys.readouterr()
         return captured.out + captured.err
 
-    # --- what AWS answers
+    # --- fake AWS responses
 
     def answer(self, operation: str, params: Mapping[str, Any]) -> Any:
-        """The answer of an operation that a table holds, NotImplemented for all others."""
+        """Return a fake response, or NotImplemented to pass the call to moto."""
         self.requests.append((operation, json.dumps(params, default=repr)))
         if fault := self.faults.get(operation):
             fault(params)
@@ -244,7 +243,7 @@ class World:
         return {"ResourceDescription": {"Properties": json.dumps(live)}}
 
     def _update_resource(self, params: Mapping[str, Any]) -> Any:
-        """Fails, and repeats what it was sent."""
+        """Fail with a message that echoes the request."""
         said = f"Invalid request provided: {params['PatchDocument']}"
         event = {"OperationStatus": "FAILED", "RequestToken": "t", "ErrorCode": "InvalidRequest"}
         return {"ProgressEvent": {**event, "StatusMessage": said}}
@@ -264,14 +263,12 @@ class World:
 
 
 def _spoken(part: Any) -> str:
-    """A part of an SNS request as its reader gets it."""
     if isinstance(part, str):
         return part
     return "\n".join(f"{name}={each['StringValue']}" for name, each in part.items())
 
 
 def _all_of(error: BaseException | None) -> str:
-    """What Lambda or a shell could print of an exception, and of what it is chained to."""
     parts = []
     while error is not None:
         parts.append(f"{type(error).__name__}: {error} {error!r}")
@@ -280,7 +277,7 @@ def _all_of(error: BaseException | None) -> str:
 
 
 def in_front_of_aws(world: World) -> Callable[..., Any]:
-    """A stand-in for botocore's one way to make a call."""
+    """Return a replacement for `BaseClient._make_api_call` that routes calls through the harness."""
     original = BaseClient._make_api_call
 
     def call(client: Any, operation: str, params: Any) -> Any:

@@ -1,4 +1,4 @@
-"""A bucket for tests, its configurations, and the edits that somebody makes behind the record's back."""
+"""Helpers that create and reconfigure an S3 bucket in lifecycle tests."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ ALL_BLOCKED = {
 
 @dataclass(frozen=True)
 class Bucket:
-    """The bucket under test, with a client for edits behind the record's back."""
+    """The bucket under test, with a client for out-of-band changes."""
 
     life: Life
     s3: Any
@@ -65,7 +65,7 @@ class Bucket:
 
 
 def a_bucket(life: Life) -> Bucket:
-    """Whatever comes up on it is drift, whether the template declares it or not."""
+    """Create a bucket and two topics, and treat undeclared changes as drift."""
     life.settings = ScanSettings(undeclared="drift")
     s3 = boto3.client("s3", region_name=REGION)
     s3.create_bucket(Bucket=BUCKET)

@@ -1,4 +1,4 @@
-"""A stack on an emulated AWS: record what was made, edit it behind that record's back, push it back."""
+"""An emulated stack for lifecycle tests: record a baseline, cause drift, and remediate it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ HASTY = Patience(retries=(0, 0), polls=(0,) * 50, settling=(0, 0))
 
 READS = ("Get", "Describe", "List", "Head", "Batch", "Search")
 CLIENTS = Clients(region=REGION)
-"""For all lives: they have the same credentials."""
+"""Shared by all tests, which use the same credentials."""
 
 
 class Life:
@@ -54,7 +54,7 @@ class Life:
         boto3.client("s3", region_name=REGION).create_bucket(Bucket=BUCKET)
 
     def client(self, service: str) -> Any:
-        """A client for making resources and for edits behind the record's back."""
+        """Return a client for creating resources and changing them out of band."""
         return boto3.client(service, region_name=REGION)
 
     def record(
@@ -68,9 +68,9 @@ class Life:
         uncaptured: Collection[str] = (),
         **fields: Any,
     ) -> None:
-        """Record a resource that exists; its baseline is what AWS reports now, unless `observed` is false.
+        """Add an existing resource to the state and, if `observed`, capture its live properties.
 
-        `uncaptured`: what readers answer and the deploy tool does not, because it says another property anew.
+        `uncaptured` names derived properties that readers return but cdkd does not capture.
         """
         row: dict[str, Any] = {
             "physicalId": physical_id,
@@ -81,7 +81,7 @@ class Life:
         self._rows[logical_id] = row
         capturing = observed and "observedProperties" not in fields
         if capturing:
-            row["observedProperties"] = {}  # what is read now has the shape of captures
+            row["observedProperties"] = {}  # makes the reader return the capture format
         self._save()
         if capturing:
             live = self.read(logical_id)
@@ -100,13 +100,13 @@ class Life:
 
     @property
     def document(self) -> dict[str, Any]:
-        """The state record as it lies in the bucket."""
+        """The raw state document in the bucket."""
         body = boto3.client("s3", region_name=REGION).get_object(Bucket=BUCKET, Key=KEY)["Body"].read()
         document: dict[str, Any] = json.loads(body)
         return document
 
     def read(self, logical_id: str) -> dict[str, Any]:
-        """The whole live read-back of a recorded resource."""
+        """Return all live properties of a recorded resource."""
         state = self.state
         record: Record = state.records[logical_id]
         access = Access(region=REGION, clients=self.clients, limits=Limits())
@@ -119,11 +119,11 @@ class Life:
         return report
 
     def drift(self) -> dict[str, list[str]]:
-        """Logical id -> drifted paths, for every drifted resource."""
+        """Scan and return the drifted paths by logical id."""
         return drifted(self.scan())
 
     def examine(self, state: StackState | None = None) -> StackExamination:
-        """A scan with all that it read."""
+        """Scan and return the report together with the live properties."""
         (examined,) = examine_all(
             [state or self.state], self.clients, settings=self.settings, redactor=self.redactor
         )
@@ -133,7 +133,7 @@ class Life:
         return plan_stack(self.examine())
 
     def withheld(self) -> list[str]:
-        """Why something is never written back: of refused properties, and of what came up and must stay."""
+        """Return the plan's reasons for refused properties and unremovable values."""
         plan = self.plan()
         stays = [item.cannot for removal in plan.removals for item in removal.items if item.cannot]
         return [refusal.reason for refusal in plan.refused] + stays
@@ -151,10 +151,7 @@ class Life:
         )
 
     def revert(self, plan: PlanContent | None = None) -> list[Result]:
-        """Plan and carry out; the plan's own refusals are in `plan()`.
-
-        Where undeclared values count as drift, this also consents to their removal.
-        """
+        """Execute a plan. If undeclared values count as drift, also approve their removal."""
         consent = EVERYTHING if self.settings.undeclared == "drift" else None
         return self.reverter().revert(plan or self.plan(), removals=consent)
 
@@ -168,15 +165,16 @@ class Life:
         self.calls.clear()
 
     def written(self) -> list[str]:
-        """The writing operations since the calls were forgotten, the state bucket's own left out."""
+        """Return the write operations since `clear_calls`, excluding those on the state bucket."""
         return [operation for operation, _ in self.calls]
 
     def goes_round(
         self, logical_id: str, edit: Callable[[], object], *, expect: Sequence[str], side_effects: str = ""
     ) -> list[tuple[str, dict[str, Any]]]:
-        """Clean, edited, exactly that reported, pushed back, clean, and nothing else on it changed.
+        """Assert that `edit` causes exactly the expected drift and that a revert restores every property.
 
-        Answers the writing requests of the revert.
+        Returns:
+            The revert's write requests.
         """
         state = self.state
         before = self.examine(state)
@@ -206,7 +204,7 @@ def drifted(report: StackReport) -> dict[str, list[str]]:
 
 
 def read_back(examined: StackExamination, logical_id: str) -> dict[str, Any]:
-    """All that a scan read of one resource."""
+    """Return the live properties that a scan read for one resource."""
     (live,) = (one.live for one in examined.examinations if one.record.logical_id == logical_id)
     assert live is not None, "it was read"
     return dict(live)
@@ -214,7 +212,7 @@ def read_back(examined: StackExamination, logical_id: str) -> dict[str, Any]:
 
 @pytest.fixture
 def life(monkeypatch: pytest.MonkeyPatch) -> Iterator[Life]:
-    """An empty stack on an emulated AWS; writing requests on live resources are kept in `calls`."""
+    """Yield an empty stack on moto that records resource writes in `calls`."""
     from_nowhere(monkeypatch, REGION)
     original = BaseClient._make_api_call
     with mock_aws():

@@ -1,4 +1,4 @@
-"""Operations that the emulator lacks, answered by the tests themselves."""
+"""Stubs for operations that the emulator does not implement."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ def fill(
     *,
     amended: Mapping[str, Callable[[dict[str, Any], dict[str, Any]], Any]] | None = None,
 ) -> None:
-    """Answer operations by functions of the request, which is held against the service model first.
+    """Stub operations with functions of the request, after validating it against the service model.
 
-    `amended`: operations that the emulator answers, and what a function of (request, answer) makes of that.
+    `amended` maps emulated operations to functions of (request, response) that return a new response.
     """
     below = BaseClient._make_api_call
 
@@ -46,7 +46,7 @@ def fill(
 
 
 def refusing(code: str, operation: str) -> Answer:
-    """An operation that always fails with a code."""
+    """Return a stub that always raises the given error code."""
 
     def answer(params: dict[str, Any]) -> Any:
         raise ClientError({"Error": {"Code": code, "Message": "refused"}}, operation)

@@ -1,4 +1,4 @@
-"""What a revert sends where no emulator answers: reads come from a table, writes are kept and checked."""
+"""Capture a revert's requests with stubbed responses, for APIs that no emulator supports."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ HASTY = Patience(retries=(0,), polls=(0, 0), settling=(0,))
 
 
 def failure(code: str, operation: str) -> ClientError:
-    """An answer that is an error."""
+    """Build a ClientError with the given code."""
     return ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
 
 
 @cache
 def _clients() -> Clients:
-    """No request leaves them, so that all tests can have the same."""
+    """Shared by all tests, because every request is stubbed."""
     return Clients(region=REGION)
 
 
@@ -48,10 +48,10 @@ def update_of(
     *,
     siblings: Mapping[str, Record] | None = None,
 ) -> Iterator[tuple[Update, Requests]]:
-    """An update of a resource that reads back as `answers` say; `wanted` is laid over that, ABSENT removes.
+    """Yield an update context for a stubbed resource, and the list that records its writes.
 
-    A read that is not in the table finds nothing configured. A write may have an answer as well: a list has
-    one for each request. Requests are checked against the service model.
+    `overrides` are merged into the live properties; ABSENT removes one. An unstubbed read reports "not
+    configured". A list stubs successive requests. Requests are validated against the service model.
     """
     spec = find(record.resource_type)
     assert spec is not None
@@ -105,14 +105,14 @@ def sent(
     *,
     siblings: Mapping[str, Record] | None = None,
 ) -> Requests:
-    """The writing requests, in order, by which such a resource comes to hold what is wanted."""
+    """Run the update and return its write requests in order."""
     with update_of(record, answers, wanted, siblings=siblings) as (update, requests):
         push(update)
     return requests
 
 
 def stopped(record: Record, answers: Answers, wanted: Mapping[str, Any], *, because: str) -> Requests:
-    """The writing requests before the update stopped by itself, which it has to do for that reason."""
+    """Assert that the update fails with `because` in its message, and return the writes sent before."""
     with update_of(record, answers, wanted) as (update, requests):
         try:
             push(update)
@@ -124,7 +124,7 @@ def stopped(record: Record, answers: Answers, wanted: Mapping[str, Any], *, beca
 
 
 def a_record(resource_type: str, physical_id: str, **properties: Any) -> Record:
-    """A record with only what these tests need."""
+    """Build a minimal state entry."""
     return Record(
         logical_id="Subject",
         resource_type=resource_type,
@@ -134,6 +134,6 @@ def a_record(resource_type: str, physical_id: str, **properties: Any) -> Record:
 
 
 def member(requests: Requests, operation: str, path: str) -> Any:
-    """What the only request of an operation holds at a dotted path; ABSENT where it has no such member."""
+    """Return the value at a dotted path in an operation's only request, or ABSENT."""
     (params,) = [params for name, params in requests if name == operation]
     return dig(params, path)

@@ -1,4 +1,4 @@
-"""Taking live values into the state: exactly those, and nothing secret."""
+"""Accepting drift writes exactly the changed values to the state, and no secrets."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def paths(plan: AcceptPlan) -> tuple[list[str], list[str]]:
     return [dotted(e.path) for e in one.edits], [dotted(change.path) for change, _ in one.refused]
 
 
-def test_the_observed_baseline_moves_and_the_template_does_not(life: Life, queue: str) -> None:
+def test_accept_updates_only_the_observed_baseline(life: Life, queue: str) -> None:
     edit(queue, VisibilityTimeout="77")
     life.accept()
     row = life.document["resources"]["Queue"]
@@ -53,7 +53,7 @@ def test_the_observed_baseline_moves_and_the_template_does_not(life: Life, queue
     assert life.drift() == {}
 
 
-def test_without_an_observed_baseline_the_template_moves(life: Life, queue: str) -> None:
+def test_accept_updates_the_template_without_an_observed_baseline(life: Life, queue: str) -> None:
     life.record("Queue", "AWS::SQS::Queue", queue, {"VisibilityTimeout": 60}, observed=False)
     edit(queue, VisibilityTimeout="77", DelaySeconds="3")
     life.accept()
@@ -62,7 +62,7 @@ def test_without_an_observed_baseline_the_template_moves(life: Life, queue: str)
     assert "observedProperties" not in row
 
 
-def test_every_other_byte_of_meaning_stays(life: Life, queue: str) -> None:
+def test_unknown_state_fields_are_preserved(life: Life, queue: str) -> None:
     document = life.document
     document["futureField"] = {"deep": [1, 2.5, None, "ünïcode"]}
     document["resources"]["Queue"]["futureField"] = ["kept"]
@@ -74,7 +74,7 @@ def test_every_other_byte_of_meaning_stays(life: Life, queue: str) -> None:
     assert {**after, "lastModified": 0} == {**document, "lastModified": 0}
 
 
-def test_the_version_that_was_read_is_written(life: Life, queue: str) -> None:
+def test_state_version_is_preserved(life: Life, queue: str) -> None:
     document = life.document
     document["version"] = 5
     rewrite(document)
@@ -96,7 +96,7 @@ def test_a_deploy_between_scan_and_write_stops_the_accept(life: Life, queue: str
         lock.check(REF)
 
 
-def test_a_nested_value_is_taken_over_where_it_stands(life: Life) -> None:
+def test_nested_value_is_accepted_in_place(life: Life) -> None:
     policy = {
         "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}]
     }
@@ -112,7 +112,7 @@ def test_a_nested_value_is_taken_over_where_it_stands(life: Life) -> None:
     assert life.drift() == {}
 
 
-def test_a_document_that_is_recorded_as_text_is_taken_over_whole(life: Life) -> None:
+def test_document_recorded_as_a_string_is_replaced(life: Life) -> None:
     policy = {
         "Version": "2012-10-17",
         "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}],
@@ -134,7 +134,7 @@ def topic(life: Life, live: str, recorded: dict[str, Any], **fields: Any) -> Non
     life.record("Topic", "AWS::SNS::Topic", arn, recorded, observed=False, **fields)
 
 
-def test_a_place_with_a_reference_is_refused_and_the_rest_is_accepted(life: Life) -> None:
+def test_reference_is_refused_and_the_rest_is_accepted(life: Life) -> None:
     topic(life, "stale", {"DisplayName": REFERENCE, "Tags": [{"Key": "team", "Value": "shop"}]})
     assert paths(life.plan_accept()) == (["Tags"], ["DisplayName"])
     life.accept()
@@ -143,19 +143,19 @@ def test_a_place_with_a_reference_is_refused_and_the_rest_is_accepted(life: Life
     assert life.drift() == {"Topic": ["DisplayName"]}
 
 
-def test_an_absence_above_a_reference_is_refused(life: Life) -> None:
+def test_deleted_parent_of_a_reference_is_refused(life: Life) -> None:
     topic(life, "x", {"ArchivePolicy": {"KEY": REFERENCE}})
     accepted, refused = paths(life.plan_accept())
     assert accepted == []
     assert refused[0].startswith("ArchivePolicy")
 
 
-def test_a_masked_place_is_refused(life: Life) -> None:
+def test_masked_value_is_refused(life: Life) -> None:
     topic(life, "real", {"DisplayName": "***"})
     assert paths(life.plan_accept()) == ([], ["DisplayName"])
 
 
-def test_a_secret_that_turned_up_elsewhere_does_not_enter_the_state(life: Life) -> None:
+def test_secret_copied_to_another_property_is_not_stored(life: Life) -> None:
     topic(life, f"pw {SECRET}", {"DisplayName": "plain", "Tags": [{"Key": "team", "Value": REFERENCE}]})
     accepted, refused = paths(life.plan_accept())
     assert accepted == []
@@ -164,7 +164,7 @@ def test_a_secret_that_turned_up_elsewhere_does_not_enter_the_state(life: Life) 
     assert SECRET not in json.dumps(life.document)
 
 
-def test_what_a_sibling_owns_does_not_become_this_resources(life: Life) -> None:
+def test_sibling_owned_elements_are_not_accepted(life: Life) -> None:
     iam = boto3.client("iam", region_name=REGION)
     trust = {
         "Version": "2012-10-17",
@@ -212,9 +212,7 @@ DEFINITION = {"StartAt": "A", "Comment": "${Password}", "States": {"A": {"Type":
 
 @pytest.mark.parametrize("hidden", ["***", REFERENCE])
 @pytest.mark.parametrize("whole", [True, False], ids=["text", "object"])
-def test_a_document_made_with_a_hidden_value_does_not_enter_the_state(
-    life: Life, hidden: str, whole: bool
-) -> None:
+def test_document_with_a_substituted_secret_is_not_stored(life: Life, hidden: str, whole: bool) -> None:
     definition = {"DefinitionString": json.dumps(DEFINITION)} if whole else {"Definition": DEFINITION}
     live = {**DEFINITION, "Comment": SECRET, "TimeoutSeconds": 5, "StartAt": "B"}
     leaves = [["DefinitionSubstitutions", "Password"]] if hidden == "***" else []
@@ -227,7 +225,7 @@ def test_a_document_made_with_a_hidden_value_does_not_enter_the_state(
     assert life.document["resources"] == before
 
 
-def test_a_masked_variable_whose_key_is_spelled_in_another_case_does_not_enter_the_state(
+def test_masked_key_matches_case_insensitively(
     life: Life,
 ) -> None:
     topic(life, "x", {"ArchivePolicy": {"key": "***"}}, noEchoLeaves=[["archivePolicy", "KEY"]])
@@ -236,7 +234,7 @@ def test_a_masked_variable_whose_key_is_spelled_in_another_case_does_not_enter_t
 
 
 @pytest.mark.parametrize("whole", [True, False], ids=["text", "object"])
-def test_a_document_that_aws_answers_under_another_name_is_taken_over(life: Life, whole: bool) -> None:
+def test_document_returned_under_an_alias_is_accepted(life: Life, whole: bool) -> None:
     recorded = {**DEFINITION, "Comment": "for ${Shop}"}
     live = {**DEFINITION, "Comment": "by hand"}
     definition = {"DefinitionString": json.dumps(recorded)} if whole else {"Definition": recorded}

@@ -1,4 +1,4 @@
-"""Elastic IP addresses: read by their allocation, bound to an instance and freed again."""
+"""Reads and reverts of Elastic IP addresses."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ def address(life: Life) -> dict[str, Any]:
     return found
 
 
-def test_tags_go_round_under_the_allocation(life: Life, address: dict[str, Any]) -> None:
+def test_reverts_tags_by_allocation_id(life: Life, address: dict[str, Any]) -> None:
     tag = {"Key": "made", "Value": "by hand"}
     edit = {"Resources": [address["AllocationId"]], "Tags": [tag]}
     calls = life.goes_round("Address", lambda: life.client("ec2").create_tags(**edit), expect=["Tags"])
     assert calls == [("DeleteTags", {"Resources": [address["AllocationId"]], "Tags": [{"Key": "made"}]})]
 
 
-def test_an_address_that_was_released_is_gone(life: Life, address: dict[str, Any]) -> None:
+def test_released_address_is_deleted(life: Life, address: dict[str, Any]) -> None:
     life.client("ec2").release_address(AllocationId=address["AllocationId"])
     (finding,) = life.scan().findings
     assert finding.outcome is Outcome.DELETED
@@ -41,7 +41,7 @@ BOUND = {
 }
 
 
-def test_an_address_is_bound_to_the_recorded_instance_again() -> None:
+def test_reassociates_baseline_instance() -> None:
     record = a_record("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
     now = {"DescribeAddresses": {"Addresses": [BOUND]}}
     assert sent(record, now, {"InstanceId": "i-2"}) == [
@@ -49,7 +49,7 @@ def test_an_address_is_bound_to_the_recorded_instance_again() -> None:
     ]
 
 
-def test_an_address_that_was_free_is_freed() -> None:
+def test_disassociates_when_baseline_has_no_instance() -> None:
     record = a_record("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
     now = {"DescribeAddresses": {"Addresses": [BOUND]}}
     assert sent(record, now, {"InstanceId": ABSENT}) == [

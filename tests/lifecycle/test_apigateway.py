@@ -1,4 +1,4 @@
-"""REST APIs: patches hold only what differs, and what cannot be patched stops the update before it begins."""
+"""Reverts of REST API resources."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SETTING = {"ResourcePath": "/*", "HttpMethod": "*", "LoggingLevel": "INFO", "Thr
 
 
 class Api:
-    """A REST API to put the resources under test into."""
+    """A deployed REST API that hosts the resources under test."""
 
     def __init__(self, life: Life) -> None:
         self.life = life
@@ -35,7 +35,7 @@ class Api:
         self.gateway.update_stage(restApiId=self.id, stageName="live", patchOperations=list(operations))
 
     def goes_round(self, logical_id: str, edit: Callable[[], object], *expect: str) -> list[dict[str, str]]:
-        """The patch operations of the only request."""
+        """Edit and revert the resource. Return the patch operations of the single request."""
         ((_, params),) = self.life.goes_round(logical_id, edit, expect=expect)
         operations: list[dict[str, str]] = params["patchOperations"]
         return operations
@@ -93,13 +93,13 @@ def replaced(path: str, value: str) -> dict[str, str]:
         ),
     ],
 )
-def test_one_change_of_a_stage_is_one_operation(
+def test_stage_change_sends_one_patch_operation(
     stage: Api, edit: dict[str, str], expect: str, expected: dict[str, str]
 ) -> None:
     assert stage.goes_round("Stage", lambda: stage.operate(edit), expect) == [expected]
 
 
-def test_a_newer_deployment_is_rolled_back_with_a_warning(stage: Api) -> None:
+def test_deployment_rollback_warns(stage: Api) -> None:
     newer = stage.gateway.create_deployment(restApiId=stage.id)["id"]
     edit = replaced("/deploymentId", newer)
     operations = stage.goes_round("Stage", lambda: stage.operate(edit), "DeploymentId")
@@ -123,7 +123,7 @@ def operations_of(record: Any, answers: dict[str, Any], wanted: dict[str, Any]) 
     return operations
 
 
-def test_a_method_setting_that_aws_lost_comes_back() -> None:
+def test_restores_missing_method_settings() -> None:
     settings = [SETTING, {"ResourcePath": "/a/b", "HttpMethod": "GET", "MetricsEnabled": False}]
     now = {"GetStage": {"stageName": "live", "methodSettings": {}}}
     assert operations_of(STAGE, now, {"MethodSettings": settings}) == [
@@ -133,7 +133,7 @@ def test_a_method_setting_that_aws_lost_comes_back() -> None:
     ]
 
 
-def test_a_limit_of_zero_is_a_value() -> None:
+def test_zero_throttling_limit_is_sent() -> None:
     now = {"GetStage": {"methodSettings": {"*/*": {"loggingLevel": "INFO", "throttlingBurstLimit": 5}}}}
     wanted = {"MethodSettings": [{**SETTING, "ThrottlingBurstLimit": 0}]}
     assert operations_of(STAGE, now, wanted) == [replaced("/*/*/throttling/burstLimit", "0")]
@@ -163,7 +163,7 @@ def test_a_limit_of_zero_is_a_value() -> None:
         ),
     ],
 )
-def test_what_was_set_by_hand_is_taken_away(wanted: dict[str, Any], expected: dict[str, str]) -> None:
+def test_reverts_manual_stage_settings(wanted: dict[str, Any], expected: dict[str, str]) -> None:
     now = {
         "GetStage": {
             "description": "x",
@@ -176,12 +176,12 @@ def test_what_was_set_by_hand_is_taken_away(wanted: dict[str, Any], expected: di
     assert operations_of(STAGE, now, wanted) == [expected]
 
 
-def test_the_size_of_a_cache_is_never_emptied() -> None:
+def test_cache_size_is_never_unset() -> None:
     now = {"GetStage": {"cacheClusterSize": "0.5"}}
     assert sent(STAGE, now, {"CacheClusterSize": ""}) == []
 
 
-def test_the_role_of_the_account_goes_back_with_a_warning(life: Life) -> None:
+def test_account_role_revert_warns(life: Life) -> None:
     gateway = life.client("apigateway")
 
     def assign(role: str) -> None:
@@ -196,7 +196,7 @@ def test_the_role_of_the_account_goes_back_with_a_warning(life: Life) -> None:
     assert any("other stacks" in text for text in step.warnings)
 
 
-def test_a_role_of_the_account_that_somebody_else_set_stays(life: Life) -> None:
+def test_undeclared_account_role_is_kept(life: Life) -> None:
     life.settings = ScanSettings(undeclared="drift")
     gateway = life.client("apigateway")
     gateway.update_account(patchOperations=[replaced("/cloudwatchRoleArn", ROLE)])
@@ -221,7 +221,7 @@ def test_a_role_of_the_account_that_somebody_else_set_stays(life: Life) -> None:
         ("/name", "x", "Name", replaced("/name", "check")),
     ],
 )
-def test_one_change_of_an_authorizer_is_one_operation(
+def test_authorizer_change_sends_one_patch_operation(
     life: Life, path: str, value: str, expect: str, expected: dict[str, str]
 ) -> None:
     life.settings = ScanSettings(undeclared="drift")
@@ -247,7 +247,7 @@ def test_one_change_of_an_authorizer_is_one_operation(
 AUTHORIZER = a_record("AWS::ApiGateway::Authorizer", "z1", RestApiId="a1")
 
 
-def test_user_pools_are_added_and_taken_away_one_by_one() -> None:
+def test_patches_user_pools_individually() -> None:
     now = {"GetAuthorizer": {"id": "z1", "providerARNs": ["arn:a", "arn:b"]}}
     assert operations_of(AUTHORIZER, now, {"ProviderARNs": ["arn:a", "arn:c"]}) == [
         {"op": "add", "path": "/providerARNs", "value": "arn:c"},
@@ -255,7 +255,7 @@ def test_user_pools_are_added_and_taken_away_one_by_one() -> None:
     ]
 
 
-def test_an_unset_time_to_live_is_the_default() -> None:
+def test_unset_ttl_resets_to_default() -> None:
     now = {"GetAuthorizer": {"id": "z1", "authorizerResultTtlInSeconds": 9}}
     operations = operations_of(AUTHORIZER, now, {"AuthorizerResultTtlInSeconds": ""})
     assert operations == [replaced("/authorizerResultTtlInSeconds", "300")]
@@ -277,7 +277,7 @@ def method(**members: Any) -> dict[str, Any]:
     return {"GetMethod": {"httpMethod": "GET", "methodIntegration": INTEGRATION, **members}}
 
 
-def test_a_method_that_was_opened_by_hand_is_closed_with_its_authorizer() -> None:
+def test_restores_method_authorization_with_authorizer() -> None:
     wanted = {"AuthorizationType": "COGNITO_USER_POOLS", "AuthorizerId": "z1"}
     ((operation, params),) = sent(METHOD, method(authorizationType="NONE"), wanted)
     assert (operation, params["resourceId"]) == ("UpdateMethod", "r1")
@@ -287,7 +287,7 @@ def test_a_method_that_was_opened_by_hand_is_closed_with_its_authorizer() -> Non
     ]
 
 
-def test_an_integration_is_patched_so_that_its_responses_stay() -> None:
+def test_patches_integration_in_place() -> None:
     wanted = {
         **INTEGRATION,
         "uri": f"{URI}-x",
@@ -307,10 +307,10 @@ def test_an_integration_is_patched_so_that_its_responses_stay() -> None:
 @pytest.mark.parametrize(
     "wanted", [{"type": "HTTP"}, {"integrationResponses": {}}, {"uri": None}, {"timeoutInMillis": None}]
 )
-def test_what_a_patch_cannot_change_stops_the_update_before_it_begins(wanted: dict[str, Any]) -> None:
+def test_unpatchable_integration_change_sends_nothing(wanted: dict[str, Any]) -> None:
     integration = {k: v for k, v in {**INTEGRATION, "httpMethod": "GET", **wanted}.items() if v is not None}
     now = method(authorizationType="NONE")
-    assert stopped(METHOD, now, {"Integration": integration}, because="no update of") == []
+    assert stopped(METHOD, now, {"Integration": integration}, because="cannot be updated in place") == []
 
 
 @pytest.mark.parametrize(
@@ -322,13 +322,13 @@ def test_what_a_patch_cannot_change_stops_the_update_before_it_begins(wanted: di
         ("AWS::ApiGateway::Method", "a1|r1|GET", method(), "MethodResponses"),
     ],
 )
-def test_what_cannot_change_is_not_sent(
+def test_immutable_properties_are_not_sent(
     kind: str, physical_id: str, answers: dict[str, Any], member: str
 ) -> None:
     assert sent(a_record(kind, physical_id, RestApiId="a1"), answers, {member: "x"}) == []
 
 
-def test_what_a_method_asks_of_its_callers_is_pushed_back_in_one_patch() -> None:
+def test_reverts_method_request_settings_in_one_patch() -> None:
     now = method(
         authorizationType="NONE",
         apiKeyRequired=False,
@@ -352,7 +352,7 @@ def test_what_a_method_asks_of_its_callers_is_pushed_back_in_one_patch() -> None
     ]
 
 
-def test_the_tags_of_a_stage_go_to_its_arn() -> None:
+def test_tags_stage_by_arn() -> None:
     now = {"GetStage": {"stageName": "prod", "deploymentId": "d1", "tags": {"team": "api", "by": "hand"}}}
     stage = a_record("AWS::ApiGateway::Stage", "prod", RestApiId="a1")
     arn = "arn:aws:apigateway:us-east-1::/restapis/a1/stages/prod"
@@ -362,7 +362,7 @@ def test_the_tags_of_a_stage_go_to_its_arn() -> None:
     ]
 
 
-def test_an_integration_recorded_by_the_template_is_patched_like_a_captured_one() -> None:
+def test_patches_integration_in_template_format() -> None:
     declared = {"Type": "AWS_PROXY", "IntegrationHttpMethod": "POST", "Uri": URI, "TimeoutInMillis": 29000}
     record = a_record("AWS::ApiGateway::Method", "a1|r1|GET", Integration=declared)
     now = method(authorizationType="NONE", methodIntegration={**INTEGRATION, "uri": f"{URI}-hand"})

@@ -1,4 +1,4 @@
-"""HTTP and WebSocket APIs: no route is opened that the record does not open, and removals are spelled out."""
+"""Reverts of HTTP and WebSocket API resources."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def api(life: Life, monkeypatch: pytest.MonkeyPatch) -> Api:
         ),
     ],
 )
-def test_a_change_of_an_api_goes_back_alone(
+def test_api_revert_sends_only_drifted_field(
     api: Api, edited: dict[str, Any], expect: str, member: str
 ) -> None:
     ((operation, params),) = api.goes_round(
@@ -93,7 +93,7 @@ def test_a_change_of_an_api_goes_back_alone(
     assert (operation, set(params)) == ("UpdateApi", {"ApiId", member})
 
 
-def test_cors_that_was_taken_away_comes_back(api: Api) -> None:
+def test_restores_deleted_cors(api: Api) -> None:
     take_away = partial(api.gateway.delete_cors_configuration, ApiId=api.id)
     calls = api.goes_round("Api", take_away, "CorsConfiguration")
     assert [name for name, _ in calls] == ["UpdateApi"]
@@ -108,9 +108,7 @@ def test_cors_that_was_taken_away_comes_back(api: Api) -> None:
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
-    api: Api, edit: Callable[[Any, str], object], written: str
-) -> None:
+def test_sends_only_tag_difference(api: Api, edit: Callable[[Any, str], object], written: str) -> None:
     arn = f"arn:aws:apigateway:{REGION}::/apis/{api.id}"
     calls = api.goes_round("Api", lambda: edit(api.gateway, arn), "Tags")
     assert [(name, params["ResourceArn"]) for name, params in calls] == [(written, arn)]
@@ -119,12 +117,12 @@ def test_of_tags_only_the_difference_is_sent(
 API = a_record("AWS::ApiGatewayV2::Api", "a1")
 
 
-def test_cors_that_was_recorded_empty_is_deleted() -> None:
+def test_empty_baseline_deletes_cors() -> None:
     now = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "CorsConfiguration": CORS}}
     assert sent(API, now, {"CorsConfiguration": {}}) == [("DeleteCorsConfiguration", {"ApiId": "a1"})]
 
 
-def test_texts_that_were_recorded_empty_are_emptied() -> None:
+def test_empty_baseline_clears_strings() -> None:
     now = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "Description": "x", "Version": "2"}}
     requests = sent(API, now, {"Description": "", "Version": ""})
     assert requests == [("UpdateApi", {"ApiId": "a1", "Description": "", "Version": ""})]
@@ -160,14 +158,14 @@ def stage(api: Api) -> Api:
         ),
     ],
 )
-def test_a_change_of_a_stage_goes_back_alone(
+def test_stage_revert_sends_only_drifted_field(
     stage: Api, edited: dict[str, Any], expect: str, expected: dict[str, Any]
 ) -> None:
     calls = stage.goes_round("Stage", lambda: stage.stage.update(edited), expect)
     assert calls == [("UpdateStage", {"ApiId": stage.id, "StageName": "live", **expected})]
 
 
-def test_route_settings_that_are_not_recorded_are_deleted_first(stage: Api) -> None:
+def test_deletes_extra_route_settings_first(stage: Api) -> None:
     settings = {"GET /a": {"ThrottlingBurstLimit": 5}, "GET /b": {"ThrottlingBurstLimit": 1}}
     calls = stage.goes_round(
         "Stage", lambda: stage.stage.update(RouteSettings=settings), "RouteSettings.GET /b"
@@ -179,17 +177,17 @@ STAGE = a_record("AWS::ApiGatewayV2::Stage", "live", ApiId="a1", DeploymentId="d
 AT = {"ApiId": "a1", "StageName": "live"}
 
 
-def test_access_logs_that_were_recorded_empty_are_deleted() -> None:
+def test_empty_baseline_deletes_access_logs() -> None:
     now = {"GetStage": {"StageName": "live", "AccessLogSettings": LOGS}}
     assert sent(STAGE, now, {"AccessLogSettings": {}}) == [("DeleteAccessLogSettings", AT)]
 
 
-def test_a_stage_that_deploys_by_itself_keeps_its_deployment() -> None:
+def test_auto_deploy_stage_keeps_deployment() -> None:
     now = {"GetStage": {"StageName": "live", "AutoDeploy": True, "DeploymentId": "d2"}}
     assert stopped(STAGE, now, {"DeploymentId": "d1"}, because="deploys automatically") == []
 
 
-def test_an_earlier_deployment_comes_back_with_a_warning(life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_deployment_rollback_warns(life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
     api = Api(life, monkeypatch)
     api.stage |= {"AutoDeploy": False, "DeploymentId": "d1"}
     template = {"ApiId": api.id, "StageName": "live", "DeploymentId": "d1"}
@@ -232,7 +230,7 @@ def route(api: Api) -> tuple[Api, str]:
         ({"AuthorizationScopes": ["orders", "all"]}, "AuthorizationScopes"),
     ],
 )
-def test_a_change_of_a_route_goes_back(route: tuple[Api, str], edited: dict[str, Any], expect: str) -> None:
+def test_reverts_route_change(route: tuple[Api, str], edited: dict[str, Any], expect: str) -> None:
     api, name = route
     calls = api.goes_round(
         "Route", lambda: api.gateway.update_route(ApiId=api.id, RouteId=name, **edited), expect
@@ -241,7 +239,7 @@ def test_a_change_of_a_route_goes_back(route: tuple[Api, str], edited: dict[str,
     assert all(params.get("AuthorizationType", "JWT") == "JWT" for _, params in calls)
 
 
-def test_a_route_that_was_opened_by_hand_is_closed(route: tuple[Api, str]) -> None:
+def test_restores_route_authorization(route: tuple[Api, str]) -> None:
     api, name = route
     ((_, params),) = api.goes_round(
         "Route",
@@ -265,18 +263,18 @@ JWT_ROUTE = {
 
 
 @pytest.mark.parametrize("nothing", ["", None])
-def test_a_route_is_never_opened_because_its_record_is_silent(nothing: Any) -> None:
+def test_missing_authorization_type_never_opens_route(nothing: Any) -> None:
     wanted = {"AuthorizationType": nothing, "AuthorizerId": ""}
-    assert stopped(ROUTE, {"GetRoute": JWT_ROUTE}, wanted, because="does not say how") == []
+    assert stopped(ROUTE, {"GetRoute": JWT_ROUTE}, wanted, because="has no authorization type") == []
 
 
 @pytest.mark.parametrize("wanted", [{"Target": "integrations/i1"}, {"RouteKey": "GET /x"}])
-def test_an_update_of_a_route_says_nothing_about_its_authorization(wanted: dict[str, Any]) -> None:
+def test_unrelated_route_update_omits_authorization(wanted: dict[str, Any]) -> None:
     ((_, params),) = sent(ROUTE, {"GetRoute": JWT_ROUTE}, wanted)
     assert not {"AuthorizationType", "AuthorizerId"} & params.keys()
 
 
-def test_a_route_that_was_recorded_open_opens_with_a_warning(route: tuple[Api, str]) -> None:
+def test_removing_route_authorization_warns(route: tuple[Api, str]) -> None:
     api, name = route
     observed = {
         k: v for k, v in api.life.read("Route").items() if k not in ("AuthorizerId", "AuthorizationScopes")
@@ -285,12 +283,12 @@ def test_a_route_that_was_recorded_open_opens_with_a_warning(route: tuple[Api, s
     template = {"ApiId": api.id, "RouteKey": "GET /orders"}
     api.life.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
     (step,) = api.life.plan().resources
-    assert any("everybody can call" in text for text in step.warnings)
+    assert any("anyone can call" in text for text in step.warnings)
     ((_, params),) = sent(ROUTE, {"GetRoute": JWT_ROUTE}, {"AuthorizationType": "NONE"})
     assert params == {"ApiId": "a1", "RouteId": "r1", "AuthorizationType": "NONE"}
 
 
-def test_a_record_without_authorization_is_refused_by_the_plan(route: tuple[Api, str]) -> None:
+def test_plan_refuses_missing_authorization_type(route: tuple[Api, str]) -> None:
     api, name = route
     observed = {**api.life.read("Route"), "AuthorizationType": ""}
     template = {"ApiId": api.id, "RouteKey": "GET /orders"}
@@ -298,7 +296,7 @@ def test_a_record_without_authorization_is_refused_by_the_plan(route: tuple[Api,
     assert [refusal.kind for refusal in api.life.plan().refused] == [Refusal.REFUSED]
 
 
-def test_parameters_and_models_of_a_route_are_taken_away_one_by_one() -> None:
+def test_removes_extra_route_parameters_and_models() -> None:
     now = {
         "GetRoute": {
             **JWT_ROUTE,
@@ -317,7 +315,7 @@ def test_parameters_and_models_of_a_route_are_taken_away_one_by_one() -> None:
     ]
 
 
-def test_an_authorizer_goes_back(api: Api) -> None:
+def test_reverts_authorizer(api: Api) -> None:
     made = api.gateway.create_authorizer(
         ApiId=api.id,
         AuthorizerType="JWT",
@@ -347,7 +345,7 @@ def test_an_authorizer_goes_back(api: Api) -> None:
         ({"Description": "x"}, "Description"),
     ],
 )
-def test_an_integration_goes_back_alone(api: Api, edited: dict[str, Any], expect: str) -> None:
+def test_integration_revert_sends_only_drifted_field(api: Api, edited: dict[str, Any], expect: str) -> None:
     made = api.gateway.create_integration(
         ApiId=api.id,
         IntegrationType="HTTP_PROXY",
@@ -368,7 +366,7 @@ def test_an_integration_goes_back_alone(api: Api, edited: dict[str, Any], expect
 INTEGRATION = a_record("AWS::ApiGatewayV2::Integration", "i1", ApiId="a1")
 
 
-def test_parameters_of_an_integration_that_have_to_go_are_sent_empty() -> None:
+def test_extra_integration_parameters_are_sent_empty() -> None:
     now = {
         "GetIntegration": {
             "IntegrationSubtype": "SQS-SendMessage",
@@ -395,7 +393,7 @@ def test_parameters_of_an_integration_that_have_to_go_are_sent_empty() -> None:
     ]
 
 
-def test_the_tags_of_a_stage_go_to_its_arn() -> None:
+def test_tags_stage_by_arn() -> None:
     now = {"GetStage": {"StageName": "live", "Tags": {"team": "api"}}}
     arn = "arn:aws:apigateway:us-east-1::/apis/a1/stages/live"
     assert sent(STAGE, now, {"Tags": {"team": "web"}}) == [

@@ -1,4 +1,4 @@
-"""GraphQL APIs: an update is sent whole, because it resets what it does not get."""
+"""Reverts of AppSync APIs and schemas."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def api(**members: Any) -> dict[str, Any]:
     }
 
 
-def test_what_did_not_drift_goes_along_as_it_is() -> None:
+def test_resends_undrifted_fields() -> None:
     ((name, params),) = sent(API, api(), {"Name": "shop", "XrayEnabled": False})
     assert (name, params) == (
         "UpdateGraphqlApi",
@@ -40,25 +40,25 @@ def test_what_did_not_drift_goes_along_as_it_is() -> None:
     )
 
 
-def test_environment_variables_have_a_request_of_their_own() -> None:
+def test_environment_variables_use_separate_request() -> None:
     assert sent(API, api(), {"EnvironmentVariables": {"STAGE": "prod"}}) == [
         ("PutGraphqlApiEnvironmentVariables", {"apiId": "a1b2", "environmentVariables": {"STAGE": "prod"}})
     ]
 
 
-def test_of_tags_only_the_difference_is_sent() -> None:
+def test_sends_only_tag_difference() -> None:
     assert sent(API, api(tags={"by": "hand"}), {"Tags": [{"Key": "team", "Value": "shop"}]}) == [
         ("UntagResource", {"resourceArn": ARN, "tagKeys": ["by"]}),
         ("TagResource", {"resourceArn": ARN, "tags": {"team": "shop"}}),
     ]
 
 
-def test_a_block_that_was_never_configured_is_left_out() -> None:
+def test_omits_unconfigured_block() -> None:
     ((_, params),) = sent(API, api(logConfig={}), {"Name": "shop"})
     assert "logConfig" not in params
 
 
-def test_a_log_that_came_up_goes_by_being_left_out() -> None:
+def test_removes_undeclared_log_config_by_omission() -> None:
     ((_, params),) = sent(API, api(), {"LogConfig": {}})
     assert "logConfig" not in params
 
@@ -74,11 +74,11 @@ def schema(status: str) -> dict[str, Any]:
     }
 
 
-def test_a_schema_is_put_back_as_it_was_written_down() -> None:
+def test_uploads_baseline_schema_verbatim() -> None:
     (request,) = sent(SCHEMA, schema("SUCCESS"), {"Definition": DEFINITION})
     assert request == ("StartSchemaCreation", {"apiId": "a1b2", "definition": DEFINITION.encode()})
 
 
-def test_a_schema_that_appsync_refuses_is_no_revert() -> None:
+def test_rejected_schema_fails_revert() -> None:
     wanted = {"Definition": DEFINITION}
-    assert stopped(SCHEMA, schema("FAILED"), wanted, because="refuses the schema: Unknown type: Item")
+    assert stopped(SCHEMA, schema("FAILED"), wanted, because="rejected the schema: Unknown type: Item")

@@ -1,4 +1,4 @@
-"""Groups of instances: a capacity goes back alone or not at all, and what scales the group stays."""
+"""Reverts of Auto Scaling groups."""
 
 from __future__ import annotations
 
@@ -68,12 +68,12 @@ def group(life: Life) -> Group:
         ({"NewInstancesProtectedFromScaleIn": True}, {"NewInstancesProtectedFromScaleIn": False}),
     ],
 )
-def test_only_what_drifted_goes_back(group: Group, members: dict[str, Any], back: dict[str, Any]) -> None:
+def test_sends_only_drifted_fields(group: Group, members: dict[str, Any], back: dict[str, Any]) -> None:
     calls = group.life.goes_round("Web", lambda: group.edit(**members), expect=list(members))
     assert calls == [("UpdateAutoScalingGroup", {**NAMED, **back})]
 
 
-def test_a_capacity_goes_back_alone_where_nothing_scales_it(group: Group) -> None:
+def test_reverts_unscaled_capacity(group: Group) -> None:
     calls = group.life.goes_round(
         "Web",
         lambda: group.client.set_desired_capacity(**NAMED, DesiredCapacity=3),
@@ -82,7 +82,7 @@ def test_a_capacity_goes_back_alone_where_nothing_scales_it(group: Group) -> Non
     assert calls == [("UpdateAutoScalingGroup", {**NAMED, "DesiredCapacity": 1})]
 
 
-def test_fewer_instances_are_warned_of(group: Group) -> None:
+def test_capacity_decrease_warns(group: Group) -> None:
     group.client.set_desired_capacity(**NAMED, DesiredCapacity=3)
     (step,) = group.life.plan().resources
     assert "instances are terminated" in " ".join(step.warnings)
@@ -101,7 +101,7 @@ def by_schedule(client: Any) -> None:
 
 
 @pytest.mark.parametrize("scale", [by_policy, by_schedule])
-def test_a_capacity_that_something_scales_is_never_sent(group: Group, scale: Callable[[Any], None]) -> None:
+def test_scaled_capacity_is_never_sent(group: Group, scale: Callable[[Any], None]) -> None:
     scale(group.client)
     group.client.set_desired_capacity(**NAMED, DesiredCapacity=3)
     group.life.forget_calls()
@@ -113,7 +113,7 @@ def test_a_capacity_that_something_scales_is_never_sent(group: Group, scale: Cal
     assert group.life.calls == []
 
 
-def test_only_the_difference_of_tags_is_sent_and_no_capacity(group: Group) -> None:
+def test_sends_only_tag_difference(group: Group) -> None:
     def edit() -> None:
         other = [
             {"Key": "Stage", "Value": "test", "PropagateAtLaunch": True},
@@ -129,7 +129,7 @@ def test_only_the_difference_of_tags_is_sent_and_no_capacity(group: Group) -> No
     ]
 
 
-def test_a_tag_that_new_instances_no_longer_get_gets_to_them_again(group: Group) -> None:
+def test_restores_propagate_at_launch(group: Group) -> None:
     def edit() -> None:
         group.client.create_or_update_tags(Tags=on_group([{**TAGS[0], "PropagateAtLaunch": False}]))
 
@@ -137,7 +137,7 @@ def test_a_tag_that_new_instances_no_longer_get_gets_to_them_again(group: Group)
     assert calls == [("CreateOrUpdateTags", {"Tags": on_group(TAGS[:1])})]
 
 
-def test_the_tag_of_managed_scaling_stays(group: Group) -> None:
+def test_keeps_ecs_managed_tag(group: Group) -> None:
     """ECS finds the groups that it scales by this tag."""
     managed = {"Key": "AmazonECSManaged", "Value": "", "PropagateAtLaunch": True}
     other = {"Key": "Owner", "Value": "me", "PropagateAtLaunch": True}
@@ -147,7 +147,7 @@ def test_the_tag_of_managed_scaling_stays(group: Group) -> None:
     assert group.life.calls == [("DeleteTags", {"Tags": on_group([{"Key": "Owner"}])})]
 
 
-def test_metrics_are_switched_by_their_difference(group: Group) -> None:
+def test_sends_only_metrics_difference(group: Group) -> None:
     def edit() -> None:
         group.client.enable_metrics_collection(**NAMED, Granularity="1Minute", Metrics=["GroupMinSize"])
 
@@ -188,7 +188,7 @@ HOOK_EDITS: dict[str, tuple[Callable[[Any], object], list[str]]] = {
 
 
 @pytest.mark.parametrize("kind", HOOK_EDITS)
-def test_hooks_are_put_and_deleted_by_their_difference(group: Group, kind: str) -> None:
+def test_sends_only_hook_difference(group: Group, kind: str) -> None:
     group.client.put_lifecycle_hook(**NAMED, **hook(300))
     template = {"Tags": TAGS, "LifecycleHookSpecificationList": [hook(300)]}
     group.life.record("Web", TYPE, "web", template)
@@ -200,7 +200,6 @@ def test_hooks_are_put_and_deleted_by_their_difference(group: Group, kind: str) 
 
 
 def live(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A group that answers with these members."""
     return a_record(TYPE, "web"), {"DescribeAutoScalingGroups": {"AutoScalingGroups": [{**NAMED, **members}]}}
 
 
@@ -233,7 +232,7 @@ def test_notifications_are_put_and_deleted_by_topic() -> None:
     ]
 
 
-def test_subnets_are_sent_as_the_api_takes_them_and_zones_follow() -> None:
+def test_sends_joined_subnets_without_zones() -> None:
     record, answers = live(VPCZoneIdentifier="subnet-9", AvailabilityZones=["us-east-1c"])
     wanted = {
         "VPCZoneIdentifier": ["subnet-1", "subnet-2"],
@@ -248,14 +247,14 @@ TEMPLATE = {"LaunchTemplateId": "lt-1", "LaunchTemplateName": "web", "Version": 
 BY_ID = {"LaunchTemplateId": "lt-1", "Version": "1"}
 
 
-def test_a_launch_template_goes_by_its_id_alone() -> None:
+def test_sends_launch_template_id_without_name() -> None:
     record, answers = live(LaunchTemplate=TEMPLATE | {"Version": "2"})
     assert sent(record, answers, {"LaunchTemplate": TEMPLATE}) == [
         ("UpdateAutoScalingGroup", {**NAMED, "LaunchTemplate": BY_ID})
     ]
 
 
-def test_a_launch_template_takes_the_place_of_a_mixed_policy() -> None:
+def test_launch_template_replaces_mixed_policy() -> None:
     mixed = {"LaunchTemplate": {"LaunchTemplateSpecification": TEMPLATE}}
     record, answers = live(MixedInstancesPolicy=mixed)
     assert sent(record, answers, {"LaunchTemplate": TEMPLATE, "MixedInstancesPolicy": {}}) == [
@@ -263,13 +262,13 @@ def test_a_launch_template_takes_the_place_of_a_mixed_policy() -> None:
     ]
 
 
-def test_a_group_is_never_left_without_a_template() -> None:
+def test_refuses_to_remove_only_launch_template() -> None:
     record, answers = live(LaunchTemplate=TEMPLATE)
-    with pytest.raises(UpdateFailed, match="launched from"):
+    with pytest.raises(UpdateFailed, match="no launch template"):
         sent(record, answers, {"LaunchTemplate": {}, "MaxSize": 3})
 
 
-def test_what_was_not_set_gets_the_value_for_none() -> None:
+def test_unset_properties_send_reset_values() -> None:
     record, answers = live(MaxInstanceLifetime=86400, DefaultInstanceWarmup=60)
     wanted: dict[str, Any] = {
         "Cooldown": "",

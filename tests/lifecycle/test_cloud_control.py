@@ -1,4 +1,4 @@
-"""Types that their service reads and Cloud Control updates: only what drifted is touched there."""
+"""Cloud Control reverts of types that are read through their service API."""
 
 from __future__ import annotations
 
@@ -31,7 +31,6 @@ DONE = {"ProgressEvent": {"OperationStatus": "SUCCESS", "RequestToken": "t"}}
 
 
 def shown(**properties: Any) -> dict[str, Any]:
-    """What Cloud Control shows of a resource."""
     return {"ResourceDescription": {"Properties": json.dumps(properties)}}
 
 
@@ -52,12 +51,12 @@ def patch(requests: Requests) -> list[dict[str, Any]]:
     return found
 
 
-def test_it_is_asked_for_by_the_primary_identifier_which_need_not_be_the_physical_id() -> None:
+def test_uses_primary_identifier_instead_of_physical_id() -> None:
     ((_, params),) = sent(SOURCE, answers(shown(Description="edited")), {"Description": "orders"})
     assert (params["TypeName"], params["Identifier"]) == ("AWS::AppSync::DataSource", SOURCE_ARN)
 
 
-def test_an_identifier_of_several_parts_is_joined_in_the_order_of_the_schema() -> None:
+def test_joins_composite_identifier_in_schema_order() -> None:
     record = a_record("AWS::Glue::Table", "sales|orders", DatabaseName="sales")
     table = {"Name": "orders", "DatabaseName": "sales", "CatalogId": "123456789012", "Description": "edited"}
     now = {"GetTable": {"Table": table}, "UpdateResource": DONE}
@@ -66,7 +65,7 @@ def test_an_identifier_of_several_parts_is_joined_in_the_order_of_the_schema() -
     assert params["Identifier"] == "123456789012|sales|orders"
 
 
-def test_what_cloud_control_shows_beside_what_drifted_stays() -> None:
+def test_patch_preserves_undrifted_fields() -> None:
     stored = shown(
         Description="x", HttpConfig={"Endpoint": "https://edited.example", "Unheard": True}, Type="HTTP"
     )
@@ -77,16 +76,16 @@ def test_what_cloud_control_shows_beside_what_drifted_stays() -> None:
     ]
 
 
-def test_what_is_gone_there_already_is_not_removed_again() -> None:
+def test_skips_removal_of_missing_field() -> None:
     assert sent(SOURCE, answers(shown(Description="edited")), {"HttpConfig": ABSENT}) == []
 
 
-def test_a_member_of_something_that_is_not_shown_is_not_guessed_at() -> None:
-    with pytest.raises(UpdateFailed, match="shows nothing at HttpConfig"):
+def test_missing_parent_object_fails() -> None:
+    with pytest.raises(UpdateFailed, match="cannot patch HttpConfig"):
         sent(SOURCE, answers(shown(Name="orders")), {"HttpConfig": {"Endpoint": "https://orders.example"}})
 
 
-def test_tags_that_aws_wrote_stay_in_a_list_that_is_replaced() -> None:
+def test_replaced_tag_list_keeps_aws_tags() -> None:
     system = {"Key": "aws:cloudformation:stack-name", "Value": "x"}
     mine = {"Key": "team", "Value": "shop"}
     stored = shown(Tags=[system, {"Key": "team", "Value": "other"}])
@@ -98,14 +97,14 @@ def test_tags_that_aws_wrote_stay_in_a_list_that_is_replaced() -> None:
 @pytest.mark.parametrize(
     "code", ["ResourceNotFoundException", "AccessDeniedException", "GeneralServiceException"]
 )
-def test_a_look_that_fails_writes_nothing(code: str) -> None:
+def test_failed_read_writes_nothing(code: str) -> None:
     requests: Requests = []
     with pytest.raises(Exception, match=code):
         requests = sent(SOURCE, answers(failure(code, "GetResource")), {"Description": "orders"})
     assert requests == []
 
 
-def test_a_type_that_cannot_be_provisioned_there_is_not_supported() -> None:
+def test_unsupported_action_raises_not_supported() -> None:
     now = answers(
         shown(Name="edited"), UpdateResource=failure("UnsupportedActionException", "UpdateResource")
     )
@@ -113,7 +112,7 @@ def test_a_type_that_cannot_be_provisioned_there_is_not_supported() -> None:
         sent(SOURCE, now, {"Description": "orders"})
 
 
-def test_an_input_that_no_read_returns_is_not_lost_to_an_update() -> None:
+def test_refuses_update_that_loses_write_only_input() -> None:
     record = a_record(
         "AWS::Glue::Connection",
         "db",
@@ -124,11 +123,11 @@ def test_an_input_that_no_read_returns_is_not_lost_to_an_update() -> None:
         },
     )
     now = {"GetConnection": {"Connection": {"Name": "db", "Description": "edited"}}, "UpdateResource": DONE}
-    with pytest.raises(UpdateNotSupported, match="would not keep ConnectionInput"):
+    with pytest.raises(UpdateNotSupported, match="would lose ConnectionInput"):
         sent(record, now, {"ConnectionInput": {"Name": "db", "Description": "orders"}})
 
 
-def test_a_resource_that_nothing_names_there_is_not_supported() -> None:
+def test_unknown_identifier_raises_not_supported() -> None:
     record = a_record("AWS::Glue::Table", "sales|orders")
     now = {"GetTable": {"Table": {"Name": "orders"}}, "UpdateResource": DONE}
     with pytest.raises(UpdateNotSupported, match="CatalogId"):
@@ -136,7 +135,7 @@ def test_a_resource_that_nothing_names_there_is_not_supported() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(spec.name for spec in all_types() if PATCHED in spec.writes))
-def test_every_type_that_goes_this_way_has_an_identifier_and_something_to_update(name: str) -> None:
+def test_type_has_identifier_and_mutable_properties(name: str) -> None:
     schema = schema_of(name)
     assert schema is not None
     fixed = {path[0] for path in (*schema.create_only, *schema.read_only) if len(path) == 1}

@@ -1,4 +1,4 @@
-"""Distributions: an update replaces everything, so it starts from the document of this moment."""
+"""Reverts of CloudFront distributions and origin access resources."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def listed(*items: Any) -> dict[str, Any]:
 
 
 def config() -> dict[str, Any]:
-    """A distribution as the API spells it."""
+    """Build a distribution configuration in API format."""
     return {
         "CallerReference": "once",
         "Comment": "shop",
@@ -106,7 +106,7 @@ EDITS: dict[str, tuple[Callable[[], dict[str, Any]], str]] = {
 
 
 @pytest.mark.parametrize("kind", EDITS)
-def test_an_edit_goes_back_with_the_version_that_was_read(distribution: Distribution, kind: str) -> None:
+def test_revert_sends_current_etag(distribution: Distribution, kind: str) -> None:
     members, path = EDITS[kind]
     calls = distribution.life.goes_round("Cdn", lambda: distribution.edit(**members()), expect=[path])
     ((operation, request),) = calls
@@ -115,7 +115,7 @@ def test_an_edit_goes_back_with_the_version_that_was_read(distribution: Distribu
     assert request["DistributionConfig"]["CallerReference"] == "once"
 
 
-def test_only_the_difference_of_tags_is_sent(distribution: Distribution) -> None:
+def test_sends_only_tag_difference(distribution: Distribution) -> None:
     def edit() -> None:
         tags = {"Items": [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]}
         distribution.cloudfront.tag_resource(Resource=distribution.arn, Tags=tags)
@@ -144,7 +144,7 @@ def answers(live: dict[str, Any]) -> dict[str, Any]:
 
 
 def update(live: dict[str, Any], wanted: dict[str, Any]) -> dict[str, Any]:
-    """The configuration that is sent for a template with these members, in CloudFormation's spelling."""
+    """Return the configuration sent to revert to the given template fields."""
     spec = find("AWS::CloudFront::Distribution")
     assert spec is not None
     source = spec.properties["DistributionConfig"]
@@ -156,22 +156,21 @@ def update(live: dict[str, Any], wanted: dict[str, Any]) -> dict[str, Any]:
     return found
 
 
-def test_members_that_nobody_here_knows_are_kept() -> None:
-    """CloudFront gets new members over time, and leaving one out resets it."""
+def test_preserves_unknown_fields() -> None:
+    """CloudFront adds fields over time, and omitting one resets it."""
     live = config() | {"HttpVersion": "http1.1", "AnycastIpListId": "aip-1"}
     made = update(live, {"HttpVersion": "http2"})
     assert made["AnycastIpListId"] == "aip-1"
     assert made["HttpVersion"] == "http2"
 
 
-def test_a_template_alone_is_filled_in_from_what_is_there() -> None:
-    """A template is silent on members that the API requires."""
+def test_fills_required_fields_from_live_config() -> None:
     wanted = {"Origins": [{"Id": "site", "DomainName": "site.s3.amazonaws.com", "OriginPath": "/new"}]}
     (origin,) = update(config(), wanted)["Origins"]["Items"]
     assert origin == config()["Origins"]["Items"][0] | {"OriginPath": "/new"}
 
 
-def test_every_member_is_spelled_as_the_api_spells_it() -> None:
+def test_converts_fields_to_api_format() -> None:
     wanted = {
         "IPV6Enabled": False,
         "ViewerCertificate": {
@@ -202,14 +201,14 @@ def test_every_member_is_spelled_as_the_api_spells_it() -> None:
     assert behavior["TrustedKeyGroups"] == {"Enabled": True, **listed("group-1")}
 
 
-def test_a_web_acl_is_never_taken_away(distribution: Distribution) -> None:
+def test_refuses_to_remove_web_acl(distribution: Distribution) -> None:
     distribution.edit(WebACLId="arn:aws:wafv2:us-east-1:123456789012:global/webacl/firewall/1")
     (refused,) = distribution.life.plan().refused
     assert refused.kind is Refusal.REFUSED
     assert "firewall policy" in refused.reason
 
 
-def test_the_comment_of_an_identity_goes_back() -> None:
+def test_reverts_identity_comment() -> None:
     member = "CloudFrontOriginAccessIdentityConfig"
     made = {"CallerReference": "once", "Comment": "mine"}
     record = a_record("AWS::CloudFront::CloudFrontOriginAccessIdentity", "E1")
@@ -218,7 +217,7 @@ def test_the_comment_of_an_identity_goes_back() -> None:
     assert requests == [("UpdateCloudFrontOriginAccessIdentity", {"Id": "E1", "IfMatch": "V1", member: made})]
 
 
-def test_an_access_control_goes_back_whole(life: Life) -> None:
+def test_access_control_revert_sends_full_config(life: Life) -> None:
     cloudfront = life.client("cloudfront")
     member = "OriginAccessControlConfig"
     made = {

@@ -1,4 +1,4 @@
-"""What brings a trail back to what was recorded."""
+"""Reverts of CloudTrail trails."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ def trail(logging: bool = True, selectors: Any = None, **members: Any) -> dict[s
     }
 
 
-def test_a_trail_that_was_switched_off_records_again() -> None:
+def test_restarts_stopped_trail() -> None:
     assert sent(TRAIL, trail(logging=False), {"IsLogging": True}) == [("StartLogging", {"Name": "audit"})]
 
 
-def test_only_what_drifted_is_sent() -> None:
+def test_sends_only_drifted_fields() -> None:
     wanted = {"EnableLogFileValidation": True, "KMSKeyId": "arn:key"}
     assert sent(TRAIL, trail(), wanted) == [
         ("UpdateTrail", {"Name": "audit", "EnableLogFileValidation": True, "KmsKeyId": "arn:key"})
     ]
 
 
-def test_a_log_group_goes_together_with_its_role() -> None:
+def test_sends_log_group_with_role() -> None:
     now = trail(CloudWatchLogsLogGroupArn="arn:theirs", CloudWatchLogsRoleArn="arn:role")
     ((operation, params),) = sent(TRAIL, now, {"CloudWatchLogsLogGroupArn": "arn:ours"})
     assert (operation, params) == (
@@ -39,7 +39,7 @@ def test_a_log_group_goes_together_with_its_role() -> None:
     )
 
 
-def test_selectors_that_were_narrowed_are_put_back() -> None:
+def test_restores_narrowed_selectors() -> None:
     now = trail(selectors={"EventSelectors": [{"ReadWriteType": "WriteOnly"}]})
     wanted = [{"ReadWriteType": "All"}]
     assert sent(TRAIL, now, {"EventSelectors": wanted}) == [
@@ -47,11 +47,11 @@ def test_selectors_that_were_narrowed_are_put_back() -> None:
     ]
 
 
-def test_selectors_that_nobody_recorded_are_not_guessed() -> None:
+def test_empty_baseline_sends_no_selectors() -> None:
     assert sent(TRAIL, trail(), {"EventSelectors": []}) == []
 
 
-def test_tags_go_by_key() -> None:
+def test_sends_only_tag_difference() -> None:
     assert sent(TRAIL, trail(), {"Tags": [{"Key": "team", "Value": "web"}]}) == [
         ("RemoveTags", {"ResourceId": ARN, "TagsList": [{"Key": "by"}]}),
         ("AddTags", {"ResourceId": ARN, "TagsList": [{"Key": "team", "Value": "web"}]}),

@@ -1,4 +1,4 @@
-"""Alarms: put whole, and one that was muted stays muted."""
+"""Reverts of CloudWatch alarms."""
 
 from __future__ import annotations
 
@@ -79,26 +79,24 @@ def alarm(life: Life) -> Alarm:
         ({"TreatMissingData": ""}, "TreatMissingData"),
     ],
 )
-def test_a_change_goes_back_in_a_request_that_holds_the_whole_alarm(
-    alarm: Alarm, edited: dict[str, Any], expect: str
-) -> None:
+def test_revert_puts_whole_alarm(alarm: Alarm, edited: dict[str, Any], expect: str) -> None:
     ((operation, params),) = alarm.goes_round(lambda: alarm.put(**edited), expect)
     assert operation == "PutMetricAlarm"
     assert params == MEMBERS
 
 
-def test_an_alarm_that_was_muted_stays_muted(life: Life) -> None:
+def test_disabled_actions_stay_disabled(life: Life) -> None:
     alarm = Alarm(life, ActionsEnabled=False)
     ((_, params),) = alarm.goes_round(lambda: alarm.put(Threshold=5.0), "Threshold")
     assert params["ActionsEnabled"] is False
 
 
-def test_a_muted_alarm_that_will_notify_again_is_warned_of(alarm: Alarm) -> None:
+def test_enabling_actions_warns(alarm: Alarm) -> None:
     ((_, params),) = alarm.goes_round(lambda: alarm.put(ActionsEnabled=False), "ActionsEnabled")
     assert params["ActionsEnabled"] is True
     alarm.put(ActionsEnabled=False)
     (step,) = alarm.life.plan().resources
-    assert any("notifies again" in text for text in step.warnings)
+    assert any("actions are enabled again" in text for text in step.warnings)
 
 
 @pytest.mark.parametrize(
@@ -116,9 +114,7 @@ def test_a_muted_alarm_that_will_notify_again_is_warned_of(alarm: Alarm) -> None
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
-    alarm: Alarm, edit: Callable[[Alarm], object], written: str
-) -> None:
+def test_sends_only_tag_difference(alarm: Alarm, edit: Callable[[Alarm], object], written: str) -> None:
     assert [name for name, _ in alarm.goes_round(lambda: edit(alarm), "Tags")] == [written]
 
 
@@ -136,13 +132,13 @@ def test_an_expression_excludes_a_metric() -> None:
     assert params == {**REST, "Metrics": METRICS}
 
 
-def test_a_recorded_metric_excludes_an_expression_that_was_not_recorded() -> None:
+def test_baseline_metric_replaces_live_expression() -> None:
     now = described(**REST, Metrics=METRICS, ThresholdMetricId="m1")
     ((_, params),) = sent(RECORD, now, ONE_METRIC)
     assert params == MEMBERS
 
 
-def test_a_percentile_that_was_set_by_hand_gives_way_to_the_recorded_statistic() -> None:
+def test_baseline_statistic_replaces_live_percentile() -> None:
     now = described(**{**MEMBERS, "Statistic": None, "ExtendedStatistic": "p99"})
     ((_, params),) = sent(RECORD, now, {"Statistic": "Sum"})
     assert params == MEMBERS
@@ -153,7 +149,7 @@ def test_a_recorded_percentile_excludes_a_statistic() -> None:
     assert params == {**{k: v for k, v in MEMBERS.items() if k != "Statistic"}, "ExtendedStatistic": "p99"}
 
 
-def test_what_is_read_of_an_alarm_and_can_be_put_is_sent_as_it_is() -> None:
+def test_resends_every_readable_field() -> None:
     put = operation_model("cloudwatch", "PutMetricAlarm").input_shape
     read = operation_model("cloudwatch", "DescribeAlarms").output_shape.members["MetricAlarms"].member
     written = written_by(ALARM, ALARM.writes[0])
@@ -162,7 +158,7 @@ def test_what_is_read_of_an_alarm_and_can_be_put_is_sent_as_it_is() -> None:
     assert params == {**MEMBERS, "Threshold": 2, "EvaluationInterval": 60}
 
 
-def test_an_alarm_of_a_scaling_policy_is_left_to_it() -> None:
+def test_refuses_target_tracking_alarm() -> None:
     name = "TargetTracking-service/shop-AlarmHigh-1"
     with pytest.raises(UpdateFailed, match="target tracking"):
         sent(a_record("AWS::CloudWatch::Alarm", name), described(**MEMBERS), {"Threshold": 2})

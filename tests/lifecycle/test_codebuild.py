@@ -1,4 +1,4 @@
-"""Build projects: an update names what drifted, and what CodeBuild would take away otherwise."""
+"""Reverts of CodeBuild projects."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ HOOKED = {"Webhook": True, "FilterGroups": [[{"Type": "EVENT", "Pattern": "PULL_
 
 
 def pushed(wanted: dict[str, Any], declared: dict[str, Any] | None = None, **live: Any) -> Requests:
-    """The requests for a project that AWS answers with these members."""
     project = {"name": "shop", "arn": ARN, "tags": [*TAGS, {"key": "aws:x", "value": "y"}], **live}
     record = a_record("AWS::CodeBuild::Project", "shop", **(declared or {}))
     return sent(record, {"BatchGetProjects": {"projects": [project]}}, wanted)
@@ -56,17 +55,15 @@ def pushed(wanted: dict[str, Any], declared: dict[str, Any] | None = None, **liv
         ),
     ],
 )
-def test_an_update_names_what_drifted_and_the_tags_which_it_would_take_away(
-    wanted: dict[str, Any], members: dict[str, Any]
-) -> None:
+def test_sends_drifted_fields_and_live_tags(wanted: dict[str, Any], members: dict[str, Any]) -> None:
     assert pushed(wanted) == [("UpdateProject", {"name": "shop", "tags": TAGS, **members})]
 
 
-def test_tags_that_came_up_go() -> None:
+def test_removes_undeclared_tags() -> None:
     assert pushed({"Tags": []}) == [("UpdateProject", {"name": "shop", "tags": []})]
 
 
-def test_a_source_that_goes_back_keeps_how_codebuild_signs_in() -> None:
+def test_source_revert_keeps_auth() -> None:
     live = {"type": "GITHUB", "location": "https://github.com/else/where", "auth": CONNECTION}
     wanted = {"Source": {"Type": "GITHUB", "Location": "https://github.com/our/shop"}}
     assert member(pushed(wanted, source=live), "UpdateProject", "source") == {
@@ -76,14 +73,14 @@ def test_a_source_that_goes_back_keeps_how_codebuild_signs_in() -> None:
     }
 
 
-def test_a_source_of_another_kind_is_not_signed_in_to_like_the_one_before() -> None:
+def test_source_type_change_drops_live_auth() -> None:
     live = {"type": "GITHUB", "location": "https://github.com/else/where", "auth": CONNECTION}
     wanted = {"Source": {"Type": "S3", "Location": "code/shop.zip"}}
     found = member(pushed(wanted, source=live), "UpdateProject", "source")
     assert found == {"type": "S3", "location": "code/shop.zip"}
 
 
-def test_how_to_sign_in_is_taken_from_the_template_for_each_source() -> None:
+def test_secondary_source_auth_comes_from_template() -> None:
     auth = {"Type": "SECRETS_MANAGER", "Resource": "arn:aws:secretsmanager:us-east-1:123456789012:secret:s"}
     first = {"Type": "GITHUB", "SourceIdentifier": "first"}
     second = {"Type": "GITHUB", "SourceIdentifier": "second"}
@@ -102,23 +99,23 @@ def test_how_to_sign_in_is_taken_from_the_template_for_each_source() -> None:
     ]
 
 
-def test_a_pipelines_source_and_artifacts_are_one_request() -> None:
+def test_sends_source_and_artifacts_together() -> None:
     ((_, request),) = pushed({"Source": {"Type": "CODEPIPELINE"}, "Artifacts": {"Type": "CODEPIPELINE"}})
     assert (request["source"], request["artifacts"]) == ({"type": "CODEPIPELINE"}, {"type": "CODEPIPELINE"})
 
 
 @pytest.mark.parametrize("name", ["Artifacts", "EncryptionKey", "Environment", "ServiceRole", "Source"])
-def test_what_no_project_can_be_without_is_not_taken_away(name: str) -> None:
+def test_required_properties_cannot_be_unset(name: str) -> None:
     assert "no way to unset it" in unwritable(PROJECT, name, {})
 
 
-def test_who_may_read_the_builds_has_a_request_of_its_own() -> None:
+def test_visibility_uses_separate_request() -> None:
     found = pushed({"Visibility": "PRIVATE"}, projectVisibility="PUBLIC_READ", resourceAccessRole="reads")
     request = {"projectArn": ARN, "projectVisibility": "PRIVATE", "resourceAccessRole": "reads"}
     assert found == [("UpdateProjectVisibility", request)]
 
 
-def test_a_webhook_is_made_anew_changed_or_deleted() -> None:
+def test_creates_updates_or_deletes_webhook() -> None:
     named = {"projectName": "shop"}
     groups = [[{"type": "EVENT", "pattern": "PULL_REQUEST_CREATED"}]]
     assert pushed({"Triggers": HOOKED}) == [("CreateWebhook", {**named, "filterGroups": groups})]
@@ -128,7 +125,7 @@ def test_a_webhook_is_made_anew_changed_or_deleted() -> None:
     assert pushed({"Triggers": ABSENT}, webhook=WEBHOOK) == [("DeleteWebhook", named)]
 
 
-def test_a_webhook_of_another_scope_is_refused_but_not_its_removal() -> None:
+def test_refuses_webhook_scope_change_but_allows_removal() -> None:
     refuse = PROJECT.properties["Triggers"].refuse
     ours, theirs = ({"Webhook": True, "ScopeConfiguration": {"Name": name}} for name in ("ours", "theirs"))
     assert isinstance(refuse, Caution)

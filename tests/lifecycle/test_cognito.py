@@ -1,4 +1,4 @@
-"""User pools: what an update would reset is sent as it is, and what cannot change stops it before."""
+"""Reverts of Cognito user pools."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ MEMBERS: dict[str, Any] = {
 
 
 def _with_days(params: dict[str, Any], answer: dict[str, Any]) -> dict[str, Any]:
-    """Cognito answers the validity of temporary passwords a second time, where it used to be set."""
+    """Repeat the temporary password validity in its legacy field, as Cognito does."""
     pool = answer["UserPool"]
     days = pool["Policies"]["PasswordPolicy"]["TemporaryPasswordValidityDays"]
     users = {**pool["AdminCreateUserConfig"], "UnusedAccountValidityDays": days}
@@ -91,9 +91,7 @@ def pool(life: Life, monkeypatch: pytest.MonkeyPatch) -> Pool:
         ({"EmailVerificationSubject": "by hand"}, "EmailVerificationSubject"),
     ],
 )
-def test_one_change_goes_back_and_nothing_else_is_reset(
-    pool: Pool, edited: dict[str, Any], expect: str
-) -> None:
+def test_revert_resets_nothing_else(pool: Pool, edited: dict[str, Any], expect: str) -> None:
     ((operation, params),) = pool.goes_round(lambda: pool.update(**edited), expect)
     assert operation == "UpdateUserPool"
     assert params["LambdaConfig"] == MEMBERS["LambdaConfig"]
@@ -111,13 +109,13 @@ def test_one_change_goes_back_and_nothing_else_is_reset(
     ],
     ids=["added", "changed", "removed"],
 )
-def test_tags_go_back_by_tag_calls_alone(
+def test_tag_drift_sends_only_tag_calls(
     pool: Pool, edit: Callable[[dict[str, str]], object], drifted: str, written: str
 ) -> None:
     assert [name for name, _ in pool.goes_round(lambda: edit(pool.tags), drifted)] == [written]
 
 
-def test_a_schema_that_drifted_is_refused_and_the_rest_goes_back(pool: Pool) -> None:
+def test_refuses_schema_drift_and_reverts_the_rest(pool: Pool) -> None:
     pool.cognito.add_custom_attributes(
         UserPoolId=pool.id, CustomAttributes=[{"Name": "plan", "AttributeDataType": "String"}]
     )
@@ -129,11 +127,11 @@ def test_a_schema_that_drifted_is_refused_and_the_rest_goes_back(pool: Pool) -> 
     assert pool.life.drift() == {"Pool": ["Schema"]}
 
 
-def test_the_loss_of_deletion_protection_is_warned_of(pool: Pool) -> None:
+def test_disabling_deletion_protection_warns(pool: Pool) -> None:
     observed = {**pool.life.read("Pool"), "DeletionProtection": "INACTIVE"}
     pool.life.record("Pool", "AWS::Cognito::UserPool", pool.id, observedProperties=observed)
     (step,) = pool.life.plan().resources
-    assert any("can be deleted again" in text for text in step.warnings)
+    assert any("deletion protection is disabled" in text for text in step.warnings)
 
 
 RECORD = a_record("AWS::Cognito::UserPool", "us-east-1_1")
@@ -147,18 +145,18 @@ def described(mfa: dict[str, Any] | None = None, **members: Any) -> dict[str, An
     }
 
 
-def test_all_that_an_update_knows_is_repeated() -> None:
+def test_resends_every_update_field() -> None:
     known = set(operation_model("cognito-idp", "UpdateUserPool").input_shape.members)
     apart = {"UserPoolId", "PoolName", "UserPoolTags"}
     assert {*written_by(USER_POOL, _POOL), *_KEPT} - {"UserPoolName"} == known - apart
 
 
-def test_multi_factor_authentication_is_not_reset_by_another_change() -> None:
+def test_unrelated_change_keeps_mfa() -> None:
     ((_, params),) = sent(RECORD, described(), {"DeletionProtection": "ACTIVE"})
     assert params["MfaConfiguration"] == "OPTIONAL"
 
 
-def test_a_number_of_days_that_is_answered_twice_is_sent_once() -> None:
+def test_validity_days_are_sent_once() -> None:
     now = described(
         Policies={"PasswordPolicy": {"TemporaryPasswordValidityDays": 7}},
         AdminCreateUserConfig={"AllowAdminCreateUserOnly": True, "UnusedAccountValidityDays": 7},
@@ -170,7 +168,7 @@ def test_a_number_of_days_that_is_answered_twice_is_sent_once() -> None:
     assert params["Policies"] == {"PasswordPolicy": {"TemporaryPasswordValidityDays": 3}}
 
 
-def test_the_key_of_custom_senders_is_kept() -> None:
+def test_keeps_custom_sender_key() -> None:
     sender = {"LambdaVersion": "V1_0", "LambdaArn": TRIGGER}
     key = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/k1"
     now = described(LambdaConfig={"CustomSMSSender": sender, "KMSKeyID": key})
@@ -178,7 +176,7 @@ def test_the_key_of_custom_senders_is_kept() -> None:
     assert params["LambdaConfig"] == {"CustomEmailSender": sender, "KMSKeyID": key}
 
 
-def test_a_text_that_is_held_twice_goes_as_it_was_recorded() -> None:
+def test_verification_message_copies_stay_in_sync() -> None:
     now = described(
         EmailVerificationMessage="by hand {####}",
         VerificationMessageTemplate={
@@ -196,7 +194,7 @@ def test_a_text_that_is_held_twice_goes_as_it_was_recorded() -> None:
 SMS = {"SmsConfiguration": {"SnsCallerArn": f"arn:aws:iam::{ACCOUNT}:role/sms"}}
 
 
-def test_second_factors_go_back_by_their_own_call_that_keeps_the_rest() -> None:
+def test_mfa_revert_preserves_other_mfa_settings() -> None:
     web = {"RelyingPartyId": "shop.example", "UserVerification": "preferred"}
     now = described({"SmsMfaConfiguration": SMS, "WebAuthnConfiguration": web}, MfaConfiguration="OPTIONAL")
     requests = sent(RECORD, now, {"EnabledMfas": ["SMS_MFA", "SOFTWARE_TOKEN_MFA"]})
@@ -214,7 +212,7 @@ def test_second_factors_go_back_by_their_own_call_that_keeps_the_rest() -> None:
     ]
 
 
-def test_a_second_factor_is_required_again_after_everything_else() -> None:
+def test_mfa_is_enforced_last() -> None:
     now = described({"SoftwareTokenMfaConfiguration": {"Enabled": True}})
     requests = sent(RECORD, now, {"MfaConfiguration": "ON", "DeletionProtection": "ACTIVE"})
     assert [(name, params["MfaConfiguration"]) for name, params in requests] == [
@@ -223,7 +221,7 @@ def test_a_second_factor_is_required_again_after_everything_else() -> None:
     ]
 
 
-def test_second_factors_that_nobody_recorded_go_off_with_the_sign_in_that_asked_for_them() -> None:
+def test_disabling_mfa_removes_undeclared_factors() -> None:
     now = described(
         {
             "MfaConfiguration": "OPTIONAL",
@@ -253,9 +251,7 @@ def test_second_factors_that_nobody_recorded_go_off_with_the_sign_in_that_asked_
         ({"MfaConfiguration": "OFF", "EnabledMfas": ["SMS_MFA"]}, "second factors cannot be set"),
     ],
 )
-def test_factors_that_exclude_each_other_stop_everything_before_the_first_call(
-    wanted: dict[str, Any], because: str
-) -> None:
+def test_conflicting_factors_send_nothing(wanted: dict[str, Any], because: str) -> None:
     now = described(
         {"SoftwareTokenMfaConfiguration": {"Enabled": True}},
         Policies={"SignInPolicy": {"AllowedFirstAuthFactors": ["PASSWORD", "EMAIL_OTP"]}},

@@ -1,4 +1,4 @@
-"""Document and graph databases: only what drifted, and nothing at once that need not be."""
+"""Reverts of DocumentDB and Neptune instances and clusters."""
 
 from __future__ import annotations
 
@@ -19,14 +19,12 @@ each_service = pytest.mark.parametrize("service", ["DocDB", "Neptune"])
 
 
 def instance(service: str, **members: Any) -> tuple[Record, dict[str, Any]]:
-    """An instance that answers with these members."""
     found = {**INSTANCE, "DBInstanceArn": "arn:of:it", "DBInstanceStatus": "available", **members}
     record = a_record(f"AWS::{service}::DBInstance", "graph")
     return record, {"DescribeDBInstances": {"DBInstances": [found]}}
 
 
 def cluster(service: str, **members: Any) -> tuple[Record, dict[str, Any]]:
-    """A cluster that answers with these members."""
     found = {**CLUSTER, "DBClusterArn": "arn:of:it", "Status": "available", **members}
     record = a_record(f"AWS::{service}::DBCluster", "graph")
     return record, {"DescribeDBClusters": {"DBClusters": [found]}}
@@ -65,25 +63,25 @@ def test_a_cluster_is_modified_without_apply_immediately(service: str) -> None:
 
 
 @each_service
-def test_an_instance_class_is_changed_at_once_unless_something_waits(service: str) -> None:
+def test_instance_class_applies_immediately_unless_changes_are_pending(service: str) -> None:
     record, answers = instance(service)
     wanted = {"DBInstanceClass": "db.r5.large"}
     assert sent(record, answers, wanted) == [
         ("ModifyDBInstance", {**INSTANCE, "ApplyImmediately": True, **wanted})
     ]
     record, answers = instance(service, PendingModifiedValues={"EngineVersion": "5.0"})
-    with pytest.raises(UpdateFailed, match="maintenance window"):
+    with pytest.raises(UpdateFailed, match="pending maintenance"):
         sent(record, answers, wanted)
 
 
 @each_service
-def test_a_maintenance_window_goes_back_alone(service: str) -> None:
+def test_reverts_only_maintenance_window(service: str) -> None:
     record, answers = instance(service)
     wanted = {"PreferredMaintenanceWindow": "sun:05:00-sun:06:00"}
     assert sent(record, answers, wanted) == [("ModifyDBInstance", {**INSTANCE, **wanted})]
 
 
-def test_a_port_that_is_read_under_two_names_is_sent_once() -> None:
+def test_port_aliases_are_sent_once() -> None:
     record, answers = cluster("Neptune", Port=8183)
     assert sent(record, answers, {"Port": 8182, "DBPort": 8182, "IamAuthEnabled": ""}) == [
         ("ModifyDBCluster", {**CLUSTER, "Port": 8182, "EnableIAMDatabaseAuthentication": False})

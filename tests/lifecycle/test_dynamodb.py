@@ -1,4 +1,4 @@
-"""Tables: one kind of change a call, capacity that is scaled stays, and no replica is ever deleted."""
+"""Reverts of DynamoDB tables."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ RESOURCE_POLICY = {
 
 
 class Table:
-    """The table under test; what the emulator does not know of it is kept here."""
+    """The table under test, with stubs for the operations that moto lacks."""
 
     def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
         self.life = life
@@ -92,7 +92,7 @@ def table(life: Life, monkeypatch: pytest.MonkeyPatch) -> Table:
     return Table(life, monkeypatch)
 
 
-def test_changed_capacity_goes_back(table: Table) -> None:
+def test_reverts_capacity(table: Table) -> None:
     table.made().recorded(ProvisionedThroughput=UNITS)
     calls = table.goes_round(
         lambda: table.update(ProvisionedThroughput=MORE_UNITS),
@@ -102,7 +102,7 @@ def test_changed_capacity_goes_back(table: Table) -> None:
     assert calls == [("UpdateTable", {"TableName": "orders", "ProvisionedThroughput": UNITS})]
 
 
-def test_deletion_protection_goes_back_and_its_loss_is_warned_of(table: Table) -> None:
+def test_disabling_deletion_protection_warns(table: Table) -> None:
     table.made().recorded()
     calls = table.goes_round(
         lambda: table.update(DeletionProtectionEnabled=True), "DeletionProtectionEnabled"
@@ -110,10 +110,10 @@ def test_deletion_protection_goes_back_and_its_loss_is_warned_of(table: Table) -
     assert calls == [("UpdateTable", {"TableName": "orders", "DeletionProtectionEnabled": False})]
     table.update(DeletionProtectionEnabled=True)
     (step,) = table.life.plan().resources
-    assert any("can be deleted again" in text for text in step.warnings)
+    assert any("deletion protection is disabled" in text for text in step.warnings)
 
 
-def test_an_opened_stream_is_closed(table: Table) -> None:
+def test_disables_added_stream(table: Table) -> None:
     table.made().recorded()
     observed = {**table.life.read("Orders"), "StreamSpecification": {}}
     table.life.record("Orders", "AWS::DynamoDB::Table", "orders", observedProperties=observed)
@@ -123,7 +123,7 @@ def test_an_opened_stream_is_closed(table: Table) -> None:
     assert table.life.read("Orders").get("StreamSpecification") is None
 
 
-def test_point_in_time_recovery_goes_back(table: Table) -> None:
+def test_reverts_point_in_time_recovery(table: Table) -> None:
     table.made().recorded()
 
     def recover(enabled: bool) -> None:
@@ -144,7 +144,7 @@ def expires(table: Table, attribute: str, *, enabled: bool = True) -> None:
     )
 
 
-def test_expiry_that_was_put_off_is_put_on_with_a_warning(table: Table) -> None:
+def test_enabling_ttl_warns(table: Table) -> None:
     table.made()
     expires(table, "until")
     table.recorded()
@@ -157,7 +157,7 @@ def test_expiry_that_was_put_off_is_put_on_with_a_warning(table: Table) -> None:
     assert any("are deleted" in text for text in step.warnings)
 
 
-def test_expiry_by_another_attribute_is_refused_before_anything_is_sent(table: Table) -> None:
+def test_refuses_ttl_attribute_change(table: Table) -> None:
     table.made()
     expires(table, "until")
     table.recorded()
@@ -169,7 +169,7 @@ def test_expiry_by_another_attribute_is_refused_before_anything_is_sent(table: T
     assert table.life.calls == []
 
 
-def test_contributor_insights_go_back(table: Table) -> None:
+def test_reverts_contributor_insights(table: Table) -> None:
     table.made().recorded()
 
     def edit() -> None:
@@ -179,7 +179,7 @@ def test_contributor_insights_go_back(table: Table) -> None:
     assert (operation, params["ContributorInsightsAction"]) == ("UpdateContributorInsights", "DISABLE")
 
 
-def test_a_kinesis_destination_goes_back(table: Table) -> None:
+def test_restores_kinesis_destination(table: Table) -> None:
     table.made()
     table.destinations.append({"StreamArn": STREAM, "DestinationStatus": "ACTIVE"})
     table.recorded()
@@ -187,7 +187,7 @@ def test_a_kinesis_destination_goes_back(table: Table) -> None:
     assert calls == [("EnableKinesisStreamingDestination", {"TableName": "orders", "StreamArn": STREAM})]
 
 
-def test_a_resource_policy_goes_back(table: Table) -> None:
+def test_restores_resource_policy(table: Table) -> None:
     table.made()
     table.dynamodb.put_resource_policy(ResourceArn=ARN, Policy=json.dumps(RESOURCE_POLICY))
     table.recorded()
@@ -207,14 +207,12 @@ def test_a_resource_policy_goes_back(table: Table) -> None:
     ],
     ids=["added", "both-removed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
-    table: Table, edit: Callable[[Any], object], written: list[str]
-) -> None:
+def test_sends_only_tag_difference(table: Table, edit: Callable[[Any], object], written: list[str]) -> None:
     table.made().recorded()
     assert [name for name, _ in table.goes_round(lambda: edit(table.dynamodb), "Tags")] == written
 
 
-def test_an_index_that_was_deleted_is_made_again(table: Table) -> None:
+def test_recreates_deleted_index(table: Table) -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
     table.made(GlobalSecondaryIndexes=[index]).recorded(GlobalSecondaryIndexes=[index])
     calls = table.goes_round(
@@ -233,7 +231,7 @@ def test_an_index_that_was_deleted_is_made_again(table: Table) -> None:
     ]
 
 
-def test_the_capacity_of_an_index_goes_back(table: Table) -> None:
+def test_reverts_index_capacity(table: Table) -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
     table.made(GlobalSecondaryIndexes=[index]).recorded(GlobalSecondaryIndexes=[index])
     sized = {"IndexName": "byShop", "ProvisionedThroughput": MORE_UNITS}
@@ -270,13 +268,13 @@ ON_DEMAND = {
 
 
 def updates(answers: dict[str, Any], wanted: dict[str, Any]) -> list[dict[str, Any]]:
-    """The UpdateTable requests, without the table's name."""
+    """Return the UpdateTable requests without `TableName`."""
     requests = sent(RECORD, answers, wanted)
     assert {name for name, _ in requests} <= {"UpdateTable"}
     return [{k: v for k, v in params.items() if k != "TableName"} for _, params in requests]
 
 
-def test_every_kind_of_change_is_a_call_of_its_own() -> None:
+def test_sends_one_kind_of_change_per_call() -> None:
     wanted = {
         "DeletionProtectionEnabled": True,
         "TableClass": "STANDARD_INFREQUENT_ACCESS",
@@ -301,7 +299,7 @@ def test_every_kind_of_change_is_a_call_of_its_own() -> None:
         {"GlobalSecondaryIndexes": [{**BY_SHOP, "IndexStatus": "CREATING"}]},
     ],
 )
-def test_the_next_change_waits_until_the_table_has_settled(unsettled: dict[str, Any]) -> None:
+def test_waits_for_active_table_between_changes(unsettled: dict[str, Any]) -> None:
     now, busy = described()["DescribeTable"], described(**unsettled)["DescribeTable"]
     wanted = {"DeletionProtectionEnabled": True, "TableClass": "STANDARD_INFREQUENT_ACCESS"}
     assert len(updates({"DescribeTable": [now, busy, now]}, wanted)) == 2
@@ -309,24 +307,31 @@ def test_the_next_change_waits_until_the_table_has_settled(unsettled: dict[str, 
         updates({"DescribeTable": [now, busy, busy, busy]}, wanted)
 
 
-def test_a_change_that_is_not_about_capacity_leaves_the_billing_mode_alone() -> None:
+def test_unrelated_change_keeps_billing_mode() -> None:
     (request,) = updates(described(**ON_DEMAND), {"DeletionProtectionEnabled": True})
     assert "BillingMode" not in request
 
 
 @pytest.mark.parametrize("nothing", [{}, {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}])
-def test_absent_capacity_is_no_order_to_switch_the_billing_mode(nothing: dict[str, Any]) -> None:
-    requests = stopped(RECORD, described(), {"ProvisionedThroughput": nothing}, because="holds no capacity")
+def test_missing_capacity_does_not_switch_billing_mode(nothing: dict[str, Any]) -> None:
+    requests = stopped(
+        RECORD,
+        described(),
+        {"ProvisionedThroughput": nothing},
+        because="no provisioned capacity for the table",
+    )
     assert requests == []
 
 
 def test_a_table_without_recorded_capacity_is_left_on_demand() -> None:
     answers = described(**ON_DEMAND)
-    requests = stopped(RECORD, answers, {"BillingMode": "PROVISIONED"}, because="holds no capacity")
+    requests = stopped(
+        RECORD, answers, {"BillingMode": "PROVISIONED"}, because="no provisioned capacity for the table"
+    )
     assert requests == []
 
 
-def test_a_table_with_recorded_capacity_is_provisioned_again_with_all_its_indexes() -> None:
+def test_switch_to_provisioned_includes_indexes() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
     record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
     answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
@@ -343,7 +348,7 @@ def test_a_table_with_recorded_capacity_is_provisioned_again_with_all_its_indexe
     ]
 
 
-def test_the_insights_of_an_index_go_back_alone() -> None:
+def test_reverts_only_index_insights() -> None:
     index = {**BY_SHOP, "ContributorInsightsSpecification": {"Enabled": True, "Mode": "THROTTLED_KEYS"}}
     record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
     disabled = {"DescribeContributorInsights": {"ContributorInsightsStatus": "DISABLED"}}
@@ -364,23 +369,23 @@ def test_the_insights_of_an_index_go_back_alone() -> None:
 def test_an_index_without_recorded_capacity_keeps_the_table_on_demand() -> None:
     answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
     requests = stopped(
-        RECORD, answers, {"ProvisionedThroughput": UNITS}, because="an index has no recorded capacity"
+        RECORD, answers, {"ProvisionedThroughput": UNITS}, because="no provisioned capacity for an index"
     )
     assert requests == []
 
 
-def test_a_table_goes_back_on_demand_by_its_mode_alone() -> None:
+def test_switch_to_on_demand_sends_only_mode() -> None:
     assert updates(described(), {"BillingMode": "PAY_PER_REQUEST"}) == [{"BillingMode": "PAY_PER_REQUEST"}]
 
 
-def test_scaled_capacity_stays_and_everything_else_goes_back() -> None:
+def test_keeps_scaled_capacity_and_reverts_the_rest() -> None:
     targets = {"DescribeScalableTargets": {"ScalableTargets": [{"ResourceId": "table/orders"}]}}
     wanted = {"ProvisionedThroughput": MORE_UNITS, "DeletionProtectionEnabled": True}
-    requests = stopped(RECORD, {**described(), **targets}, wanted, because="Application Auto Scaling governs")
+    requests = stopped(RECORD, {**described(), **targets}, wanted, because="Application Auto Scaling manages")
     assert [params for _, params in requests] == [{"TableName": "orders", "DeletionProtectionEnabled": True}]
 
 
-def test_the_scaled_capacity_of_an_index_stays() -> None:
+def test_keeps_scaled_index_capacity() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
     record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
     targets = {"DescribeScalableTargets": {"ScalableTargets": [{"ResourceId": "table/orders/index/byShop"}]}}
@@ -389,12 +394,12 @@ def test_the_scaled_capacity_of_an_index_stays() -> None:
         record,
         {**now, **targets},
         {"GlobalSecondaryIndexes": [index]},
-        because="governs the capacity of table/orders/index/byShop",
+        because="manages the capacity of table/orders/index/byShop",
     )
     assert requests == []
 
 
-def test_a_stream_of_another_view_is_closed_before_it_is_opened() -> None:
+def test_view_type_change_recreates_stream() -> None:
     now = described(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
     wanted = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
     assert updates(now, wanted) == [
@@ -403,7 +408,7 @@ def test_a_stream_of_another_view_is_closed_before_it_is_opened() -> None:
     ]
 
 
-def test_of_two_indexes_each_is_a_call_and_the_missing_comes_first() -> None:
+def test_creates_index_before_deleting_another() -> None:
     other = {**BY_SHOP, "IndexName": "byHand"}
     now = described(**ON_DEMAND, GlobalSecondaryIndexes=[other])
     assert updates(now, {"GlobalSecondaryIndexes": [BY_SHOP]}) == [
@@ -419,7 +424,7 @@ def test_of_two_indexes_each_is_a_call_and_the_missing_comes_first() -> None:
         {"AttributeDefinitions": DEFINITIONS[:1]},
     ],
 )
-def test_what_only_a_new_index_can_have_is_not_begun(wanted: dict[str, Any]) -> None:
+def test_immutable_index_change_sends_nothing(wanted: dict[str, Any]) -> None:
     answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
     requests = stopped(RECORD, answers, wanted, because="index")
     assert requests == []
@@ -435,7 +440,7 @@ def test_what_only_a_new_index_can_have_is_not_begun(wanted: dict[str, Any]) -> 
         ),
     ],
 )
-def test_a_limit_that_was_not_recorded_is_lifted(wanted: dict[str, Any], expected: dict[str, int]) -> None:
+def test_removes_undeclared_limits(wanted: dict[str, Any], expected: dict[str, int]) -> None:
     now = described(**ON_DEMAND, OnDemandThroughput=LIMITS)
     assert updates(now, wanted) == [{"OnDemandThroughput": expected}]
 
@@ -448,7 +453,7 @@ def test_a_limit_that_was_not_recorded_is_lifted(wanted: dict[str, Any], expecte
         ({"StreamSpecification": {}}, {"StreamSpecification": {"StreamEnabled": False}}),
     ],
 )
-def test_what_was_not_set_has_a_value_of_its_own(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
+def test_unset_properties_send_reset_values(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
     now = described(
         SSEDescription={"Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": "k1"},
         TableClassSummary={"TableClass": "STANDARD_INFREQUENT_ACCESS"},
@@ -457,7 +462,7 @@ def test_what_was_not_set_has_a_value_of_its_own(wanted: dict[str, Any], expecte
     assert updates(now, wanted) == [expected]
 
 
-def test_expiry_that_was_recorded_empty_is_put_off_by_its_live_attribute() -> None:
+def test_disables_ttl_using_live_attribute() -> None:
     expiry = {"TimeToLiveDescription": {"TimeToLiveStatus": "ENABLED", "AttributeName": "until"}}
     requests = sent(RECORD, {**described(), "DescribeTimeToLive": expiry}, {"TimeToLiveSpecification": {}})
     specification = {"Enabled": False, "AttributeName": "until"}
@@ -466,7 +471,7 @@ def test_expiry_that_was_recorded_empty_is_put_off_by_its_live_attribute() -> No
     ]
 
 
-def test_another_kinesis_destination_is_added_before_the_old_one_is_left() -> None:
+def test_enables_new_kinesis_destination_before_disabling_old() -> None:
     streams = {
         "KinesisDataStreamDestinations": [{"StreamArn": f"{STREAM}-old", "DestinationStatus": "ACTIVE"}]
     }
@@ -491,6 +496,6 @@ def test_a_changed_precision_keeps_the_kinesis_destination() -> None:
     ]
 
 
-def test_a_resource_policy_that_was_recorded_empty_is_deleted() -> None:
+def test_empty_baseline_deletes_resource_policy() -> None:
     now = {**described(), "GetResourcePolicy": {"Policy": json.dumps(RESOURCE_POLICY)}}
     assert sent(RECORD, now, {"ResourcePolicy": {}}) == [("DeleteResourcePolicy", {"ResourceArn": ARN})]

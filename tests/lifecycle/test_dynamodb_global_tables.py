@@ -1,4 +1,4 @@
-"""Global tables: every replica is changed in its own region, and none is made or deleted."""
+"""Reverts of DynamoDB global tables."""
 
 from __future__ import annotations
 
@@ -56,24 +56,24 @@ def replica(region: str, **settings: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     "recorded", [[replica(REGION)], [], [replica(REGION), replica(FAR), replica("eu-west-2")]]
 )
-def test_replicas_are_neither_deleted_nor_made(recorded: list[Any]) -> None:
+def test_never_creates_or_deletes_replicas(recorded: list[Any]) -> None:
     requests = stopped(
         RECORD,
         described(REGION, FAR),
         {"Replicas": recorded},
-        because="replicas are made and deleted by a deploy",
+        because="creating or deleting replicas requires a deploy",
     )
     assert requests == []
 
 
 def regions_of(answers: dict[str, Any], wanted: dict[str, Any]) -> list[tuple[str, str, dict[str, Any]]]:
-    """(operation, region, parameters) of every write."""
+    """Return (operation, region, parameters) for every write."""
     made: list[tuple[str, str, dict[str, Any]]] = []
     below = Update.call
 
-    def call(update: Update, operation: str, params: Any, *, done: Any = (), region: str = "") -> Any:
+    def call(update: Update, operation: str, params: Any, *, region: str = "", **options: Any) -> Any:
         made.append((operation, region or update.region, params))
-        return below(update, operation, params, done=done, region=region)
+        return below(update, operation, params, region=region, **options)
 
     with mock.patch.object(Update, "call", call):
         sent(RECORD, answers, wanted)
@@ -104,7 +104,7 @@ def test_each_replica_is_changed_in_its_own_region() -> None:
     ]
 
 
-def test_what_a_replica_cannot_change_in_place_stops_all_of_them() -> None:
+def test_immutable_replica_change_blocks_all_replicas() -> None:
     wanted = [replica(REGION, Tags=[]), replica(FAR, KMSMasterKeyId="k1")]
     requests = stopped(RECORD, described(REGION, FAR), {"Replicas": wanted}, because="KMSMasterKeyId")
     assert requests == []
@@ -126,7 +126,7 @@ def test_what_a_replica_cannot_change_in_place_stops_all_of_them() -> None:
         ),
     ],
 )
-def test_a_setting_of_the_whole_table_goes_back(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
+def test_reverts_table_level_setting(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
     assert sent(RECORD, described(REGION), wanted) == [("UpdateTable", {"TableName": "orders", **expected})]
 
 
@@ -152,7 +152,7 @@ def recorded(life: Life, monkeypatch: pytest.MonkeyPatch) -> Life:
     return life
 
 
-def test_deletion_protection_and_a_tag_of_the_local_replica_go_back(recorded: Life) -> None:
+def test_reverts_deletion_protection_and_local_tags(recorded: Life) -> None:
     dynamodb = recorded.client("dynamodb")
     calls = recorded.goes_round(
         "Orders",
@@ -172,7 +172,7 @@ def test_deletion_protection_and_a_tag_of_the_local_replica_go_back(recorded: Li
     ("member", "value"),
     [("BillingMode", "PROVISIONED"), ("Replicas", [replica(REGION), replica(FAR)])],
 )
-def test_what_would_do_harm_is_refused_by_the_plan(recorded: Life, member: str, value: Any) -> None:
+def test_plan_refuses_harmful_changes(recorded: Life, member: str, value: Any) -> None:
     observed = {**recorded.read("Orders"), member: value}
     recorded.record(
         "Orders", "AWS::DynamoDB::GlobalTable", "orders", {"TableName": "orders"}, observedProperties=observed

@@ -1,4 +1,4 @@
-"""Networks: tags by their difference, routes in place, and access given before it is taken."""
+"""Reverts of EC2 networking resources and instances."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 
 
 class Network:
-    """A network to put the resources under test into."""
+    """A VPC that hosts the resources under test."""
 
     def __init__(self, life: Life) -> None:
         self.life = life
@@ -60,7 +60,7 @@ def network(life: Life) -> Network:
     return Network(life)
 
 
-def test_vpc_attributes_go_back_one_by_one(network: Network) -> None:
+def test_reverts_vpc_attributes_individually(network: Network) -> None:
     life, ec2, vpc = network.life, network.ec2, network.vpc
     life.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
 
@@ -76,7 +76,7 @@ def test_vpc_attributes_go_back_one_by_one(network: Network) -> None:
     life.goes_round("Vpc", off, expect=["EnableDnsSupport"])
 
 
-def test_dns_support_comes_on_before_host_names(network: Network) -> None:
+def test_enables_dns_support_before_hostnames(network: Network) -> None:
     life, ec2, vpc = network.life, network.ec2, network.vpc
     ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": True})
     life.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
@@ -89,7 +89,7 @@ def test_dns_support_comes_on_before_host_names(network: Network) -> None:
     assert [sorted(params)[0] for _, params in calls] == ["EnableDnsSupport", "EnableDnsHostnames"]
 
 
-def test_a_subnet_stops_giving_public_addresses(network: Network) -> None:
+def test_reverts_map_public_ip_on_launch(network: Network) -> None:
     subnet = network.subnet()
     network.life.record("Subnet", "AWS::EC2::Subnet", subnet, {"VpcId": network.vpc})
 
@@ -111,7 +111,7 @@ MAKE: dict[str, Callable[[Network], str]] = {
 
 
 @pytest.mark.parametrize("resource_type", MAKE)
-def test_only_the_difference_of_tags_is_sent(network: Network, resource_type: str) -> None:
+def test_sends_only_tag_difference(network: Network, resource_type: str) -> None:
     made = MAKE[resource_type](network)
     network.ec2.create_tags(Resources=[made], Tags=TAGS)
     network.life.record("Made", resource_type, made, {"Tags": TAGS})
@@ -128,7 +128,7 @@ def test_only_the_difference_of_tags_is_sent(network: Network, resource_type: st
 
 
 @pytest.mark.parametrize("resource_type", MAKE)
-def test_tags_that_came_up_where_there_were_none_go(network: Network, resource_type: str) -> None:
+def test_removes_undeclared_tags(network: Network, resource_type: str) -> None:
     made = MAKE[resource_type](network)
     network.life.record("Made", resource_type, made, {"Tags": []})
     before = network.life.read("Made")
@@ -156,7 +156,7 @@ def test_a_route_is_replaced_in_place(network: Network) -> None:
     assert calls == [("ReplaceRoute", {**place, "NatGatewayId": gateway})]
 
 
-def test_a_route_gets_its_one_target_back_whatever_kind_it_has_now(network: Network) -> None:
+def test_restores_route_target_of_different_type(network: Network) -> None:
     gateway, peering = network.nat_gateway(), network.peering()
     table = route(network, target={"NatGatewayId": gateway})
     place = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16"}
@@ -214,7 +214,7 @@ def test_a_removed_rule_is_authorised_and_nothing_else(network: Network, group: 
     assert calls == [("AuthorizeSecurityGroupIngress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
-def test_access_is_given_before_it_is_taken(network: Network, group: str) -> None:
+def test_authorizes_before_revoking(network: Network, group: str) -> None:
     def edit() -> None:
         narrow = permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
         network.ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=[permission(HTTPS, WORLD)])
@@ -233,7 +233,7 @@ def test_a_description_is_changed_without_touching_access(network: Network, grou
     assert operations(calls) == ["UpdateSecurityGroupRuleDescriptionsIngress"]
 
 
-def test_an_added_egress_rule_goes_and_the_way_out_stays(network: Network, group: str) -> None:
+def test_revokes_added_egress_and_keeps_default_rule(network: Network, group: str) -> None:
     network.life.settings = ScanSettings(undeclared="drift")
     rule = permission(SSH, OFFICE)
 
@@ -258,7 +258,7 @@ def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Netw
     assert network.life.calls == []
 
 
-def test_rules_of_another_resource_of_the_stack_stay(network: Network, group: str) -> None:
+def test_keeps_sibling_owned_rules(network: Network, group: str) -> None:
     ec2, life = network.ec2, network.life
     metrics = {"IpProtocol": "tcp", "FromPort": 9100, "ToPort": 9100, "CidrIp": "10.0.0.0/16"}
     owned = permission(
@@ -288,16 +288,16 @@ def test_a_rule_from_another_group_keeps_its_owner(network: Network) -> None:
     assert calls == [("RevokeSecurityGroupIngress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
-def test_a_plan_warns_of_rules_that_somebody_added(network: Network, group: str) -> None:
+def test_revoking_rules_warns(network: Network, group: str) -> None:
     rule = permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
     network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
     (step,) = network.life.plan().resources
-    assert "whoever added them" in " ".join(step.warnings)
+    assert "all rules not in the baseline are revoked" in " ".join(step.warnings)
 
 
 @pytest.fixture
 def ingress(network: Network) -> str:
-    """A rule of its own, into a group."""
+    """Create a standalone ingress rule and return its group id."""
     group = network.group()
     network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[permission(SSH, OFFICE)])
     template = {"GroupId": group, **SSH, **OFFICE}
@@ -306,7 +306,7 @@ def ingress(network: Network) -> str:
 
 
 @pytest.mark.parametrize("description", ["nobody knows", None])
-def test_a_standalone_rule_is_described_in_place(
+def test_updates_standalone_rule_description_in_place(
     network: Network, ingress: str, description: str | None
 ) -> None:
     def edit() -> None:
@@ -324,7 +324,7 @@ def test_a_standalone_rule_is_described_in_place(
     ]
 
 
-def test_a_gateway_in_another_subnet_is_no_update(network: Network) -> None:
+def test_refuses_nat_gateway_subnet_change(network: Network) -> None:
     gateway = network.nat_gateway()
     network.life.record(
         "Nat", "AWS::EC2::NatGateway", gateway, {"SubnetId": network.subnet()}, observed=False
@@ -368,7 +368,7 @@ def instance(network: Network) -> str:
         ({"SourceDestCheck": {"Value": False}}, "SourceDestCheck", {"SourceDestCheck": {"Value": True}}),
     ],
 )
-def test_attributes_of_an_instance_go_back_one_by_one(
+def test_reverts_instance_attributes_individually(
     network: Network, instance: str, edit: dict[str, Any], path: str, back: dict[str, Any]
 ) -> None:
     calls = network.life.goes_round(
@@ -379,24 +379,25 @@ def test_attributes_of_an_instance_go_back_one_by_one(
     assert calls == [("ModifyInstanceAttribute", {"InstanceId": instance, **back})]
 
 
-def test_security_groups_of_an_instance_go_back(network: Network, instance: str) -> None:
+def test_reverts_instance_security_groups(network: Network, instance: str) -> None:
     before, other = network.life.read("Server")["SecurityGroupIds"], network.group("other")
 
     def edit() -> None:
         network.ec2.modify_instance_attribute(InstanceId=instance, Groups=[other])
 
-    calls = network.life.goes_round("Server", edit, expect=["SecurityGroupIds"])
+    calls = network.life.goes_round(
+        "Server", edit, expect=["SecurityGroupIds"], side_effects="NetworkInterfaces, SecurityGroups"
+    )
     assert calls == [("ModifyInstanceAttribute", {"InstanceId": instance, "Groups": before})]
 
 
-def test_only_the_difference_of_an_instances_tags_is_sent(network: Network, instance: str) -> None:
+def test_sends_only_instance_tag_difference(network: Network, instance: str) -> None:
     network.life.goes_round("Server", lambda: network.tag(instance, Owner="me"), expect=["Tags"])
     calls = network.life.goes_round("Server", lambda: network.untag(instance, "Team"), expect=["Tags"])
     assert calls == [("CreateTags", {"Resources": [instance], "Tags": TAGS[1:]})]
 
 
 def server(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """An instance that answers with these members."""
     found = {"InstanceId": "i-1", "State": {"Name": "running"}, **members}
     record = a_record("AWS::EC2::Instance", "i-1")
     return record, {"DescribeInstances": {"Reservations": [{"Instances": [found]}]}}
@@ -410,7 +411,7 @@ def test_only_the_drifted_metadata_option_is_sent() -> None:
     ]
 
 
-def test_monitoring_and_credits_go_back() -> None:
+def test_reverts_monitoring_and_credits() -> None:
     record, answers = server(Monitoring={"State": "enabled"})
     wanted = {"Monitoring": False, "CreditSpecification": {"CPUCredits": "standard"}}
     credits = {"InstanceId": "i-1", "CpuCredits": "standard"}
@@ -420,7 +421,7 @@ def test_monitoring_and_credits_go_back() -> None:
     ]
 
 
-def test_another_instance_type_is_no_update(network: Network, instance: str) -> None:
+def test_refuses_instance_type_change(network: Network, instance: str) -> None:
     """It would need the instance to be stopped."""
     network.ec2.stop_instances(InstanceIds=[instance])
     network.ec2.modify_instance_attribute(InstanceId=instance, InstanceType={"Value": "t3.large"})

@@ -1,4 +1,4 @@
-"""Repositories: each setting by its own request, and filters only where something is excluded."""
+"""Reverts of ECR repositories."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def repository(life: Life) -> Repository:
     return Repository(life)
 
 
-def test_scanning_goes_back(repository: Repository) -> None:
+def test_reverts_scan_on_push(repository: Repository) -> None:
     def edit() -> None:
         repository.ecr.put_image_scanning_configuration(
             **NAMED, imageScanningConfiguration={"scanOnPush": True}
@@ -58,7 +58,7 @@ def test_scanning_goes_back(repository: Repository) -> None:
     assert calls == [("PutImageScanningConfiguration", request)]
 
 
-def test_mutability_goes_back(repository: Repository) -> None:
+def test_reverts_tag_mutability(repository: Repository) -> None:
     def edit() -> None:
         repository.ecr.put_image_tag_mutability(**NAMED, imageTagMutability="IMMUTABLE")
 
@@ -66,7 +66,7 @@ def test_mutability_goes_back(repository: Repository) -> None:
     assert calls == [("PutImageTagMutability", {**NAMED, "imageTagMutability": "MUTABLE"})]
 
 
-def test_filters_go_along_only_where_something_is_excluded() -> None:
+def test_sends_filters_only_with_exclusion_mutability() -> None:
     record = a_record("AWS::ECR::Repository", "shop")
     found = {
         "repositoryArn": ARN,
@@ -96,7 +96,7 @@ def test_filters_go_along_only_where_something_is_excluded() -> None:
     ]
 
 
-def test_a_lifecycle_policy_comes_back_and_the_plan_says_what_it_does(repository: Repository) -> None:
+def test_lifecycle_policy_revert_warns(repository: Repository) -> None:
     def edit() -> None:
         repository.ecr.put_lifecycle_policy(**NAMED, lifecyclePolicyText=expiry(365))
 
@@ -107,7 +107,7 @@ def test_a_lifecycle_policy_comes_back_and_the_plan_says_what_it_does(repository
     assert "are deleted within a day" in " ".join(step.warnings)
 
 
-def test_a_removed_lifecycle_policy_comes_back(repository: Repository) -> None:
+def test_restores_deleted_lifecycle_policy(repository: Repository) -> None:
     def edit() -> None:
         repository.ecr.delete_lifecycle_policy(**NAMED)
 
@@ -115,7 +115,7 @@ def test_a_removed_lifecycle_policy_comes_back(repository: Repository) -> None:
     assert [operation for operation, _ in calls] == ["PutLifecyclePolicy"]
 
 
-def test_a_lifecycle_policy_that_was_none_is_deleted() -> None:
+def test_empty_baseline_deletes_lifecycle_policy() -> None:
     record = a_record("AWS::ECR::Repository", "shop")
     answers: dict[str, Any] = {
         "DescribeRepositories": {"repositories": [{"repositoryArn": ARN}]},
@@ -124,7 +124,7 @@ def test_a_lifecycle_policy_that_was_none_is_deleted() -> None:
     assert sent(record, answers, {"LifecyclePolicy": {}}) == [("DeleteLifecyclePolicy", NAMED)]
 
 
-def test_only_the_difference_of_tags_is_sent(repository: Repository) -> None:
+def test_sends_only_tag_difference(repository: Repository) -> None:
     def edit() -> None:
         tags = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
         repository.ecr.tag_resource(resourceArn=ARN, tags=tags)

@@ -1,4 +1,4 @@
-"""Services: one request with only what drifted, so that neither scaling nor a deployment is undone."""
+"""Reverts of ECS clusters and services."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def containers(life: Life) -> Containers:
     return Containers(life)
 
 
-def test_insights_of_a_cluster_go_back(containers: Containers) -> None:
+def test_reverts_container_insights(containers: Containers) -> None:
     containers.life.record("Cluster", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
 
     def edit() -> None:
@@ -74,7 +74,7 @@ def test_insights_of_a_cluster_go_back(containers: Containers) -> None:
 
 
 @pytest.mark.parametrize("kind", ["cluster", "service"])
-def test_only_the_difference_of_tags_is_sent(containers: Containers, kind: str) -> None:
+def test_sends_only_tag_difference(containers: Containers, kind: str) -> None:
     if kind == "cluster":
         containers.life.record("Web", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
     else:
@@ -93,7 +93,6 @@ def test_only_the_difference_of_tags_is_sent(containers: Containers, kind: str) 
 
 
 def cluster(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A cluster that answers with these members."""
     found = {"clusterArn": CLUSTER, "clusterName": "shop", "status": "ACTIVE", **members}
     return a_record("AWS::ECS::Cluster", "shop"), {"DescribeClusters": {"clusters": [found]}}
 
@@ -113,7 +112,7 @@ def test_capacity_providers_and_strategy_are_put_together() -> None:
     ]
 
 
-def test_what_a_cluster_did_not_have_is_unset() -> None:
+def test_unsets_undeclared_cluster_settings() -> None:
     record, answers = cluster(
         settings=[{"name": "containerInsights", "value": "enhanced"}],
         serviceConnectDefaults={"namespace": "arn:of:a:namespace"},
@@ -136,7 +135,7 @@ def test_what_a_cluster_did_not_have_is_unset() -> None:
     ]
 
 
-def test_the_command_configuration_of_a_cluster_goes_back() -> None:
+def test_reverts_execute_command_configuration() -> None:
     record, answers = cluster(configuration={"executeCommandConfiguration": {"logging": "NONE"}})
     wanted = {"ExecuteCommandConfiguration": {"Logging": "DEFAULT"}}
     configuration = {"executeCommandConfiguration": {"logging": "DEFAULT"}}
@@ -145,7 +144,7 @@ def test_the_command_configuration_of_a_cluster_goes_back() -> None:
     ]
 
 
-def test_capacity_providers_that_a_sibling_associates_stay(containers: Containers) -> None:
+def test_keeps_sibling_owned_capacity_providers(containers: Containers) -> None:
     life = containers.life
     life.record("Cluster", "AWS::ECS::Cluster", "shop")
     associated = {"Cluster": "shop", "CapacityProviders": ["FARGATE_SPOT"]}
@@ -168,7 +167,7 @@ def test_capacity_providers_that_a_sibling_associates_stay(containers: Container
     assert request["capacityProviders"] == ["FARGATE", "FARGATE_SPOT"]
 
 
-def test_a_count_goes_back_alone_where_nothing_scales_it(containers: Containers) -> None:
+def test_reverts_unscaled_desired_count(containers: Containers) -> None:
     containers.record_service()
     calls = containers.life.goes_round(
         "Web", lambda: containers.update(desiredCount=5), expect=["DesiredCount"]
@@ -188,7 +187,7 @@ def scale(containers: Containers) -> None:
     )
 
 
-def test_a_count_that_is_scaled_is_never_sent(containers: Containers) -> None:
+def test_scaled_desired_count_is_never_sent(containers: Containers) -> None:
     containers.record_service()
     scale(containers)
     containers.update(desiredCount=5, enableExecuteCommand=True)
@@ -210,7 +209,7 @@ def test_tag_drift_sends_no_count(containers: Containers) -> None:
     assert containers.life.written() == ["TagResource"]
 
 
-def test_a_task_definition_goes_back_with_a_warning_about_the_deployment(containers: Containers) -> None:
+def test_task_definition_rollback_warns(containers: Containers) -> None:
     containers.record_service()
     newer = containers.task("2")
     calls = containers.life.goes_round(
@@ -221,11 +220,10 @@ def test_a_task_definition_goes_back_with_a_warning_about_the_deployment(contain
     ]
     containers.update(taskDefinition=newer)
     (step,) = containers.life.plan().resources
-    assert "another pipeline made since is rolled back" in " ".join(step.warnings)
+    assert "by other pipelines are rolled back" in " ".join(step.warnings)
 
 
 def service(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A service that answers with these members."""
     found = {
         "serviceArn": SERVICE,
         "clusterArn": CLUSTER,
@@ -237,7 +235,7 @@ def service(**members: Any) -> tuple[Record, dict[str, Any]]:
     return a_record("AWS::ECS::Service", SERVICE), {"DescribeServices": {"services": [found]}}
 
 
-def test_what_drifted_goes_out_in_one_request() -> None:
+def test_reverts_service_in_one_request() -> None:
     record, answers = service()
     wanted = {
         "NetworkConfiguration": {
@@ -279,13 +277,13 @@ def test_what_drifted_goes_out_in_one_request() -> None:
         ("PlacementStrategies", [], "placementStrategy", []),
     ],
 )
-def test_what_was_not_set_gets_the_value_for_none(name: str, wanted: Any, member: str, value: Any) -> None:
+def test_unset_properties_send_reset_values(name: str, wanted: Any, member: str, value: Any) -> None:
     record, answers = service()
     ((_, request),) = sent(record, answers, {name: wanted})
     assert request[member] == value
 
 
-def test_another_capacity_strategy_needs_a_new_deployment() -> None:
+def test_capacity_strategy_change_forces_deployment() -> None:
     record, answers = service(launchType="")
     ((_, request),) = sent(record, answers, {"CapacityProviderStrategy": [{"CapacityProvider": "FARGATE"}]})
     assert request["capacityProviderStrategy"] == [{"capacityProvider": "FARGATE"}]
@@ -293,13 +291,13 @@ def test_another_capacity_strategy_needs_a_new_deployment() -> None:
 
 
 @pytest.mark.parametrize("controller", ["CODE_DEPLOY", "EXTERNAL"])
-def test_what_another_controller_deploys_is_left_to_it(controller: str) -> None:
+def test_refuses_changes_owned_by_external_controller(controller: str) -> None:
     record, answers = service(deploymentController={"type": controller})
     with pytest.raises(UpdateFailed, match=controller):
         sent(record, answers, {"TaskDefinition": "web:1", "EnableExecuteCommand": True})
 
 
-def test_a_launch_type_is_no_update(containers: Containers) -> None:
+def test_refuses_launch_type_change(containers: Containers) -> None:
     containers.record_service()
     baseline = containers.life.read("Web") | {"LaunchType": "EC2"}
     containers.life.record(

@@ -1,4 +1,4 @@
-"""File systems: throughput goes back whole, and what was not there is deleted, not put empty."""
+"""Reverts of EFS file systems, mount targets and access points."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def files(life: Life) -> str:
     return made
 
 
-def test_only_the_difference_of_tags_is_sent(life: Life, files: str) -> None:
+def test_only_changed_tags_are_sent(life: Life, files: str) -> None:
     efs = life.client("efs")
 
     def edit() -> None:
@@ -45,7 +45,7 @@ def test_only_the_difference_of_tags_is_sent(life: Life, files: str) -> None:
     ]
 
 
-def test_a_changed_transition_goes_back(life: Life, files: str) -> None:
+def test_lifecycle_transition_is_reverted(life: Life, files: str) -> None:
     def edit() -> None:
         life.client("efs").put_lifecycle_configuration(
             FileSystemId=files, LifecyclePolicies=[{"TransitionToIA": "AFTER_7_DAYS"}]
@@ -57,7 +57,6 @@ def test_a_changed_transition_goes_back(life: Life, files: str) -> None:
 
 
 def file_system(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A file system that answers with these members."""
     found = {**NAMED, "LifeCycleState": "available", **members}
     return a_record(TYPE, "fs-1"), {"DescribeFileSystems": {"FileSystems": [found]}}
 
@@ -82,14 +81,14 @@ def file_system(**members: Any) -> tuple[Record, dict[str, Any]]:
         ),
     ],
 )
-def test_throughput_goes_back_with_its_amount_where_the_mode_has_one(
+def test_throughput_value_is_sent_only_in_provisioned_mode(
     there: dict[str, Any], wanted: dict[str, Any], change: dict[str, Any]
 ) -> None:
     record, answers = file_system(**there)
     assert sent(record, answers, wanted) == [("UpdateFileSystem", {**NAMED, **change})]
 
 
-def test_every_transition_has_an_entry_of_its_own() -> None:
+def test_each_transition_gets_its_own_entry() -> None:
     record, answers = file_system()
     both = [{"TransitionToIA": "AFTER_7_DAYS", "TransitionToArchive": "AFTER_90_DAYS"}]
     ((_, request),) = sent(record, answers, {"LifecyclePolicies": both})
@@ -99,7 +98,7 @@ def test_every_transition_has_an_entry_of_its_own() -> None:
     ]
 
 
-def test_what_was_not_there_is_taken_away() -> None:
+def test_added_policies_are_removed() -> None:
     record, answers = file_system()
     answers |= {
         "DescribeLifecycleConfiguration": {"LifecyclePolicies": [{"TransitionToIA": "AFTER_7_DAYS"}]},
@@ -114,7 +113,7 @@ def test_what_was_not_there_is_taken_away() -> None:
     ]
 
 
-def test_backups_are_switched_on_again() -> None:
+def test_backups_are_reenabled() -> None:
     record, answers = file_system()
     answers["DescribeBackupPolicy"] = {"BackupPolicy": {"Status": "DISABLED"}}
     assert sent(record, answers, {"BackupPolicy": {"Status": "ENABLED"}}) == [
@@ -122,7 +121,7 @@ def test_backups_are_switched_on_again() -> None:
     ]
 
 
-def test_a_policy_and_a_protection_go_back() -> None:
+def test_policy_and_protection_are_reverted() -> None:
     record, answers = file_system(FileSystemProtection={"ReplicationOverwriteProtection": "DISABLED"})
     wanted = {
         "FileSystemPolicy": POLICY,
@@ -134,7 +133,7 @@ def test_a_policy_and_a_protection_go_back() -> None:
     assert requests[1][1] == {**NAMED, "ReplicationOverwriteProtection": "ENABLED"}
 
 
-def test_security_groups_of_a_mount_target_go_back(life: Life) -> None:
+def test_mount_target_security_groups_are_reverted(life: Life) -> None:
     efs, ec2 = life.client("efs"), life.client("ec2")
     vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
     subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.0.1.0/24")["Subnet"]["SubnetId"]
@@ -154,7 +153,7 @@ def test_security_groups_of_a_mount_target_go_back(life: Life) -> None:
     assert calls == [("ModifyMountTargetSecurityGroups", {**named, "SecurityGroups": groups[:1]})]
 
 
-def test_an_access_point_is_never_updated(life: Life) -> None:
+def test_access_point_is_never_updated(life: Life) -> None:
     efs = life.client("efs")
     system = efs.create_file_system(CreationToken="once")["FileSystemId"]
     user = {"Uid": 1000, "Gid": 1000}

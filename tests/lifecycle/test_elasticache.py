@@ -1,4 +1,4 @@
-"""Caches: nothing that waits for the window is applied along with a revert, and no node is lost."""
+"""Reverts of ElastiCache clusters and subnet groups."""
 
 from __future__ import annotations
 
@@ -38,13 +38,12 @@ def test_tag_drift_leads_to_tag_requests_only(life: Life) -> None:
 
 
 def cluster(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A cluster that answers with these members."""
     found = {**NAMED, "ARN": "arn:of:it", "CacheClusterStatus": "available", "Engine": "redis", **members}
     record = a_record("AWS::ElastiCache::CacheCluster", "sessions")
     return record, {"DescribeCacheClusters": {"CacheClusters": [found]}}
 
 
-def test_only_what_drifted_is_sent() -> None:
+def test_only_drifted_fields_are_sent() -> None:
     record, answers = cluster(SnapshotWindow="01:00-02:00", NumCacheNodes=1)
     wanted = {"SnapshotWindow": "05:00-06:00", "VpcSecurityGroupIds": ["sg-1"]}
     request = {
@@ -56,7 +55,7 @@ def test_only_what_drifted_is_sent() -> None:
     assert sent(record, answers, wanted) == [("ModifyCacheCluster", request)]
 
 
-def test_what_was_not_set_is_switched_off() -> None:
+def test_unset_settings_are_disabled() -> None:
     topic = {"TopicArn": "arn:of:a:topic", "TopicStatus": "active"}
     record, answers = cluster(NotificationConfiguration=topic, SnapshotRetentionLimit=7)
     wanted = {"NotificationTopicArn": "", "SnapshotRetentionLimit": ""}
@@ -69,16 +68,16 @@ def test_what_was_not_set_is_switched_off() -> None:
     assert sent(record, answers, wanted) == [("ModifyCacheCluster", request)]
 
 
-def test_a_topic_is_switched_on_again() -> None:
+def test_topic_is_reactivated() -> None:
     topic = {"TopicArn": "arn:of:a:topic", "TopicStatus": "inactive"}
     record, answers = cluster(NotificationConfiguration=topic)
     ((_, request),) = sent(record, answers, {"NotificationTopicArn": "arn:of:a:topic"})
     assert request["NotificationTopicStatus"] == "active"
 
 
-def test_nothing_is_applied_while_something_waits_for_the_window() -> None:
+def test_pending_changes_block_revert() -> None:
     record, answers = cluster(PendingModifiedValues={"EngineVersion": "7.1"})
-    with pytest.raises(UpdateFailed, match="EngineVersion waits for the maintenance window"):
+    with pytest.raises(UpdateFailed, match="applied immediately: EngineVersion"):
         sent(record, answers, {"SnapshotWindow": "05:00-06:00"})
 
 
@@ -86,14 +85,14 @@ def test_nothing_is_applied_while_something_waits_for_the_window() -> None:
     ("name", "harm", "harmless"),
     [("NumCacheNodes", (1, 3), (3, 1)), ("EngineVersion", ("6.2", "7.0"), ("7.1", "7.0"))],
 )
-def test_what_would_lose_data_is_refused(name: str, harm: tuple[Any, Any], harmless: tuple[Any, Any]) -> None:
+def test_data_loss_is_refused(name: str, harm: tuple[Any, Any], harmless: tuple[Any, Any]) -> None:
     caution = CACHE_CLUSTER.properties[name].refuse
     assert isinstance(caution, Caution)
     assert caution.when(*harm)
     assert not caution.when(*harmless)
 
 
-def test_a_subnet_group_gets_only_what_drifted() -> None:
+def test_subnet_group_sends_only_drifted_fields() -> None:
     record = a_record("AWS::ElastiCache::SubnetGroup", "caches")
     found = {"CacheSubnetGroupName": "caches", "ARN": "arn:of:it", "CacheSubnetGroupDescription": "x"}
     answers = {"DescribeCacheSubnetGroups": {"CacheSubnetGroups": [found]}}

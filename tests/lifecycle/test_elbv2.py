@@ -1,4 +1,4 @@
-"""Load balancers: only the attributes that drifted, and nobody else's targets, certificates or secrets."""
+"""Reverts of load balancers, target groups and listeners."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 
 
 class Balancing:
-    """A load balancer with what it needs."""
+    """A load balancer with its VPC, subnets and security groups."""
 
     def __init__(self, life: Life) -> None:
         self.life = life
@@ -71,12 +71,12 @@ def balancing(life: Life) -> Balancing:
 
 @pytest.fixture
 def balancer(balancing: Balancing) -> Balancing:
-    """With its load balancer recorded."""
+    """A load balancer whose baseline is in the state."""
     balancing.life.record("Balancer", BALANCER, balancing.arn, {"Tags": TAGS}, uncaptured=("SubnetMappings",))
     return balancing
 
 
-def test_only_the_drifted_attribute_is_sent(balancer: Balancing) -> None:
+def test_only_drifted_attribute_is_sent(balancer: Balancing) -> None:
     calls = balancer.life.goes_round(
         "Balancer",
         lambda: balancer.attribute("load_balancing.cross_zone.enabled", "true"),
@@ -87,8 +87,8 @@ def test_only_the_drifted_attribute_is_sent(balancer: Balancing) -> None:
     assert calls == [("ModifyLoadBalancerAttributes", request)]
 
 
-def test_an_attribute_that_only_aws_has_is_left_alone(balancing: Balancing) -> None:
-    """AWS brings new attributes up over time: no record says what they should be."""
+def test_attribute_missing_from_baseline_is_untouched(balancing: Balancing) -> None:
+    """AWS introduces new attributes over time, and the baseline has no value for them."""
     record = a_record(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
     known = {"Key": "idle_timeout.timeout_seconds", "Value": "60"}
     live = [{"Key": "idle_timeout.timeout_seconds", "Value": "5"}, {"Key": "brand.new", "Value": "true"}]
@@ -103,16 +103,19 @@ def test_an_attribute_that_only_aws_has_is_left_alone(balancing: Balancing) -> N
     assert [params["Attributes"] for _, params in requests] == [[known]]
 
 
-def test_losing_the_protection_against_deletion_is_warned_of(balancer: Balancing) -> None:
+def test_disabling_deletion_protection_warns(balancer: Balancing) -> None:
     balancer.attribute("deletion_protection.enabled", "true")
     (step,) = balancer.life.plan().resources
-    assert "protection against deletion" in " ".join(step.warnings)
+    assert "deletion protection" in " ".join(step.warnings)
 
 
 def test_subnets_and_security_groups_are_replaced(balancer: Balancing) -> None:
     elb, arn = balancer.elb, balancer.arn
     subnets = balancer.life.goes_round(
-        "Balancer", lambda: elb.set_subnets(LoadBalancerArn=arn, Subnets=balancer.subnets), expect=["Subnets"]
+        "Balancer",
+        lambda: elb.set_subnets(LoadBalancerArn=arn, Subnets=balancer.subnets),
+        expect=["Subnets"],
+        side_effects="SubnetMappings",
     )
     assert [operation for operation, _ in subnets] == ["SetSubnets"]
     assert sorted(subnets[0][1]["Subnets"]) == sorted(balancer.subnets[:2])
@@ -125,15 +128,15 @@ def test_subnets_and_security_groups_are_replaced(balancer: Balancing) -> None:
     assert groups == [("SetSecurityGroups", request)]
 
 
-def test_chosen_addresses_are_never_replaced() -> None:
+def test_static_addresses_are_never_replaced() -> None:
     record = a_record(BALANCER, f"{ARN}:loadbalancer/net/shop/1")
     fixed = {"SubnetId": "subnet-1", "LoadBalancerAddresses": [{"AllocationId": "eipalloc-1"}]}
     balancers = [{"LoadBalancerArn": record.physical_id, "AvailabilityZones": [fixed]}]
-    with pytest.raises(UpdateFailed, match="chosen addresses"):
+    with pytest.raises(UpdateFailed, match="static IP addresses"):
         sent(record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Subnets": ["subnet-2"]})
 
 
-def test_the_address_type_goes_back(balancer: Balancing) -> None:
+def test_address_type_is_reverted(balancer: Balancing) -> None:
     def edit() -> None:
         balancer.elb.set_ip_address_type(LoadBalancerArn=balancer.arn, IpAddressType="dualstack")
 
@@ -141,7 +144,7 @@ def test_the_address_type_goes_back(balancer: Balancing) -> None:
     assert calls == [("SetIpAddressType", {"LoadBalancerArn": balancer.arn, "IpAddressType": "ipv4"})]
 
 
-def test_only_the_difference_of_tags_is_sent(balancer: Balancing) -> None:
+def test_only_changed_tags_are_sent(balancer: Balancing) -> None:
     def edit() -> None:
         tags = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
         balancer.elb.add_tags(ResourceArns=[balancer.arn], Tags=tags)
@@ -162,9 +165,7 @@ POOL = "ipam-pool-1"
         ({"IpamPools": {"Ipv4IpamPoolId": POOL}}, "", {"RemoveIpamPools": ["ipv4"]}),
     ],
 )
-def test_an_address_pool_is_set_and_removed(
-    live: dict[str, Any], wanted: str, change: dict[str, Any]
-) -> None:
+def test_address_pool_is_set_and_removed(live: dict[str, Any], wanted: str, change: dict[str, Any]) -> None:
     record = a_record(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
     balancers = [{"LoadBalancerArn": record.physical_id, **live}]
     requests = sent(
@@ -187,7 +188,7 @@ def test_reserved_capacity_is_set_and_reset() -> None:
     ]
 
 
-def test_only_the_drifted_part_of_a_health_check_is_sent(balancing: Balancing) -> None:
+def test_only_drifted_part_of_health_check_is_sent(balancing: Balancing) -> None:
     arn = balancing.target_group(HealthCheckPath="/alive")
     balancing.life.record("Targets", TARGET_GROUP, arn)
 
@@ -199,7 +200,7 @@ def test_only_the_drifted_part_of_a_health_check_is_sent(balancing: Balancing) -
     assert calls == [("ModifyTargetGroup", request)]
 
 
-def test_only_the_drifted_target_group_attribute_is_sent(balancing: Balancing) -> None:
+def test_only_drifted_target_group_attribute_is_sent(balancing: Balancing) -> None:
     arn = balancing.target_group()
     balancing.life.record("Targets", TARGET_GROUP, arn)
     key = "deregistration_delay.timeout_seconds"
@@ -230,7 +231,7 @@ def test_declared_targets_are_registered_before_others_are_deregistered(balancin
     assert balancing.life.read("Targets") == before
 
 
-def test_targets_that_a_service_of_the_stack_registers_stay(balancing: Balancing) -> None:
+def test_autoscaling_targets_are_not_drift(balancing: Balancing) -> None:
     elb, arn = balancing.elb, balancing.target_group()
     balancing.life.record("Targets", TARGET_GROUP, arn)
     group = "AWS::AutoScaling::AutoScalingGroup"
@@ -250,18 +251,18 @@ def test_targets_that_a_service_of_the_stack_registers_stay(balancing: Balancing
     assert balancing.life.drift() == {}
 
 
-def test_targets_that_no_template_lists_are_never_deregistered() -> None:
+def test_undeclared_targets_are_never_deregistered() -> None:
     record = a_record(TARGET_GROUP, BLUE)
     target = {"Target": {"Id": "i-1", "Port": 80}, "TargetHealth": {"State": "healthy"}}
     answers = {
         "DescribeTargetGroups": {"TargetGroups": [{"TargetGroupArn": BLUE, "Port": 80}]},
         "DescribeTargetHealth": {"TargetHealthDescriptions": [target]},
     }
-    with pytest.raises(UpdateFailed, match="whoever registered them"):
+    with pytest.raises(UpdateFailed, match="managed outside the stack"):
         sent(record, answers, {"Targets": [{"Id": "i-2"}]})
 
 
-def test_a_target_group_cannot_change_its_port(balancing: Balancing) -> None:
+def test_target_group_cannot_change_its_port(balancing: Balancing) -> None:
     arn = balancing.target_group()
     template = {"Port": 8080}
     balancing.life.record("Targets", TARGET_GROUP, arn, template, observedProperties=template)
@@ -269,7 +270,7 @@ def test_a_target_group_cannot_change_its_port(balancing: Balancing) -> None:
     assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
 
 
-def test_a_listener_sends_traffic_back_and_the_plan_says_so(balancing: Balancing) -> None:
+def test_listener_action_is_reverted_with_warning(balancing: Balancing) -> None:
     blue, green = balancing.target_group(), balancing.target_group("green")
     arn = balancing.listener(blue)
     balancing.life.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
@@ -284,10 +285,10 @@ def test_a_listener_sends_traffic_back_and_the_plan_says_so(balancing: Balancing
     ]
     edit()
     (step,) = balancing.life.plan().resources
-    assert "a deployment may have moved it" in " ".join(step.warnings)
+    assert "intentional traffic shift" in " ".join(step.warnings)
 
 
-def test_a_listener_goes_back_to_its_port(balancing: Balancing) -> None:
+def test_listener_port_is_reverted(balancing: Balancing) -> None:
     arn = balancing.listener(balancing.target_group())
     balancing.life.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
     calls = balancing.life.goes_round(
@@ -297,7 +298,6 @@ def test_a_listener_goes_back_to_its_port(balancing: Balancing) -> None:
 
 
 def listener(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A listener that answers with these members."""
     found = {"ListenerArn": LISTENER, "Protocol": "HTTPS", "Port": 443, **members}
     record = a_record("AWS::ElasticLoadBalancingV2::Listener", LISTENER)
     return record, {"DescribeListeners": {"Listeners": [found]}}
@@ -316,7 +316,7 @@ def authenticate(**members: Any) -> dict[str, Any]:
     return {"Type": "authenticate-oidc", "Order": 1, "AuthenticateOidcConfig": {**OIDC, **members}}
 
 
-def test_a_client_secret_is_never_sent_the_listener_keeps_its_own() -> None:
+def test_existing_client_secret_is_reused() -> None:
     record, answers = listener(DefaultActions=[authenticate(Scope="openid")])
     wanted = authenticate(Scope="openid email", ClientSecret="", SessionTimeout="3600")
     ((_, request),) = sent(record, answers, {"DefaultActions": [wanted]})
@@ -329,7 +329,7 @@ def test_a_client_secret_is_never_sent_the_listener_keeps_its_own() -> None:
     }
 
 
-def test_without_a_secret_to_keep_an_oidc_action_is_refused() -> None:
+def test_oidc_action_without_existing_secret_is_refused() -> None:
     record, answers = listener(DefaultActions=[{"Type": "forward", "TargetGroupArn": BLUE}])
     with pytest.raises(UpdateFailed, match="client secret"):
         sent(record, answers, {"DefaultActions": [authenticate()], "Port": 8443})
@@ -346,7 +346,7 @@ def test_one_default_certificate_is_sent_and_without_its_flag() -> None:
     ]
 
 
-def test_further_certificates_are_added_and_removed_one_by_one() -> None:
+def test_additional_certificates_are_added_and_removed() -> None:
     record, answers = listener(Certificates=list(reversed(certificates(OLD, FURTHER))))
     assert sent(record, answers, {"Certificates": certificates(OLD, NEW)}) == [
         ("AddListenerCertificates", {"ListenerArn": LISTENER, "Certificates": [{"CertificateArn": NEW}]}),
@@ -357,7 +357,7 @@ def test_further_certificates_are_added_and_removed_one_by_one() -> None:
     ]
 
 
-def test_a_listener_becomes_secure_in_one_request() -> None:
+def test_listener_becomes_secure_in_one_request() -> None:
     record, answers = listener(Protocol="HTTP", Port=80)
     wanted = {
         "Protocol": "HTTPS",
@@ -368,7 +368,7 @@ def test_a_listener_becomes_secure_in_one_request() -> None:
     assert sent(record, answers, wanted) == [("ModifyListener", {"ListenerArn": LISTENER, **wanted})]
 
 
-def test_what_only_secure_listeners_have_is_not_sent_to_others() -> None:
+def test_tls_fields_are_omitted_for_http() -> None:
     record, answers = listener(Certificates=certificates(OLD), SslPolicy="ELBSecurityPolicy-2016-08")
     wanted = {"Protocol": "HTTP", "Port": 80, "SslPolicy": "", "Certificates": []}
     assert sent(record, answers, wanted) == [
@@ -376,7 +376,7 @@ def test_what_only_secure_listeners_have_is_not_sent_to_others() -> None:
     ]
 
 
-def test_options_of_secure_listeners_have_a_value_for_none() -> None:
+def test_tls_options_are_reset_explicitly() -> None:
     record, answers = listener(AlpnPolicy=["HTTP2Only"], MutualAuthentication={"Mode": "passthrough"})
     assert sent(record, answers, {"AlpnPolicy": [], "MutualAuthentication": {}}) == [
         (

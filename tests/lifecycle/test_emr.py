@@ -1,4 +1,4 @@
-"""EMR clusters: what a running cluster can change goes back by the request for just that."""
+"""Reverts of running EMR clusters."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def answers(kind: str = "INSTANCE_GROUP", **more: Any) -> dict[str, Any]:
 
 
 def machines(**changes: Any) -> dict[str, Any]:
-    """The instances as they are, but for these members."""
+    """Return the live Instances property with `changes` applied."""
     known = {
         "MasterInstanceGroup": {"InstanceType": "m5.xlarge", "InstanceCount": 1},
         "CoreInstanceGroup": {"InstanceType": "m5.xlarge", "InstanceCount": 4},
@@ -76,11 +76,11 @@ def machines(**changes: Any) -> dict[str, Any]:
         ),
     ],
 )
-def test_only_what_drifted_is_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
+def test_only_drifted_fields_are_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
     assert sent(CLUSTER, answers(), wanted) == [request_]
 
 
-def test_only_groups_of_another_size_are_resized() -> None:
+def test_only_drifted_groups_are_resized() -> None:
     wanted = machines(
         CoreInstanceGroup={"InstanceType": "m5.xlarge", "InstanceCount": 6},
     )
@@ -90,7 +90,7 @@ def test_only_groups_of_another_size_are_resized() -> None:
     ]
 
 
-def test_a_fleet_gets_the_capacity_back_that_drifted() -> None:
+def test_fleet_capacity_is_reverted() -> None:
     wanted = {"Instances": {"TaskInstanceFleets": [{"Name": "t", "TargetSpotCapacity": 2}]}}
     fleet = {"InstanceFleetId": "if-1", "TargetSpotCapacity": 2}
     assert sent(CLUSTER, answers("INSTANCE_FLEET"), wanted) == [
@@ -98,10 +98,10 @@ def test_a_fleet_gets_the_capacity_back_that_drifted() -> None:
     ]
 
 
-def test_numbers_that_scaling_sets_stay() -> None:
+def test_managed_scaling_blocks_resize() -> None:
     wanted = machines(TaskInstanceGroups=[{"InstanceType": "m5.large", "InstanceCount": 1}])
     requests: Requests = stopped(
-        CLUSTER, answers(GetManagedScalingPolicy=MANAGED), wanted, because="scaling sets the number"
+        CLUSTER, answers(GetManagedScalingPolicy=MANAGED), wanted, because="controls the node count"
     )
     assert requests == []
 
@@ -119,7 +119,7 @@ def _started(life: Life) -> str:
     return str(started["JobFlowId"])
 
 
-def test_a_clusters_settings_go_round(life: Life) -> None:
+def test_cluster_settings_round_trip(life: Life) -> None:
     emr, cluster = life.client("emr"), _started(life)
     life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
 
@@ -133,19 +133,17 @@ def test_a_clusters_settings_go_round(life: Life) -> None:
     assert [operation for operation, _ in calls] == ["SetTerminationProtection", "ModifyCluster", "AddTags"]
 
 
-def test_other_machines_are_refused_before_anything_is_sent(life: Life) -> None:
+def test_instance_type_change_is_refused(life: Life) -> None:
     cluster = _started(life)
     life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
     recorded = life.read("Spark")
     recorded["Instances"]["CoreInstanceGroup"]["InstanceType"] = "r5.xlarge"
     life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"}, observedProperties=recorded)
 
-    assert life.withheld() == [
-        "Instances: a running cluster keeps its machines, only how many they are can change"
-    ]
+    assert life.withheld() == ["Instances: the instances of a running cluster can change only in number"]
 
 
-def test_a_cluster_that_was_never_captured_gets_its_protection_back(life: Life) -> None:
+def test_protection_is_reverted_without_observed_properties(life: Life) -> None:
     cluster = _started(life)
     one = {"InstanceType": "m5.xlarge", "InstanceCount": 1}
     instances = {"MasterInstanceGroup": one, "HadoopVersion": "3.3.6", "TerminationProtected": True}

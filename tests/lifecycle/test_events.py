@@ -1,4 +1,4 @@
-"""Rules and buses: a rule is put whole and stays paused, and of its targets only the difference is sent."""
+"""Reverts of EventBridge rules, targets and event buses."""
 
 from __future__ import annotations
 
@@ -66,9 +66,7 @@ def rule(life: Life) -> Rule:
         ({"EventPattern": json.dumps({"source": ["x"]})}, "EventPattern.source"),
     ],
 )
-def test_a_change_goes_back_in_a_request_that_holds_the_whole_rule(
-    rule: Rule, edited: dict[str, Any], expect: str
-) -> None:
+def test_revert_sends_whole_rule(rule: Rule, edited: dict[str, Any], expect: str) -> None:
     ((operation, params),) = rule.goes_round(lambda: rule.put(**edited), expect)
     assert operation == "PutRule"
     assert {**params, "EventPattern": json.loads(params["EventPattern"])} == {
@@ -77,7 +75,7 @@ def test_a_change_goes_back_in_a_request_that_holds_the_whole_rule(
     }
 
 
-def test_a_rule_that_was_paused_by_hand_stays_paused(rule: Rule) -> None:
+def test_disabled_rule_stays_disabled(rule: Rule) -> None:
     rule.life.settings = ScanSettings()
     rule.events.disable_rule(Name="orders", EventBusName="shop")
     rule.life.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
@@ -85,7 +83,7 @@ def test_a_rule_that_was_paused_by_hand_stays_paused(rule: Rule) -> None:
     assert params["State"] == "DISABLED"
 
 
-def test_a_paused_rule_that_will_fire_again_is_warned_of(rule: Rule) -> None:
+def test_reenabling_rule_warns(rule: Rule) -> None:
     ((_, params),) = rule.goes_round(
         lambda: rule.events.disable_rule(Name="orders", EventBusName="shop"), "State"
     )
@@ -95,12 +93,12 @@ def test_a_paused_rule_that_will_fire_again_is_warned_of(rule: Rule) -> None:
     assert any("fires again" in text for text in step.warnings)
 
 
-def test_a_target_that_was_added_is_removed_alone(rule: Rule) -> None:
+def test_only_added_target_is_removed(rule: Rule) -> None:
     sent = rule.goes_round(lambda: rule.target(Id="extra", Arn=f"{QUEUE}-x"), "Targets")
     assert sent == [("RemoveTargets", {"Rule": "orders", "EventBusName": "shop", "Ids": ["extra"]})]
 
 
-def test_a_target_that_was_changed_or_removed_is_put_alone(rule: Rule) -> None:
+def test_only_drifted_target_is_put(rule: Rule) -> None:
     rule.target(Id="other", Arn=f"{QUEUE}-x")
     rule.life.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
     put = {"Rule": "orders", "EventBusName": "shop", "Targets": [{"Id": "other", "Arn": f"{QUEUE}-x"}]}
@@ -109,10 +107,10 @@ def test_a_target_that_was_changed_or_removed_is_put_alone(rule: Rule) -> None:
     assert rule.goes_round(lambda: rule.untarget("other"), "Targets") == [("PutTargets", put)]
 
 
-def test_the_loss_of_a_target_is_warned_of(rule: Rule) -> None:
+def test_removing_target_warns(rule: Rule) -> None:
     rule.target(Id="extra", Arn=f"{QUEUE}-x")
     (step,) = rule.life.plan().resources
-    assert any("get no more events" in text for text in step.warnings)
+    assert any("stop receiving events" in text for text in step.warnings)
 
 
 @pytest.mark.parametrize(
@@ -130,9 +128,7 @@ def test_the_loss_of_a_target_is_warned_of(rule: Rule) -> None:
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
-    rule: Rule, edit: Callable[[Rule], object], written: list[str]
-) -> None:
+def test_only_changed_tags_are_sent(rule: Rule, edit: Callable[[Rule], object], written: list[str]) -> None:
     assert [name for name, _ in rule.goes_round(lambda: edit(rule), "Tags")] == written
 
 
@@ -147,19 +143,19 @@ def described(*targets: dict[str, Any], **members: Any) -> dict[str, Any]:
 SCHEDULED = {"ScheduleExpression": "rate(1 day)"}
 
 
-def test_what_empty_placeholders_stand_for_is_left_out() -> None:
+def test_empty_placeholders_are_omitted() -> None:
     now = described(**SCHEDULED, Description="x", RoleArn=ROLE)
     ((_, params),) = sent(RULE, now, {"Description": "", "RoleArn": ""})
     assert params == {"Name": "orders", "EventBusName": "shop", "State": "ENABLED", **SCHEDULED}
 
 
-def test_a_rule_is_never_left_without_a_trigger() -> None:
+def test_rule_is_never_left_without_trigger() -> None:
     with pytest.raises(UpdateFailed, match="pattern or a schedule"):
         sent(RULE, described(**SCHEDULED), {"ScheduleExpression": ""})
 
 
 @pytest.mark.parametrize("wanted", [{"Description": "x"}, {"Targets": []}])
-def test_a_rule_of_an_aws_service_is_left_to_it(wanted: dict[str, Any]) -> None:
+def test_service_managed_rule_is_refused(wanted: dict[str, Any]) -> None:
     now = described({"Id": "a", "Arn": QUEUE}, **SCHEDULED, ManagedBy="ssm.amazonaws.com")
     with pytest.raises(UpdateFailed, match="managed by ssm"):
         sent(RULE, now, wanted)
@@ -175,7 +171,7 @@ def test_targets_go_in_batches_of_ten() -> None:
     ("operation", "wanted"),
     [("PutTargets", [{"Id": "a", "Arn": QUEUE}, {"Id": "b", "Arn": QUEUE}]), ("RemoveTargets", [])],
 )
-def test_a_target_that_was_not_taken_fails_the_revert(operation: str, wanted: list[Any]) -> None:
+def test_failed_target_entry_fails_revert(operation: str, wanted: list[Any]) -> None:
     failed = {
         "FailedEntryCount": 1,
         "FailedEntries": [{"TargetId": "b", "ErrorCode": "ConcurrentModification"}],
@@ -185,7 +181,7 @@ def test_a_target_that_was_not_taken_fails_the_revert(operation: str, wanted: li
         sent(RULE, now, {"Targets": wanted})
 
 
-def test_a_container_target_goes_back_as_eventbridge_spells_it() -> None:
+def test_ecs_target_uses_eventbridge_field_names() -> None:
     ecs = {
         "TaskDefinitionArn": "arn:task",
         "TagList": [{"Key": "a", "Value": "b"}],
@@ -223,14 +219,14 @@ STATED = {
         ({"LogConfig": {}}, "LogConfig"),
     ],
 )
-def test_a_bus_is_updated_whole(wanted: dict[str, Any], gone: str | None) -> None:
+def test_bus_is_updated_whole(wanted: dict[str, Any], gone: str | None) -> None:
     now = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, **STATED}}
     expected = {"Name": "shop", **STATED, **({} if gone else wanted)}
     expected.pop(gone or "", None)
     assert sent(BUS, now, wanted) == [("UpdateEventBus", expected)]
 
 
-def test_the_policy_and_tags_of_a_bus_go_back(life: Life) -> None:
+def test_bus_policy_and_tags_are_reverted(life: Life) -> None:
     events = life.client("events")
     arn = events.create_event_bus(Name="shop", Tags=TAGS)["EventBusArn"]
     policy = {
@@ -262,7 +258,7 @@ def test_the_policy_and_tags_of_a_bus_go_back(life: Life) -> None:
     assert [name for name, _ in requests] == ["UntagResource", "TagResource"]
 
 
-def test_a_policy_that_was_recorded_empty_is_removed() -> None:
+def test_empty_baseline_removes_policy() -> None:
     now = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, "Policy": json.dumps({"Statement": []})}}
     assert sent(BUS, now, {"Policy": {}}) == [
         ("RemovePermission", {"EventBusName": "shop", "RemoveAllPermissions": True})

@@ -1,4 +1,4 @@
-"""FSx file systems: a setting goes back alone, and what FSx never takes back is refused before."""
+"""Reverts of FSx file systems."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ LIVE = {
 
 
 def pushed(kind: str, block: str, members: dict[str, Any], wanted: dict[str, Any]) -> Requests:
-    """The requests for a file system of this kind whose block has to hold what is wanted."""
+    """Return the requests that apply `desired` to one configuration block."""
     found = {**LIVE, "FileSystemType": kind, block: members}
     return sent(RECORD, {"DescribeFileSystems": {"FileSystems": [found]}}, {block: {**members, **wanted}})
 
@@ -44,20 +44,20 @@ def pushed(kind: str, block: str, members: dict[str, Any], wanted: dict[str, Any
         ("OPENZFS", "OpenZFSConfiguration", {"CopyTagsToVolumes": False}, {"CopyTagsToVolumes": True}),
     ],
 )
-def test_a_setting_goes_back_alone(
+def test_only_drifted_setting_is_sent(
     kind: str, block: str, live: dict[str, Any], wanted: dict[str, Any]
 ) -> None:
     assert pushed(kind, block, live, wanted) == [("UpdateFileSystem", {"FileSystemId": ID, block: wanted})]
 
 
-def test_an_amount_is_sent_only_in_the_mode_that_has_one() -> None:
+def test_iops_are_omitted_in_automatic_mode() -> None:
     live = {"DiskIopsConfiguration": {"Mode": "USER_PROVISIONED", "Iops": 9000}}
     wanted = {"DiskIopsConfiguration": {"Mode": "AUTOMATIC", "Iops": 3600}}
     ((_, request),) = pushed("OPENZFS", "OpenZFSConfiguration", live, wanted)
     assert request["OpenZFSConfiguration"] == {"DiskIopsConfiguration": {"Mode": "AUTOMATIC"}}
 
 
-def test_a_throughput_that_is_spelt_in_two_ways_is_sent_in_one() -> None:
+def test_only_one_throughput_field_is_sent() -> None:
     live = {"ThroughputCapacity": 768, "ThroughputCapacityPerHAPair": 384}
     wanted = {"ThroughputCapacity": 1536, "ThroughputCapacityPerHAPair": 768}
     ((_, request),) = pushed("ONTAP", "OntapConfiguration", live, wanted)
@@ -74,7 +74,7 @@ def test_route_tables_are_added_and_removed() -> None:
     assert pushed("OPENZFS", "OpenZFSConfiguration", live, wanted) == [("UpdateFileSystem", request)]
 
 
-def test_aliases_are_added_before_others_go() -> None:
+def test_aliases_are_added_before_removal() -> None:
     found = {**LIVE, "FileSystemType": "WINDOWS", "WindowsConfiguration": {"Aliases": [{"Name": "theirs"}]}}
     wanted = {"WindowsConfiguration": {"Aliases": ["ours"]}}
     assert sent(RECORD, {"DescribeFileSystems": {"FileSystems": [found]}}, wanted) == [
@@ -83,7 +83,7 @@ def test_aliases_are_added_before_others_go() -> None:
     ]
 
 
-def test_an_update_is_waited_for_but_not_the_move_of_the_data() -> None:
+def test_waits_for_update_but_not_storage_optimization() -> None:
     moving = {"AdministrativeActionType": "STORAGE_OPTIMIZATION", "Status": "IN_PROGRESS"}
     running, done = (
         {
@@ -99,7 +99,7 @@ def test_an_update_is_waited_for_but_not_the_move_of_the_data() -> None:
     ]
 
 
-def test_tags_go_round_and_what_fsx_never_takes_back_is_refused(life: Life) -> None:
+def test_tags_are_reverted_and_irreversible_changes_refused(life: Life) -> None:
     fsx = life.client("fsx")
     made = fsx.create_file_system(
         FileSystemType="LUSTRE",
@@ -130,7 +130,7 @@ def test_tags_go_round_and_what_fsx_never_takes_back_is_refused(life: Life) -> N
     )
     (reasons,) = life.withheld()
     assert sorted(reasons.split("; ")) == [
-        "LustreConfiguration: only some of its settings can change, and others differ too",
-        "StorageCapacity: storage does not shrink",
-        "StorageType: data moves from HDD to SSD, never back",
+        "LustreConfiguration: some of the drifted settings cannot be changed after creation",
+        "StorageCapacity: storage cannot shrink",
+        "StorageType: storage cannot change from SSD to HDD",
     ]

@@ -1,4 +1,4 @@
-"""IAM: policies are diffed and never replaced, what others own stays, and nothing is torn down."""
+"""Reverts of IAM roles, users and groups."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def iam(life: Life) -> Any:
 
 @pytest.fixture
 def managed(iam: Any) -> Callable[[str], str]:
-    """Makes a managed policy and answers its ARN."""
+    """Return a function that creates a managed policy and returns its ARN."""
 
     def make(name: str) -> str:
         arn: str = iam.create_policy(PolicyName=name, PolicyDocument=json.dumps(document("s3:GetObject")))[
@@ -81,8 +81,8 @@ class TestRole:
         self.life.goes_round("Worker", edit, expect=expect)
         return self.life.calls
 
-    def test_a_description_and_a_session_length_go_back_each_by_its_own_operation(self) -> None:
-        """The one that takes both resets a session length that it is not told."""
+    def test_description_and_session_duration_use_separate_operations(self) -> None:
+        """UpdateRole resets MaxSessionDuration when it is omitted."""
         calls = self.goes_round(
             lambda: self.iam.update_role(RoleName="worker", Description="x", MaxSessionDuration=7200),
             "Description",
@@ -95,7 +95,7 @@ class TestRole:
         wanted = {"RoleName": "worker", "MaxSessionDuration": 7200, "Description": "works"}
         assert calls == [("UpdateRole", wanted)]
 
-    def test_a_trust_policy_goes_back_and_is_announced(self) -> None:
+    def test_trust_policy_is_reverted_with_warning(self) -> None:
         opened = {**TRUST, "Statement": [{**TRUST["Statement"][0], "Principal": {"AWS": "*"}}]}  # type: ignore[dict-item]
 
         def edit() -> None:
@@ -105,23 +105,23 @@ class TestRole:
         assert [name for name, _ in calls] == ["UpdateAssumeRolePolicy"]
         edit()
         assert self.life.plan().resources[0].warnings == (
-            "AssumeRolePolicyDocument: who may assume the role changes",
+            "AssumeRolePolicyDocument: the set of principals that can assume the role changes",
         )
 
-    def test_a_boundary_that_was_removed_is_put_back(self) -> None:
+    def test_removed_boundary_is_restored(self) -> None:
         self.goes_round(
             lambda: self.iam.delete_role_permissions_boundary(RoleName="worker"), "PermissionsBoundary"
         )
         assert self.life.written() == ["PutRolePermissionsBoundary"]
 
-    def test_a_boundary_that_was_changed_goes_back(self) -> None:
+    def test_changed_boundary_is_reverted(self) -> None:
         calls = self.goes_round(
             lambda: self.iam.put_role_permissions_boundary(RoleName="worker", PermissionsBoundary=self.other),
             "PermissionsBoundary",
         )
         assert [name for name, _ in calls] == ["PutRolePermissionsBoundary"]
 
-    def test_a_boundary_that_was_added_is_deleted_and_that_is_announced(self) -> None:
+    def test_added_boundary_is_deleted_with_warning(self) -> None:
         self.iam.delete_role_permissions_boundary(RoleName="worker")
         self.life.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
 
@@ -131,9 +131,9 @@ class TestRole:
         calls = self.goes_round(edit, "PermissionsBoundary")
         assert [name for name, _ in calls] == ["DeleteRolePermissionsBoundary"]
         edit()
-        assert "permissions that the boundary withholds" in self.life.plan().resources[0].warnings[0]
+        assert "removing the boundary grants" in self.life.plan().resources[0].warnings[0]
 
-    def test_of_attached_policies_only_the_difference_is_sent_and_attaching_comes_first(self) -> None:
+    def test_policies_are_attached_before_detaching(self) -> None:
         def edit() -> None:
             self.iam.detach_role_policy(RoleName="worker", PolicyArn=self.read)
             self.iam.attach_role_policy(RoleName="worker", PolicyArn=self.other)
@@ -144,7 +144,7 @@ class TestRole:
             ("DetachRolePolicy", {"RoleName": "worker", "PolicyArn": self.other}),
         ]
 
-    def test_of_inline_policies_only_the_difference_is_sent(self) -> None:
+    def test_only_changed_inline_policies_are_sent(self) -> None:
         def edit() -> None:
             self.put(policy("logs", "*"))
             self.put(policy("admin", "*"))
@@ -155,7 +155,7 @@ class TestRole:
             ("DeleteRolePolicy", "admin"),
         ]
 
-    def test_an_inline_policy_that_was_removed_is_put_again(self) -> None:
+    def test_deleted_inline_policy_is_restored(self) -> None:
         calls = self.goes_round(
             lambda: self.iam.delete_role_policy(RoleName="worker", PolicyName="queue"), "Policies"
         )
@@ -170,7 +170,7 @@ class TestRole:
         ],
         ids=["added", "changed", "removed"],
     )
-    def test_of_tags_only_the_difference_is_sent(
+    def test_only_changed_tags_are_sent(
         self, tags: dict[str, str], removed: list[str], written: list[str]
     ) -> None:
         def edit() -> None:
@@ -181,7 +181,7 @@ class TestRole:
         calls = self.goes_round(edit, "Tags")
         assert [name for name, _ in calls] == written
 
-    def test_what_sibling_policies_own_stays(self) -> None:
+    def test_sibling_policies_are_preserved(self) -> None:
         owned = policy("owned", "s3:PutObject")
         self.life.record(
             "Owned", "AWS::IAM::Policy", "owned:worker", {**owned, "Roles": ["worker"]}, observed=False
@@ -204,7 +204,7 @@ class TestRole:
         ]
         assert self.iam.get_role_policy(RoleName="worker", PolicyName="owned")
 
-    def test_a_path_is_refused_and_the_description_goes_back(self) -> None:
+    def test_path_is_refused_and_description_is_reverted(self) -> None:
         observed = {**self.life.read("Worker"), "Path": "/elsewhere/", "Description": "other"}
         self.life.record("Worker", "AWS::IAM::Role", "worker", {}, observedProperties=observed)
         (refusal,) = self.life.plan().refused
@@ -223,7 +223,7 @@ ROLE_ANSWERS = {
 }
 
 
-def test_where_the_quota_is_used_up_one_policy_goes_before_the_next_comes() -> None:
+def test_policy_is_detached_first_at_quota() -> None:
     full: list[Any] = [failure("LimitExceeded", "AttachRolePolicy"), {}]
     requests = sent(
         a_record("AWS::IAM::Role", "worker"),
@@ -233,7 +233,7 @@ def test_where_the_quota_is_used_up_one_policy_goes_before_the_next_comes() -> N
     assert [name for name, _ in requests] == ["AttachRolePolicy", "DetachRolePolicy", "AttachRolePolicy"]
 
 
-def test_a_default_session_length_is_told_and_not_left_out() -> None:
+def test_default_session_duration_is_sent_explicitly() -> None:
     requests = sent(
         a_record("AWS::IAM::Role", "worker"), ROLE_ANSWERS, {"Description": "", "MaxSessionDuration": None}
     )
@@ -243,7 +243,7 @@ def test_a_default_session_length_is_told_and_not_left_out() -> None:
     ]
 
 
-def test_a_policy_that_a_sibling_owns_is_not_put_though_the_record_lists_it() -> None:
+def test_sibling_policy_in_baseline_is_not_written() -> None:
     role = a_record("AWS::IAM::Role", "worker")
     owner = Record(
         logical_id="Owner",
@@ -309,13 +309,13 @@ class TestUser:
             ),
         ],
     )
-    def test_only_the_difference_is_sent(
+    def test_only_difference_is_sent(
         self, edit: Callable[[Any], object], path: str, written: list[str]
     ) -> None:
         self.life.goes_round("Clerk", lambda: edit(self), expect=[path])
         assert self.life.written() == written
 
-    def test_a_membership_that_a_sibling_owns_stays(self) -> None:
+    def test_sibling_membership_is_preserved(self) -> None:
         self.life.record(
             "Addition",
             "AWS::IAM::UserToGroupAddition",
@@ -329,7 +329,7 @@ class TestUser:
         self.life.revert()
         assert self.life.calls == [("RemoveUserFromGroup", {"UserName": "clerk", "GroupName": "guests"})]
 
-    def test_a_path_is_refused(self) -> None:
+    def test_path_is_refused(self) -> None:
         self.iam.update_user(UserName="clerk", NewPath="/moved/")
         (refusal,) = self.life.plan().refused
         assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
@@ -347,7 +347,7 @@ BOUND, OTHER = (f"arn:aws:iam::123456789012:policy/{name}" for name in ("bound",
     ],
     ids=["removed", "changed", "added"],
 )
-def test_the_boundary_of_a_user_goes_back(live: str, wanted: str, expected: tuple[str, Any]) -> None:
+def test_user_boundary_is_reverted(live: str, wanted: str, expected: tuple[str, Any]) -> None:
     boundary = {"PermissionsBoundary": {"PermissionsBoundaryArn": live}} if live else {}
     answers = {
         "GetUser": {"User": {"UserName": "clerk", "Path": "/", **boundary}},
@@ -395,7 +395,7 @@ class TestGroup:
             ),
         ],
     )
-    def test_only_the_difference_is_sent(
+    def test_only_difference_is_sent(
         self, edit: Callable[[Any], object], path: str, written: list[str]
     ) -> None:
         self.life.goes_round("Staff", lambda: edit(self), expect=[path])

@@ -1,4 +1,4 @@
-"""IAM policies, instance profiles and access keys: what is shared with others is never taken from them."""
+"""Reverts of IAM policies, instance profiles and access keys."""
 
 from __future__ import annotations
 
@@ -44,11 +44,11 @@ class TestInlinePolicy:
         text = json.dumps(document(*actions))
         self.iam.put_role_policy(RoleName=role, PolicyName="access", PolicyDocument=text)
 
-    def test_a_document_goes_back_only_where_it_differs(self) -> None:
+    def test_document_is_reverted_only_where_it_differs(self) -> None:
         self.life.goes_round("Access", lambda: self.put("two", "s3:*"), expect=["PolicyDocument.Statement"])
         assert [(name, params["RoleName"]) for name, params in self.life.calls] == [("PutRolePolicy", "two")]
 
-    def test_a_principal_that_lost_the_policy_gets_it_back(self) -> None:
+    def test_deleted_inline_policy_is_restored(self) -> None:
         self.life.goes_round(
             "Access",
             lambda: self.iam.delete_role_policy(RoleName="two", PolicyName="access"),
@@ -56,7 +56,7 @@ class TestInlinePolicy:
         )
         assert [(name, params["RoleName"]) for name, params in self.life.calls] == [("PutRolePolicy", "two")]
 
-    def test_an_empty_document_is_never_put(self) -> None:
+    def test_empty_document_is_never_put(self) -> None:
         observed = {**self.life.read("Access"), "PolicyDocument": {}}
         self.life.record(
             "Access",
@@ -68,7 +68,7 @@ class TestInlinePolicy:
         assert len(self.life.withheld()) == 1
         assert self.life.plan().resources == ()
 
-    def test_another_name_is_refused(self) -> None:
+    def test_rename_is_refused(self) -> None:
         observed = {**self.life.read("Access"), "PolicyName": "other"}
         self.life.record(
             "Access", "AWS::IAM::Policy", "access:one", self.recorded, observedProperties=observed
@@ -98,11 +98,11 @@ class TestManagedPolicy:
             PolicyArn=self.arn, PolicyDocument=json.dumps(document(*actions)), SetAsDefault=True
         )
 
-    def test_a_document_goes_back_as_a_new_version(self) -> None:
+    def test_document_is_reverted_as_new_version(self) -> None:
         self.life.goes_round("Shared", lambda: self.new_version("s3:*"), expect=["PolicyDocument.Statement"])
         assert self.life.written() == ["CreatePolicyVersion"]
 
-    def test_with_five_versions_the_oldest_that_is_not_in_force_goes_first(self) -> None:
+    def test_oldest_inactive_version_is_deleted_at_quota(self) -> None:
         for number in range(3):
             self.new_version(f"s3:Get{number}")
         self.iam.set_default_policy_version(PolicyArn=self.arn, VersionId="v1")
@@ -110,7 +110,7 @@ class TestManagedPolicy:
         assert self.life.written() == ["DeletePolicyVersion", "CreatePolicyVersion"]
         assert self.life.calls[0][1]["VersionId"] == "v1"
 
-    def test_a_version_in_force_is_not_deleted_however_old_it_is(self) -> None:
+    def test_default_version_is_never_deleted(self) -> None:
         for number in range(4):
             self.new_version(f"s3:Get{number}")
         self.life.record("Shared", "AWS::IAM::ManagedPolicy", self.arn, {"Roles": ["one"]})
@@ -121,7 +121,7 @@ class TestManagedPolicy:
         )
         assert self.life.calls[0] == ("DeletePolicyVersion", {"PolicyArn": self.arn, "VersionId": "v2"})
 
-    def test_a_recorded_role_that_lost_the_policy_gets_it_back(self) -> None:
+    def test_detached_role_is_reattached(self) -> None:
         self.life.goes_round(
             "Shared",
             lambda: self.iam.detach_role_policy(RoleName="one", PolicyArn=self.arn),
@@ -138,14 +138,14 @@ class TestManagedPolicy:
         ],
         ids=["role", "user", "group"],
     )
-    def test_what_others_attached_is_never_detached(self, attach: Callable[[Any], object]) -> None:
+    def test_external_attachments_are_preserved(self, attach: Callable[[Any], object]) -> None:
         attach(self)
         self.new_version("s3:*")
         self.life.forget_calls()
         plan = self.life.plan()
         reasons = [item.cannot for removal in plan.removals for item in removal.items]
         reasons += [refusal.reason for refusal in plan.refused]
-        assert any("whoever attached it would lose permissions" in reason for reason in reasons)
+        assert any("which would lose permissions" in reason for reason in reasons)
         self.life.revert()
         assert not any(name.startswith("Detach") for name in self.life.written())
 
@@ -158,7 +158,7 @@ class TestManagedPolicy:
         ],
         ids=["added", "changed", "removed"],
     )
-    def test_of_tags_only_the_difference_is_sent(
+    def test_only_changed_tags_are_sent(
         self, tags: dict[str, str], removed: list[str], written: list[str]
     ) -> None:
         def edit() -> None:
@@ -171,7 +171,7 @@ class TestManagedPolicy:
         assert self.life.written() == written
 
     @pytest.mark.parametrize(("name", "value"), [("Description", "other"), ("Path", "/other/")])
-    def test_what_only_a_replacement_can_change_is_refused(self, name: str, value: str) -> None:
+    def test_create_only_property_is_refused(self, name: str, value: str) -> None:
         observed = {**self.life.read("Shared"), name: value}
         self.life.record(
             "Shared", "AWS::IAM::ManagedPolicy", self.arn, {"Roles": ["one"]}, observedProperties=observed
@@ -189,7 +189,7 @@ class TestInstanceProfile:
         iam.add_role_to_instance_profile(InstanceProfileName="web", RoleName="one")
         life.record("Web", "AWS::IAM::InstanceProfile", "web", {"Roles": ["one"]})
 
-    def test_another_role_leaves_before_the_recorded_one_comes(self) -> None:
+    def test_live_role_is_removed_first(self) -> None:
         def edit() -> None:
             self.iam.remove_role_from_instance_profile(InstanceProfileName="web", RoleName="one")
             self.iam.add_role_to_instance_profile(InstanceProfileName="web", RoleName="two")
@@ -200,7 +200,7 @@ class TestInstanceProfile:
             ("AddRoleToInstanceProfile", "one"),
         ]
 
-    def test_a_role_that_was_removed_comes_back(self) -> None:
+    def test_removed_role_is_restored(self) -> None:
         self.life.goes_round(
             "Web",
             lambda: self.iam.remove_role_from_instance_profile(InstanceProfileName="web", RoleName="one"),
@@ -216,7 +216,7 @@ PROFILE_ANSWERS = {
 }
 
 
-def test_an_instance_profile_keeps_its_role_when_the_recorded_one_is_gone() -> None:
+def test_profile_keeps_role_when_baseline_role_is_deleted() -> None:
     answers = {**PROFILE_ANSWERS, "GetRole": failure("NoSuchEntity", "GetRole")}
     record = a_record("AWS::IAM::InstanceProfile", "web")
     with update_of(record, answers, {"Roles": ["one"]}) as (update, requests):
@@ -225,7 +225,7 @@ def test_an_instance_profile_keeps_its_role_when_the_recorded_one_is_gone() -> N
         assert requests == []
 
 
-def test_an_instance_profile_gets_its_role_back_when_the_recorded_one_is_refused() -> None:
+def test_profile_rolls_back_when_adding_role_fails() -> None:
     refused: list[Any] = [failure("AccessDenied", "AddRoleToInstanceProfile"), {}]
     answers = {**PROFILE_ANSWERS, "AddRoleToInstanceProfile": refused}
     record = a_record("AWS::IAM::InstanceProfile", "web")
@@ -249,7 +249,7 @@ class TestAccessKey:
     def set_status(self, status: str) -> None:
         self.iam.update_access_key(UserName="robot", AccessKeyId=self.id, Status=status)
 
-    def test_a_key_that_was_switched_off_is_never_switched_on_again(self) -> None:
+    def test_deactivated_key_is_never_reactivated(self) -> None:
         self.life.record("Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Active"})
         self.set_status("Inactive")
         self.life.forget_calls()
@@ -258,7 +258,7 @@ class TestAccessKey:
         assert self.life.revert() == []
         assert self.life.calls == []
 
-    def test_a_key_that_was_switched_on_is_switched_off(self) -> None:
+    def test_activated_key_is_deactivated(self) -> None:
         self.set_status("Inactive")
         self.life.record("Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Inactive"})
         self.life.goes_round("Key", lambda: self.set_status("Active"), expect=["Status"])

@@ -1,4 +1,4 @@
-"""Streams: every setting goes back by the one request that changes it."""
+"""Reverts of Kinesis streams and Glue databases."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def stream(**members: Any) -> dict[str, Any]:
         ({"Tags": [{"Key": "a", "Value": "b"}]}, ("AddTagsToStream", {"Tags": {"a": "b"}})),
     ],
 )
-def test_only_what_drifted_is_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
+def test_only_drifted_fields_are_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
     assert sent(STREAM, stream(), wanted) == [(request_[0], {**NAMED, **request_[1]})]
 
 
@@ -69,20 +69,20 @@ def test_only_what_drifted_is_sent(wanted: dict[str, Any], request_: tuple[str, 
         ({"MaxRecordSizeInKiB": 2048}, ("UpdateMaxRecordSize", {"MaxRecordSizeInKiB": 2048})),
     ],
 )
-def test_some_requests_name_the_stream_by_its_arn(
+def test_mode_and_record_size_requests_use_arn(
     wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]
 ) -> None:
     assert sent(STREAM, stream(), wanted) == [(request_[0], {"StreamARN": ARN, **request_[1]})]
 
 
 @pytest.mark.parametrize("wanted", [ABSENT, {"EncryptionType": "NONE"}])
-def test_an_encryption_that_came_up_is_stopped_with_the_key_that_it_has(wanted: Any) -> None:
+def test_added_encryption_is_stopped_with_live_key(wanted: Any) -> None:
     now = stream(EncryptionType="KMS", KeyId="alias/theirs")
     stop = ("StopStreamEncryption", {**NAMED, "EncryptionType": "KMS", "KeyId": "alias/theirs"})
     assert sent(STREAM, now, {"StreamEncryption": wanted}) == [stop]
 
 
-def test_the_retention_goes_round(life: Life) -> None:
+def test_retention_round_trip(life: Life) -> None:
     kinesis = life.client("kinesis")
     kinesis.create_stream(StreamName="orders", ShardCount=1)
     life.record("Orders", "AWS::Kinesis::Stream", "orders", {"Name": "orders", "ShardCount": 1})
@@ -94,7 +94,7 @@ def test_the_retention_goes_round(life: Life) -> None:
     assert calls == [("DecreaseStreamRetentionPeriod", {**NAMED, "RetentionPeriodHours": 24})]
 
 
-def test_a_database_of_the_catalog_is_sent_whole_because_its_update_resets_the_rest() -> None:
+def test_glue_database_is_sent_whole() -> None:
     record = a_record("AWS::Glue::Database", "sales")
     now = {"GetDatabase": {"Database": {"Name": "sales", "Description": "edited", "LocationUri": "s3://b/"}}}
     wanted = {"DatabaseInput": {"Name": "sales", "Description": "all sales", "LocationUri": "s3://b/"}}

@@ -1,4 +1,4 @@
-"""Keys: enabled first and disabled last, and nobody is locked out of them."""
+"""Reverts of KMS keys and aliases."""
 
 from __future__ import annotations
 
@@ -52,14 +52,14 @@ def key(life: Life) -> Key:
     return Key(life)
 
 
-def test_a_changed_description_goes_back(key: Key) -> None:
+def test_changed_description_is_reverted(key: Key) -> None:
     sent = key.goes_round(
         lambda: key.kms.update_key_description(KeyId=key.id, Description="x"), "Description"
     )
     assert sent == [("UpdateKeyDescription", {"KeyId": key.id, "Description": "orders"})]
 
 
-def test_a_policy_goes_back_with_the_lockout_check_on(key: Key) -> None:
+def test_policy_is_reverted_with_lockout_check_on(key: Key) -> None:
     opened = {**POLICY, "Statement": [{**POLICY["Statement"][0], "Principal": "*"}]}  # type: ignore[dict-item]
     ((operation, params),) = key.goes_round(
         lambda: key.kms.put_key_policy(KeyId=key.id, PolicyName="default", Policy=json.dumps(opened)),
@@ -71,7 +71,7 @@ def test_a_policy_goes_back_with_the_lockout_check_on(key: Key) -> None:
 
 
 @pytest.mark.parametrize("nothing", [{}, ""])
-def test_an_empty_policy_is_never_planned(life: Life, nothing: Any) -> None:
+def test_empty_policy_is_never_planned(life: Life, nothing: Any) -> None:
     key = Key(life)
     observed = {**life.read("Key"), "KeyPolicy": nothing}
     life.record("Key", "AWS::KMS::Key", key.id, {"KeyPolicy": nothing}, observedProperties=observed)
@@ -82,7 +82,7 @@ def test_an_empty_policy_is_never_planned(life: Life, nothing: Any) -> None:
     assert [refusal.kind for refusal in life.plan().refused] == [Refusal.UPDATE_NOT_SUPPORTED]
 
 
-def test_rotation_is_switched_off_again(key: Key) -> None:
+def test_rotation_is_disabled(key: Key) -> None:
     ((operation, params),) = key.goes_round(
         lambda: key.kms.enable_key_rotation(KeyId=key.id), "EnableKeyRotation"
     )
@@ -101,7 +101,7 @@ def answers(*, spec: str = "SYMMETRIC_DEFAULT", **rotation: Any) -> dict[str, An
 RECORD = a_record("AWS::KMS::Key", "k1")
 
 
-def test_rotation_is_switched_on_again(life: Life) -> None:
+def test_rotation_is_reenabled(life: Life) -> None:
     key = Key(life, rotates=True)
     ((operation, _),) = key.goes_round(
         lambda: key.kms.disable_key_rotation(KeyId=key.id), "EnableKeyRotation"
@@ -109,23 +109,23 @@ def test_rotation_is_switched_on_again(life: Life) -> None:
     assert operation == "EnableKeyRotation"
 
 
-def test_rotation_is_switched_on_with_its_period() -> None:
+def test_rotation_is_enabled_with_period() -> None:
     wanted = {"EnableKeyRotation": True, "RotationPeriodInDays": 180}
     requests = sent(RECORD, answers(KeyRotationEnabled=False), wanted)
     assert requests == [("EnableKeyRotation", {"KeyId": "k1", "RotationPeriodInDays": 180})]
 
 
-def test_a_changed_period_alone_is_sent() -> None:
+def test_changed_period_alone_is_sent() -> None:
     now = answers(KeyRotationEnabled=True, RotationPeriodInDays=90)
     requests = sent(RECORD, now, {"RotationPeriodInDays": 180})
     assert requests == [("EnableKeyRotation", {"KeyId": "k1", "RotationPeriodInDays": 180})]
 
 
-def test_a_period_does_not_switch_rotation_on() -> None:
+def test_period_alone_does_not_enable_rotation() -> None:
     assert sent(RECORD, answers(KeyRotationEnabled=False), {"RotationPeriodInDays": 180}) == []
 
 
-def test_a_disabled_key_is_enabled_before_anything_else(key: Key) -> None:
+def test_key_is_enabled_first(key: Key) -> None:
     def edit() -> None:
         key.kms.update_key_description(KeyId=key.id, Description="x")
         key.kms.disable_key(KeyId=key.id)
@@ -134,7 +134,7 @@ def test_a_disabled_key_is_enabled_before_anything_else(key: Key) -> None:
     assert [name for name, _ in sent] == ["EnableKey", "UpdateKeyDescription"]
 
 
-def test_a_key_is_disabled_after_everything_else_and_that_is_warned_of(life: Life) -> None:
+def test_key_is_disabled_last_with_warning(life: Life) -> None:
     key = Key(life, enabled=False)
 
     def edit() -> None:
@@ -145,7 +145,7 @@ def test_a_key_is_disabled_after_everything_else_and_that_is_warned_of(life: Lif
     assert [name for name, _ in sent] == ["UpdateKeyDescription", "DisableKey"]
     edit()
     (step,) = life.plan().resources
-    assert any("fails while it is disabled" in text for text in step.warnings)
+    assert any("blocked if it is disabled" in text for text in step.warnings)
 
 
 @pytest.mark.parametrize(
@@ -163,17 +163,15 @@ def test_a_key_is_disabled_after_everything_else_and_that_is_warned_of(life: Lif
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
-    key: Key, edit: Callable[[Key], object], written: list[str]
-) -> None:
+def test_only_changed_tags_are_sent(key: Key, edit: Callable[[Key], object], written: list[str]) -> None:
     assert [name for name, _ in key.goes_round(lambda: edit(key), "Tags")] == written
 
 
-def test_what_cannot_change_is_not_sent() -> None:
+def test_create_only_property_is_not_sent() -> None:
     assert sent(RECORD, answers(spec="RSA_2048"), {"KeySpec": "RSA_4096"}) == []
 
 
-def test_an_alias_points_back_to_its_key(life: Life) -> None:
+def test_alias_target_is_reverted(life: Life) -> None:
     kms = life.client("kms")
     first, second = (kms.create_key()["KeyMetadata"]["KeyId"] for _ in range(2))
     kms.create_alias(AliasName="alias/shop", TargetKeyId=first)

@@ -1,4 +1,4 @@
-"""Lambda functions, their addresses, event sources and asynchronous invocations, on an emulated AWS."""
+"""Reverts of Lambda functions, URLs, event source mappings and invoke configs against moto."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def role(name: str) -> str:
 
 @pytest.fixture
 def functions(life: Life, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """A client, and a function. Whatever comes up is drift, whether a template declares it or not."""
+    """Create a function, treat undeclared changes as drift, and return the client."""
     life.settings = ScanSettings(undeclared="drift")
     gaps.fill(
         life,
@@ -108,23 +108,21 @@ class TestFunction:
             ),
         ],
     )
-    def test_only_the_drifted_member_is_sent(
-        self, edit: dict[str, Any], path: str, sent: dict[str, Any]
-    ) -> None:
+    def test_only_drifted_field_is_sent(self, edit: dict[str, Any], path: str, sent: dict[str, Any]) -> None:
         self.life.goes_round("Worker", lambda: self.configure(**edit), expect=[path])
         assert self.life.calls == [("UpdateFunctionConfiguration", {**NAME, **sent})]
 
-    def test_another_role_goes_back(self) -> None:
+    def test_role_is_reverted(self) -> None:
         self.life.goes_round("Worker", lambda: self.configure(Role=self.other_role), expect=["Role"])
         assert self.life.written() == ["UpdateFunctionConfiguration"]
 
-    def test_several_members_go_back_in_one_request(self) -> None:
+    def test_several_fields_are_reverted_in_one_request(self) -> None:
         self.life.goes_round(
             "Worker", lambda: self.configure(Timeout=1, MemorySize=512), expect=["Timeout", "MemorySize"]
         )
         assert self.life.written() == ["UpdateFunctionConfiguration"]
 
-    def test_an_environment_that_was_not_there_is_emptied(self) -> None:
+    def test_added_environment_is_cleared(self) -> None:
         self.configure(Environment={"Variables": {}})
         self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
         self.life.goes_round(
@@ -134,7 +132,7 @@ class TestFunction:
         )
         assert self.life.calls[0][1]["Environment"] == {"Variables": {}}
 
-    def test_a_masked_variable_keeps_its_live_value(self) -> None:
+    def test_masked_variable_keeps_its_live_value(self) -> None:
         observed = self.life.read("Worker")
         observed["Environment"] = {"Variables": {"STAGE": "live", "TABLE": "***"}}
         template = {**NAME, "Environment": {"Variables": {"STAGE": "live", "TABLE": "***"}}}
@@ -166,7 +164,7 @@ class TestFunction:
         ],
         ids=["added", "changed", "removed"],
     )
-    def test_of_tags_only_the_difference_is_sent(
+    def test_only_changed_tags_are_sent(
         self, tags: dict[str, str], removed: list[str], written: list[str]
     ) -> None:
         def edit() -> None:
@@ -181,7 +179,7 @@ class TestFunction:
     def reserve(self, number: int) -> None:
         self.client.put_function_concurrency(**NAME, ReservedConcurrentExecutions=number)
 
-    def test_a_reserved_concurrency_of_which_the_record_says_nothing_is_left_alone(self) -> None:
+    def test_concurrency_missing_from_baseline_is_untouched(self) -> None:
         self.reserve(5)
         self.life.forget_calls()
         plan = self.life.plan()
@@ -190,7 +188,7 @@ class TestFunction:
         assert self.life.calls == []
 
     @pytest.mark.parametrize("edited", [7, None])
-    def test_a_reserved_concurrency_that_was_changed_or_removed_is_put(self, edited: int | None) -> None:
+    def test_reserved_concurrency_is_restored(self, edited: int | None) -> None:
         self.reserve(5)
         self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
 
@@ -204,14 +202,12 @@ class TestFunction:
         assert self.life.calls == [("PutFunctionConcurrency", {**NAME, "ReservedConcurrentExecutions": 5})]
 
     @pytest.mark.parametrize(("recorded", "live", "announced"), [(5, 0, True), (0, 5, True), (5, 7, False)])
-    def test_starting_or_stopping_a_function_is_announced(
-        self, recorded: int, live: int, announced: bool
-    ) -> None:
+    def test_starting_or_stopping_function_warns(self, recorded: int, live: int, announced: bool) -> None:
         self.reserve(recorded)
         self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
         self.reserve(live)
         (step,) = self.life.plan().resources
-        assert any("stopped" in warning for warning in step.warnings) == announced
+        assert any("stops or resumes" in warning for warning in step.warnings) == announced
 
     @pytest.mark.parametrize(
         ("name", "value"),
@@ -222,9 +218,7 @@ class TestFunction:
             ("Code", {"ImageUri": "other"}),
         ],
     )
-    def test_what_only_a_deploy_can_change_is_refused_and_the_rest_goes_back(
-        self, name: str, value: Any
-    ) -> None:
+    def test_deploy_only_property_is_refused_and_rest_reverted(self, name: str, value: Any) -> None:
         observed = {**self.life.read("Worker"), "Timeout": 5, name: value}
         self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME, observedProperties=observed)
         self.life.forget_calls()
@@ -248,12 +242,12 @@ class TestUrl:
     def update(self, **settings: Any) -> None:
         self.client.update_function_url_config(**NAME, **settings)
 
-    def test_a_public_address_becomes_private_again(self) -> None:
+    def test_public_url_becomes_private(self) -> None:
         self.recorded()
         self.life.goes_round("Url", lambda: self.update(AuthType="NONE"), expect=["AuthType"])
         assert self.life.calls == [("UpdateFunctionUrlConfig", {"FunctionName": ARN, "AuthType": "AWS_IAM"})]
 
-    def test_origins_go_back_without_a_word_about_authentication(self) -> None:
+    def test_cors_revert_omits_auth_type(self) -> None:
         self.recorded(Cors={"AllowOrigins": ["https://shop.example"], "MaxAge": 60})
         self.life.goes_round(
             "Url",
@@ -267,17 +261,17 @@ class TestUrl:
             )
         ]
 
-    def test_a_record_that_says_public_is_announced(self) -> None:
+    def test_making_url_public_warns(self) -> None:
         self.recorded()
         observed = {**self.life.read("Url"), "AuthType": "NONE"}
         self.life.record(
             "Url", "AWS::Lambda::Url", ARN, {"TargetFunctionArn": "worker"}, observedProperties=observed
         )
         (step,) = self.life.plan().resources
-        assert step.warnings == ("AuthType: anybody who knows the address can invoke the function",)
+        assert step.warnings == ("AuthType: anyone with the URL can invoke the function",)
 
     @pytest.mark.parametrize("nothing", ["", None])
-    def test_a_record_without_authentication_never_makes_the_address_public(self, nothing: Any) -> None:
+    def test_empty_auth_type_never_makes_url_public(self, nothing: Any) -> None:
         self.recorded()
         observed = {**self.life.read("Url"), "AuthType": nothing}
         self.life.record(
@@ -308,14 +302,14 @@ class TestEventSourceMapping:
     def update(self, **settings: Any) -> None:
         self.client.update_event_source_mapping(UUID=self.id, **settings)
 
-    def test_only_the_drifted_member_is_sent(self) -> None:
+    def test_only_drifted_field_is_sent(self) -> None:
         self.life.goes_round("Orders", lambda: self.update(BatchSize=9), expect=["BatchSize"])
         assert self.life.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "BatchSize": 5})]
 
-    def test_a_stopped_mapping_starts_again_and_that_is_announced(self) -> None:
+    def test_disabled_mapping_is_reenabled_with_warning(self) -> None:
         self.update(Enabled=False)
         (step,) = self.life.plan().resources
-        assert step.warnings == ("Enabled: everything that piled up at the source is processed",)
+        assert step.warnings == ("Enabled: the backlog at the event source is processed",)
         self.life.forget_calls()
         self.life.revert()
         assert self.life.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "Enabled": True})]
@@ -323,7 +317,7 @@ class TestEventSourceMapping:
 
 
 class TestEventInvokeConfig:
-    """The emulator keeps only the first configuration; here each replaces the one before, as in Lambda."""
+    """moto keeps only the first configuration, so a stub replaces it on each put, as Lambda does."""
 
     @pytest.fixture(autouse=True)
     def config(self, life: Life, functions: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -353,11 +347,11 @@ class TestEventInvokeConfig:
             ),
         ],
     )
-    def test_a_changed_setting_goes_back_with_all_others(self, edit: dict[str, Any], path: str) -> None:
+    def test_revert_sends_all_settings(self, edit: dict[str, Any], path: str) -> None:
         self.life.goes_round("Retries", lambda: self.put(**{**RETRIES, **edit}), expect=[path])
         assert self.life.calls == [("PutFunctionEventInvokeConfig", {**NAME, **RETRIES})]
 
-    def test_another_qualifier_is_refused(self) -> None:
+    def test_qualifier_change_is_refused(self) -> None:
         observed = {**self.life.read("Retries"), "Qualifier": "live"}
         self.life.record(
             "Retries", "AWS::Lambda::EventInvokeConfig", "worker|$LATEST", NAME, observedProperties=observed
@@ -367,7 +361,7 @@ class TestEventInvokeConfig:
 
 
 class TestPermission:
-    """A statement that is made again has another id: by the old one the record would look for it in vain."""
+    """A recreated statement would get a new id that no longer matches the state."""
 
     @pytest.fixture(autouse=True)
     def permission(self, life: Life, functions: Any) -> None:
@@ -384,7 +378,7 @@ class TestPermission:
     @pytest.mark.parametrize(
         "observed", [{"Principal": "s3.amazonaws.com"}, {"Action": "lambda:*"}, {"SourceAccount": ACCOUNT}]
     )
-    def test_a_drifted_statement_is_never_removed(self, observed: dict[str, str]) -> None:
+    def test_drifted_statement_is_never_removed(self, observed: dict[str, str]) -> None:
         template = {**NAME, "Action": "lambda:InvokeFunction", "Principal": "events.amazonaws.com"}
         recorded = {**self.life.read("Permission"), **observed}
         self.life.record(

@@ -1,4 +1,4 @@
-"""Lambda: the requests for what no emulator keeps, made from Lambda's answers and checked by its model."""
+"""Lambda revert requests for features that emulators lack, validated against the service model."""
 
 from __future__ import annotations
 
@@ -55,9 +55,7 @@ def function_sent(wanted: dict[str, Any], **live: Any) -> Requests:
         ("LoggingConfig", "LoggingConfig", {"LogFormat": "Text"}),
     ],
 )
-def test_what_was_not_recorded_gets_its_default_and_no_placeholder(
-    name: str, at: str, default: Any, nothing: Any
-) -> None:
+def test_unset_property_is_reset_to_default(name: str, at: str, default: Any, nothing: Any) -> None:
     assert function_sent({name: nothing}) == [("UpdateFunctionConfiguration", {**NAME, at: default})]
 
 
@@ -86,11 +84,11 @@ def test_what_was_not_recorded_gets_its_default_and_no_placeholder(
         ("LoggingConfig", {"LogFormat": "JSON", "ApplicationLogLevel": "INFO", "LogGroup": "/shop"}),
     ],
 )
-def test_a_structure_goes_back_as_it_was_recorded(name: str, value: Any) -> None:
+def test_structure_is_sent_unchanged(name: str, value: Any) -> None:
     assert function_sent({name: value}) == [("UpdateFunctionConfiguration", {**NAME, name: value})]
 
 
-def test_the_next_request_waits_until_the_update_has_ended() -> None:
+def test_next_request_waits_until_update_has_ended() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
     done = {"Configuration": CONFIGURATION}
     record = a_record("AWS::Lambda::Function", "worker")
@@ -102,7 +100,7 @@ def test_the_next_request_waits_until_the_update_has_ended() -> None:
     assert [name for name, _ in requests] == ["UpdateFunctionConfiguration", "PutFunctionConcurrency"]
 
 
-def test_nothing_more_is_sent_to_a_function_that_stays_busy() -> None:
+def test_nothing_more_is_sent_to_function_that_stays_busy() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
     record = a_record("AWS::Lambda::Function", "worker")
     answers = {**ANSWERS, "GetFunction": busy}
@@ -115,7 +113,7 @@ def test_nothing_more_is_sent_to_a_function_that_stays_busy() -> None:
     assert [name for name, _ in requests] == ["UpdateFunctionConfiguration"]
 
 
-def test_an_update_that_lambda_could_not_apply_is_a_failure() -> None:
+def test_update_that_lambda_could_not_apply_is_failure() -> None:
     failed = {
         **CONFIGURATION,
         "LastUpdateStatus": "Failed",
@@ -130,7 +128,7 @@ def test_an_update_that_lambda_could_not_apply_is_a_failure() -> None:
         push(update)
 
 
-def test_the_order_of_a_functions_requests() -> None:
+def test_function_request_order() -> None:
     requests = function_sent(
         {
             "Timeout": 5,
@@ -162,13 +160,11 @@ def test_the_order_of_a_functions_requests() -> None:
     ],
 )
 @pytest.mark.parametrize("nothing", ["", None, ABSENT], ids=repr)
-def test_what_has_a_request_of_its_own_is_unset_by_it(
-    name: str, expected: tuple[str, Any], nothing: Any
-) -> None:
+def test_setting_is_unset_by_dedicated_operation(name: str, expected: tuple[str, Any], nothing: Any) -> None:
     assert function_sent({name: nothing}) == [expected]
 
 
-def test_a_pinned_runtime_goes_back_with_its_version_and_an_automatic_one_without() -> None:
+def test_runtime_version_is_sent_only_when_pinned() -> None:
     version = "arn:aws:lambda:us-east-1::runtime:" + "0" * 64
     pinned = {"UpdateRuntimeOn": "Manual", "RuntimeVersionArn": version}
     record = a_record("AWS::Lambda::Function", "worker")
@@ -209,7 +205,7 @@ def mapping_sent(wanted: dict[str, Any], **live: Any) -> Requests:
         ("BisectBatchOnFunctionError", "BisectBatchOnFunctionError", False),
     ],
 )
-def test_a_mapping_without_a_recorded_setting_gets_the_default(
+def test_mapping_without_recorded_setting_gets_default(
     name: str, at: str, default: Any, nothing: Any
 ) -> None:
     assert mapping_sent({name: nothing}) == [("UpdateEventSourceMapping", {"UUID": UUID, at: default})]
@@ -226,11 +222,11 @@ def test_a_mapping_without_a_recorded_setting_gets_the_default(
         ("Enabled", False),
     ],
 )
-def test_only_the_drifted_setting_of_a_mapping_is_sent(name: str, value: Any) -> None:
+def test_only_drifted_setting_of_mapping_is_sent(name: str, value: Any) -> None:
     assert mapping_sent({name: value}) == [("UpdateEventSourceMapping", {"UUID": UUID, name: value})]
 
 
-def test_the_tags_of_a_mapping_go_back_when_it_has_stopped_changing() -> None:
+def test_mapping_is_tagged_after_update_completes() -> None:
     record = a_record("AWS::Lambda::EventSourceMapping", UUID)
     answers = {
         "GetEventSourceMapping": [MAPPING, {**MAPPING, "State": "Updating"}, MAPPING],
@@ -245,13 +241,13 @@ def test_the_tags_of_a_mapping_go_back_when_it_has_stopped_changing() -> None:
 
 
 @pytest.mark.parametrize("name", ["BatchSize", "FunctionName", "Queues", "Topics"])
-def test_a_mapping_setting_without_a_default_is_not_unset(name: str) -> None:
+def test_mapping_setting_without_default_is_not_unset(name: str) -> None:
     spec = find("AWS::Lambda::EventSourceMapping")
     assert spec is not None
     assert unwritable(spec, name, {}) != ""
 
 
-def test_the_settings_of_asynchronous_invocations_go_back_together() -> None:
+def test_invoke_config_is_sent_whole() -> None:
     live = {
         "MaximumRetryAttempts": 0,
         "MaximumEventAgeInSeconds": 60,
@@ -267,7 +263,7 @@ def test_the_settings_of_asynchronous_invocations_go_back_together() -> None:
     ]
 
 
-def test_a_setting_of_asynchronous_invocations_that_was_not_recorded_is_left_out() -> None:
+def test_unset_invoke_setting_is_omitted() -> None:
     live = {"MaximumRetryAttempts": 0, "DestinationConfig": {"OnFailure": {"Destination": QUEUE}}}
     requests = sent(
         a_record("AWS::Lambda::EventInvokeConfig", "worker|$LATEST"),
@@ -298,7 +294,7 @@ NO_CORS: dict[str, list[str]] = {
         ({"AuthType": "NONE"}, {"AuthType": "NONE"}),
     ],
 )
-def test_of_an_address_only_what_drifted_is_sent(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
+def test_url_sends_only_drifted_fields(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
     record = a_record("AWS::Lambda::Url", "worker", Qualifier="live")
     requests = sent(record, {"GetFunctionUrlConfig": URL}, wanted)
     assert requests == [("UpdateFunctionUrlConfig", {**NAME, "Qualifier": "live", **expected})]
@@ -311,7 +307,7 @@ def test_authentication_is_never_defaulted(nothing: Any) -> None:
     assert unwritable(spec, "AuthType", {"AuthType": nothing}) != ""
 
 
-def test_the_tags_of_an_image_go_back() -> None:
+def test_microvm_image_tags_are_reverted() -> None:
     requests = sent(
         a_record("AWS::Lambda::MicrovmImage", "arn:aws:lambda:us-east-1:123456789012:microvm-image:tools"),
         {"GetMicrovmImage": {"name": "tools"}, "ListTags": {"Tags": {"old": "1"}}},
@@ -320,7 +316,7 @@ def test_the_tags_of_an_image_go_back() -> None:
     assert [name for name, _ in requests] == ["UntagResource", "TagResource"]
 
 
-def test_a_layer_version_is_never_updated() -> None:
+def test_layer_version_is_never_updated() -> None:
     spec = find("AWS::Lambda::LayerVersion")
     assert spec is not None
     assert spec.writes == ()

@@ -1,4 +1,4 @@
-"""Log groups: retention is put or deleted, documents are put or deleted, and tags by their difference."""
+"""Reverts of CloudWatch Logs log groups."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ FIELDS = {"Fields": ["orderId"]}
 
 
 class LogGroup:
-    """A log group with everything that the emulator does not know, kept here."""
+    """A log group with in-memory stubs for the settings that moto lacks."""
 
     def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
         self.life = life
@@ -85,7 +85,7 @@ def group(life: Life, monkeypatch: pytest.MonkeyPatch) -> LogGroup:
     return LogGroup(life, monkeypatch)
 
 
-def test_a_changed_retention_is_put(group: LogGroup) -> None:
+def test_changed_retention_is_put(group: LogGroup) -> None:
     group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=30)
     group.recorded()
     sent = group.goes_round(
@@ -94,7 +94,7 @@ def test_a_changed_retention_is_put(group: LogGroup) -> None:
     assert sent == [("PutRetentionPolicy", {"logGroupName": NAME, "retentionInDays": 30})]
 
 
-def test_never_expiring_is_no_number_of_days(group: LogGroup) -> None:
+def test_unlimited_retention_deletes_policy(group: LogGroup) -> None:
     group.recorded()
     sent = group.goes_round(
         lambda: group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=14), "RetentionInDays"
@@ -105,7 +105,7 @@ def test_never_expiring_is_no_number_of_days(group: LogGroup) -> None:
 @pytest.mark.parametrize(
     ("recorded", "now", "warned"), [(30, 365, True), (30, None, True), (365, 30, False), (None, 30, False)]
 )
-def test_a_shorter_retention_is_warned_of(
+def test_shorter_retention_warns(
     group: LogGroup, recorded: int | None, now: int | None, warned: bool
 ) -> None:
     if recorded:
@@ -119,7 +119,7 @@ def test_a_shorter_retention_is_warned_of(
     assert any("deleted" in text for text in step.warnings) is warned
 
 
-def test_a_key_is_changed_back_and_taken_away(group: LogGroup) -> None:
+def test_kms_key_is_reverted_or_removed(group: LogGroup) -> None:
     group.extra["kmsKeyId"] = KEY
     group.recorded()
     sent = group.goes_round(lambda: group.extra.update(kmsKeyId=OTHER_KEY), "KmsKeyId")
@@ -138,7 +138,7 @@ def test_a_key_is_changed_back_and_taken_away(group: LogGroup) -> None:
     ],
 )
 @pytest.mark.parametrize("recorded", [True, False])
-def test_a_switch_goes_back(group: LogGroup, member: str, operation: str, recorded: bool) -> None:
+def test_boolean_setting_is_reverted(group: LogGroup, member: str, operation: str, recorded: bool) -> None:
     name = member[0].lower() + member[1:]
     group.extra[name] = recorded
     group.recorded()
@@ -159,7 +159,7 @@ def test_a_switch_goes_back(group: LogGroup, member: str, operation: str, record
         ("fields", FIELDS, "PutIndexPolicy", "DeleteIndexPolicy", "FieldIndexPolicies"),
     ],
 )
-def test_a_document_that_was_set_by_hand_is_deleted_and_one_that_was_lost_is_put(
+def test_added_policy_is_deleted_and_deleted_policy_restored(
     group: LogGroup, kept: str, document: dict[str, Any], put: str, delete: str, expect: str
 ) -> None:
     group.recorded()
@@ -171,7 +171,7 @@ def test_a_document_that_was_set_by_hand_is_deleted_and_one_that_was_lost_is_put
     assert (operation, json.loads(params["policyDocument"])) == (put, document)
 
 
-def test_of_tags_only_the_difference_is_sent(group: LogGroup) -> None:
+def test_only_changed_tags_are_sent(group: LogGroup) -> None:
     arn = f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:{NAME}"
     group.logs.tag_resource(resourceArn=arn, tags={"cost": "7"})
     group.recorded()
@@ -187,7 +187,7 @@ def test_of_tags_only_the_difference_is_sent(group: LogGroup) -> None:
     ]
 
 
-def test_another_class_is_no_update(group: LogGroup) -> None:
+def test_log_class_change_is_refused(group: LogGroup) -> None:
     group.extra["logGroupClass"] = "STANDARD"
     group.recorded()
     group.extra["logGroupClass"] = "INFREQUENT_ACCESS"

@@ -1,4 +1,4 @@
-"""Databases: nothing waits behind a request that applies everything at once, and no password is ever sent."""
+"""Reverts of RDS instances, clusters, subnet groups and proxies."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ MAKE: dict[str, Callable[[Databases], str]] = {
 
 @pytest.mark.parametrize("kind", MAKE)
 def test_tag_drift_leads_to_tag_requests_only(databases: Databases, kind: str) -> None:
-    """A Modify request for mere tags could apply what waits for the maintenance window, and restart."""
+    """An unnecessary Modify request could apply pending changes and restart the database."""
     arn = MAKE[kind](databases)
 
     def edit() -> None:
@@ -106,7 +106,7 @@ def test_tag_drift_leads_to_tag_requests_only(databases: Databases, kind: str) -
     ]
 
 
-def test_an_instance_class_is_changed_at_once(databases: Databases) -> None:
+def test_instance_class_uses_apply_immediately(databases: Databases) -> None:
     databases.instance()
 
     def edit() -> None:
@@ -117,7 +117,7 @@ def test_an_instance_class_is_changed_at_once(databases: Databases) -> None:
     assert calls == [("ModifyDBInstance", request)]
 
 
-def test_what_rds_applies_soon_anyway_is_sent_without_apply_immediately(databases: Databases) -> None:
+def test_deletion_protection_omits_apply_immediately(databases: Databases) -> None:
     databases.instance()
 
     def edit() -> None:
@@ -127,7 +127,7 @@ def test_what_rds_applies_soon_anyway_is_sent_without_apply_immediately(database
     assert calls == [("ModifyDBInstance", {**INSTANCE, "DeletionProtection": False})]
 
 
-def test_security_groups_of_an_instance_go_back(databases: Databases) -> None:
+def test_security_groups_of_instance_are_reverted(databases: Databases) -> None:
     databases.instance()
 
     def edit() -> None:
@@ -137,7 +137,7 @@ def test_security_groups_of_an_instance_go_back(databases: Databases) -> None:
     assert calls == [("ModifyDBInstance", {**INSTANCE, "VpcSecurityGroupIds": databases.groups[:1]})]
 
 
-def test_storage_that_has_grown_is_not_shrunk(databases: Databases) -> None:
+def test_storage_is_not_shrunk(databases: Databases) -> None:
     databases.instance()
     databases.rds.modify_db_instance(**INSTANCE, AllocatedStorage=200, ApplyImmediately=True)
     (refused,) = databases.life.plan().refused
@@ -149,7 +149,7 @@ def test_storage_that_has_grown_is_not_shrunk(databases: Databases) -> None:
 
 
 @pytest.mark.parametrize("kind", ["instance", "cluster"])
-def test_an_engine_is_not_made_older(databases: Databases, kind: str) -> None:
+def test_engine_is_not_downgraded(databases: Databases, kind: str) -> None:
     MAKE[kind](databases)
     if kind == "instance":
         databases.rds.modify_db_instance(**INSTANCE, EngineVersion="17.2", ApplyImmediately=True)
@@ -159,7 +159,7 @@ def test_an_engine_is_not_made_older(databases: Databases, kind: str) -> None:
     assert "older version" in refused.reason
 
 
-def test_backups_of_a_cluster_are_kept_as_long_as_recorded(databases: Databases) -> None:
+def test_backup_retention_is_reverted(databases: Databases) -> None:
     databases.cluster()
     calls = databases.life.goes_round(
         "Orders",
@@ -170,14 +170,14 @@ def test_backups_of_a_cluster_are_kept_as_long_as_recorded(databases: Databases)
     assert calls == [("ModifyDBCluster", request)]
 
 
-def test_shorter_backups_are_warned_of(databases: Databases) -> None:
+def test_shorter_backup_retention_warns(databases: Databases) -> None:
     databases.cluster()
     databases.rds.modify_db_cluster(**CLUSTER, BackupRetentionPeriod=30)
     (step,) = databases.life.plan().resources
     assert "backups are deleted" in " ".join(step.warnings)
 
 
-def test_protection_of_a_cluster_comes_back(databases: Databases) -> None:
+def test_cluster_deletion_protection_is_reverted(databases: Databases) -> None:
     databases.cluster()
     calls = databases.life.goes_round(
         "Orders",
@@ -187,7 +187,7 @@ def test_protection_of_a_cluster_comes_back(databases: Databases) -> None:
     assert calls == [("ModifyDBCluster", {**CLUSTER, "DeletionProtection": False})]
 
 
-def test_a_subnet_group_is_sent_whole() -> None:
+def test_subnet_group_is_sent_whole() -> None:
     record = a_record("AWS::RDS::DBSubnetGroup", "orders")
     found = {
         "DBSubnetGroupName": "orders",
@@ -204,7 +204,7 @@ def test_a_subnet_group_is_sent_whole() -> None:
     ]
 
 
-def test_a_subnet_group_is_never_emptied(databases: Databases) -> None:
+def test_subnet_group_is_never_emptied(databases: Databases) -> None:
     databases.subnet_group()
     baseline = databases.life.read("Orders") | {"SubnetIds": []}
     template: dict[str, Any] = {"SubnetIds": []}
@@ -216,19 +216,18 @@ def test_a_subnet_group_is_never_emptied(databases: Databases) -> None:
 
 
 def instance(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """An instance that answers with these members."""
     found = {**INSTANCE, "DBInstanceStatus": "available", "DBInstanceArn": "arn:of:it", **members}
     record = a_record("AWS::RDS::DBInstance", "orders")
     return record, {"DescribeDBInstances": {"DBInstances": [found]}}
 
 
-def test_nothing_is_applied_at_once_while_something_waits_for_the_window() -> None:
+def test_pending_changes_block_apply_immediately() -> None:
     record, answers = instance(PendingModifiedValues={"EngineVersion": "17.1"}, Endpoint={"Port": 5432})
-    with pytest.raises(UpdateFailed, match="EngineVersion waits for the maintenance window"):
+    with pytest.raises(UpdateFailed, match="applied immediately: EngineVersion"):
         sent(record, answers, {"Port": 5433, "DeletionProtection": True})
 
 
-def test_a_port_is_warned_of(databases: Databases) -> None:
+def test_port_change_warns(databases: Databases) -> None:
     databases.instance()
     baseline = databases.life.read("Orders") | {"Port": 5433}
     databases.life.record("Orders", "AWS::RDS::DBInstance", "orders", baseline, observedProperties=baseline)
@@ -236,7 +235,7 @@ def test_a_port_is_warned_of(databases: Databases) -> None:
     assert "the database restarts" in " ".join(step.warnings)
 
 
-def test_the_port_has_another_name_in_the_request() -> None:
+def test_port_is_sent_as_db_port_number() -> None:
     record, answers = instance(Endpoint={"Port": 5432})
     assert sent(record, answers, {"Port": 5433}) == [
         ("ModifyDBInstance", {**INSTANCE, "ApplyImmediately": True, "DBPortNumber": 5433})
@@ -244,7 +243,7 @@ def test_the_port_has_another_name_in_the_request() -> None:
 
 
 @pytest.mark.parametrize("wanted", [{"MonitoringInterval": 30}, {"MonitoringRoleArn": "arn:of:a:role"}])
-def test_the_interval_of_monitoring_and_its_role_go_together(wanted: dict[str, Any]) -> None:
+def test_monitoring_interval_and_role_are_sent_together(wanted: dict[str, Any]) -> None:
     live = {"MonitoringInterval": 30, "MonitoringRoleArn": "arn:of:a:role"} | dict.fromkeys(wanted, ABSENT)
     record, answers = instance(**{name: value for name, value in live.items() if value is not ABSENT})
     assert sent(record, answers, wanted) == [
@@ -252,7 +251,7 @@ def test_the_interval_of_monitoring_and_its_role_go_together(wanted: dict[str, A
     ]
 
 
-def test_monitoring_is_switched_off_with_its_interval() -> None:
+def test_zero_interval_disables_monitoring() -> None:
     record, answers = instance(MonitoringInterval=60, MonitoringRoleArn="arn:of:a:role")
     assert sent(record, answers, {"MonitoringInterval": "", "MonitoringRoleArn": ""}) == [
         ("ModifyDBInstance", {**INSTANCE, "MonitoringInterval": 0})
@@ -260,14 +259,14 @@ def test_monitoring_is_switched_off_with_its_interval() -> None:
 
 
 @pytest.mark.parametrize("name", ["VPCSecurityGroups", "Port", "AllocatedStorage"])
-def test_members_of_a_cluster_are_left_to_it(name: str) -> None:
+def test_cluster_managed_settings_are_refused(name: str) -> None:
     record, answers = instance(DBClusterIdentifier="orders-cluster")
     with pytest.raises(UpdateFailed, match="revert the cluster"):
         sent(record, answers, {name: ["sg-1"] if name.startswith("VPC") else 100})
 
 
-def test_the_managed_password_is_no_update(databases: Databases) -> None:
-    """Another key for it would rotate it, and without one a password would have to be sent."""
+def test_managed_password_is_not_updated(databases: Databases) -> None:
+    """Changing its key would rotate the password, and removing it would require sending one."""
     databases.instance()
     key = f"arn:aws:kms:us-east-1:{ACCOUNT}:key/1"
     baseline = databases.life.read("Orders") | {"MasterUserSecret": {"KmsKeyId": key}}
@@ -276,14 +275,14 @@ def test_the_managed_password_is_no_update(databases: Databases) -> None:
     assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
 
 
-def test_no_write_of_the_family_knows_a_password() -> None:
+def test_passwords_are_never_written() -> None:
     family = [s for s in all_types() if s.name.startswith(("AWS::RDS::", "AWS::DocDB::", "AWS::Neptune::"))]
     for spec in family:
         written = [f"{path} {prop.to}" for path, prop in spec.properties.items() if prop.writes]
         assert not any("Password" in named for named in written), spec.name
 
 
-def test_a_proxy_gets_only_what_drifted() -> None:
+def test_proxy_sends_only_drifted_fields() -> None:
     record = a_record("AWS::RDS::DBProxy", "orders")
     found = {"DBProxyName": "orders", "DBProxyArn": "arn:of:it", "Status": "available"}
     answers = {"DescribeDBProxies": {"DBProxies": [found]}}
@@ -292,7 +291,7 @@ def test_a_proxy_gets_only_what_drifted() -> None:
     assert sent(record, answers, wanted) == [("ModifyDBProxy", {"DBProxyName": "orders", **request})]
 
 
-def test_security_groups_of_a_proxy_endpoint_go_back() -> None:
+def test_security_groups_of_proxy_endpoint_are_reverted() -> None:
     record = a_record("AWS::RDS::DBProxyEndpoint", "readers")
     found = {"DBProxyEndpointName": "readers", "DBProxyEndpointArn": "arn:of:it", "Status": "available"}
     answers = {"DescribeDBProxyEndpoints": {"DBProxyEndpoints": [found]}}

@@ -1,4 +1,4 @@
-"""Removing what came up undeclared: only with a consent, only what it names, never what others own."""
+"""Undeclared values are removed only if approved and not owned by another resource."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def policies(iam: Any) -> list[str]:
 
 
 @pytest.mark.parametrize("observed", [True, False], ids=["captured empty", "template only"])
-def test_an_inline_policy_that_came_up_goes_with_a_consent(life: Life, iam: Any, observed: bool) -> None:
+def test_approved_inline_policy_is_removed(life: Life, iam: Any, observed: bool) -> None:
     role(life, observed=observed)
     open_a_door(iam)
     plan = life.plan()
@@ -49,7 +49,7 @@ def test_an_inline_policy_that_came_up_goes_with_a_consent(life: Life, iam: Any,
     assert life.plan().removals == ()
 
 
-def test_nothing_that_came_up_goes_without_a_consent(life: Life, iam: Any) -> None:
+def test_nothing_is_removed_without_approval(life: Life, iam: Any) -> None:
     role(life, observed=True)
     open_a_door(iam)
     life.forget_calls()
@@ -57,7 +57,7 @@ def test_nothing_that_came_up_goes_without_a_consent(life: Life, iam: Any) -> No
     assert (policies(iam), life.written()) == (["break-glass"], [])
 
 
-def test_only_the_paths_that_a_consent_names_go(life: Life, iam: Any) -> None:
+def test_only_approved_paths_are_removed(life: Life, iam: Any) -> None:
     role(life, observed=True)
     open_a_door(iam)
     iam.tag_role(RoleName="worker", Tags=[{"Key": "hand", "Value": "1"}])
@@ -78,7 +78,7 @@ def test_a_policy_that_a_sibling_owns_stays(life: Life, iam: Any) -> None:
     assert policies(iam) == ["owned"]
 
 
-def test_what_came_up_after_the_plan_is_not_removed(life: Life, iam: Any) -> None:
+def test_value_added_after_planning_is_not_removed(life: Life, iam: Any) -> None:
     role(life, observed=True)
     open_a_door(iam)
     plan = life.plan()
@@ -88,7 +88,7 @@ def test_what_came_up_after_the_plan_is_not_removed(life: Life, iam: Any) -> Non
     assert sorted(policies(iam)) == ["another", "break-glass"]
 
 
-def test_drift_and_what_came_up_on_one_resource_go_together(life: Life, iam: Any) -> None:
+def test_revert_and_removal_combine_on_one_resource(life: Life, iam: Any) -> None:
     iam.update_role(RoleName="worker", Description="recorded")
     life.record(
         "Worker", "AWS::IAM::Role", "worker", {"AssumeRolePolicyDocument": TRUST, "Description": "recorded"}
@@ -112,7 +112,7 @@ class TestSecurityGroup:
         return [one["CidrIp"] for rule in group["IpPermissions"] for one in rule["IpRanges"]]
 
     @pytest.mark.parametrize("observed", [True, False], ids=["captured empty", "template only"])
-    def test_a_rule_open_to_the_world_goes(self, observed: bool) -> None:
+    def test_public_ingress_rule_is_removed(self, observed: bool) -> None:
         self.life.record(
             "Web", "AWS::EC2::SecurityGroup", self.id, {"GroupDescription": "web"}, observed=observed
         )
@@ -139,7 +139,7 @@ class TestSecurityGroup:
         assert self.rules() == ["10.0.0.0/8"]
 
 
-def test_only_chosen_paths_of_one_call_are_pushed_back(life: Life) -> None:
+def test_only_selected_paths_of_a_request_are_reverted(life: Life) -> None:
     sqs = boto3.client("sqs", region_name=REGION)
     recorded = {"VisibilityTimeout": 60, "DelaySeconds": 1}
     url = sqs.create_queue(QueueName="q", Attributes={k: str(v) for k, v in recorded.items()})["QueueUrl"]

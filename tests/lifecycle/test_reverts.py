@@ -1,4 +1,4 @@
-"""Carrying out a plan: isolation, proof of convergence, locks, interrupts, and races."""
+"""Plan execution: failure isolation, verification, locks, interrupts and races."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def drifted_queues(life: Life, number: int) -> list[str]:
 
 @pytest.fixture
 def faults(monkeypatch: pytest.MonkeyPatch, life: Life) -> Callable[[Fault], None]:
-    """Put something between the code and every SetQueueAttributes."""
+    """Return a function that intercepts every SetQueueAttributes request."""
     original = BaseClient._make_api_call
 
     def install(fault: Fault) -> None:
@@ -70,7 +70,7 @@ def lock_is_there() -> bool:
     return bool(found["KeyCount"])
 
 
-def test_one_resource_that_fails_leaves_the_others_alone(life: Life, faults: Callable[[Fault], None]) -> None:
+def test_failed_resource_does_not_affect_others(life: Life, faults: Callable[[Fault], None]) -> None:
     urls = drifted_queues(life, 3)
 
     def fault(url: str, call: Callable[[], Any]) -> Any:
@@ -91,7 +91,7 @@ def test_one_resource_that_fails_leaves_the_others_alone(life: Life, faults: Cal
     assert not lock_is_there()
 
 
-def test_a_success_that_changed_nothing_is_no_success(life: Life, faults: Callable[[Fault], None]) -> None:
+def test_write_without_effect_does_not_converge(life: Life, faults: Callable[[Fault], None]) -> None:
     drifted_queues(life, 1)
     plan = life.plan()
     faults(lambda url, call: {})
@@ -101,9 +101,7 @@ def test_a_success_that_changed_nothing_is_no_success(life: Life, faults: Callab
     assert (change.path, change.state, change.aws) == (("VisibilityTimeout",), 60, 77)
 
 
-def test_a_write_whose_answer_was_lost_is_judged_by_reading_again(
-    life: Life, faults: Callable[[Fault], None]
-) -> None:
+def test_lost_response_is_verified_by_reading(life: Life, faults: Callable[[Fault], None]) -> None:
     drifted_queues(life, 1)
 
     def fault(url: str, call: Callable[[], Any]) -> Any:
@@ -116,7 +114,7 @@ def test_a_write_whose_answer_was_lost_is_judged_by_reading_again(
     assert result.status is Status.REVERTED
 
 
-def test_what_is_as_recorded_again_is_not_written(life: Life) -> None:
+def test_already_restored_resource_is_not_written(life: Life) -> None:
     (url,) = drifted_queues(life, 1)
     plan = life.plan()
     sqs().set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "60"})
@@ -134,16 +132,14 @@ def test_another_change_on_the_same_resource_after_the_plan_stops_its_revert(lif
     assert [result.status for result in results] == [Status.CHANGED, Status.REVERTED]
 
 
-def test_a_part_of_the_plan_may_be_carried_out(life: Life) -> None:
+def test_only_selected_resources_are_reverted(life: Life) -> None:
     urls = drifted_queues(life, 2)
     results = life.reverter().revert(life.plan(), only=Choice.of(["Q1"]))
     assert [result.logical_id for result in results] == ["Q1"]
     assert [timeout_of(url) for url in urls] == ["77", "60"]
 
 
-def test_no_more_resources_than_wanted_are_written_at_once(
-    life: Life, faults: Callable[[Fault], None]
-) -> None:
+def test_concurrency_limit_is_respected(life: Life, faults: Callable[[Fault], None]) -> None:
     drifted_queues(life, 6)
     running, most = 0, 0
     guard = threading.Lock()
@@ -166,7 +162,7 @@ def test_no_more_resources_than_wanted_are_written_at_once(
     assert most == 2
 
 
-def test_results_are_told_as_they_come(life: Life) -> None:
+def test_callback_receives_each_result(life: Life) -> None:
     drifted_queues(life, 3)
     told: list[str] = []
     results = life.reverter().revert(life.plan(), told=lambda result: told.append(result.logical_id))
@@ -185,9 +181,7 @@ def test_a_held_lock_stops_everything_before_the_first_request(life: Life) -> No
     assert timeout_of(url) == "77"
 
 
-def test_of_two_reverts_and_a_deploy_that_race_one_wins_and_the_others_say_so(
-    life: Life, faults: Callable[[Fault], None]
-) -> None:
+def test_running_revert_locks_out_other_operations(life: Life, faults: Callable[[Fault], None]) -> None:
     urls = drifted_queues(life, 2)
     plan = life.plan()
     started, go = threading.Event(), threading.Event()
@@ -218,9 +212,7 @@ def test_of_two_reverts_and_a_deploy_that_race_one_wins_and_the_others_say_so(
     assert not lock_is_there()
 
 
-def test_a_lock_that_somebody_took_over_stops_further_writes_and_is_not_deleted(
-    life: Life, faults: Callable[[Fault], None]
-) -> None:
+def test_stolen_lock_stops_writes_and_is_not_deleted(life: Life, faults: Callable[[Fault], None]) -> None:
     urls = drifted_queues(life, 2)
     body = b'{"owner": "ada", "timestamp": 1, "expiresAt": 99999999999999, "operation": "deploy"}'
     key = KEY.replace("state.json", "lock.json")
@@ -237,7 +229,7 @@ def test_a_lock_that_somebody_took_over_stops_further_writes_and_is_not_deleted(
     assert timeout_of(urls[0]) == "60"
 
 
-def test_an_interrupt_finishes_what_is_under_way_drops_the_rest_and_releases_the_lock(
+def test_interrupt_cancels_pending_jobs_and_releases_the_lock(
     life: Life, faults: Callable[[Fault], None]
 ) -> None:
     urls = drifted_queues(life, 10)
@@ -248,7 +240,7 @@ def test_an_interrupt_finishes_what_is_under_way_drops_the_rest_and_releases_the
     def as_slow_as_a_service(url: str, call: Callable[[], Any]) -> Any:
         if url != first:
             assert interrupted.wait(30)
-            # The thread that was interrupted needs a moment to drop what has not begun.
+            # Give the interrupted thread time to cancel pending jobs.
             life_goes_on.wait(0.5)
         return call()
 
@@ -270,7 +262,7 @@ def test_an_interrupt_finishes_what_is_under_way_drops_the_rest_and_releases_the
     assert life.drift() == {}
 
 
-def test_a_deploy_that_added_a_broken_row_meanwhile_stops_the_revert(life: Life) -> None:
+def test_unreadable_entry_added_after_planning_stops_the_revert(life: Life) -> None:
     (url,) = drifted_queues(life, 1)
     plan = life.plan()
     broken = life.document
@@ -348,7 +340,7 @@ def test_an_error_that_repeats_the_secret_is_redacted(
     assert not leaks(repr(result), SECRET)
 
 
-def test_a_plan_has_the_same_id_for_the_same_content_and_no_other(life: Life) -> None:
+def test_plan_id_depends_only_on_content(life: Life) -> None:
     (url,) = drifted_queues(life, 1)
     first, second = life.plan(), life.plan()
     assert first.id == second.id
@@ -356,7 +348,7 @@ def test_a_plan_has_the_same_id_for_the_same_content_and_no_other(life: Life) ->
     assert life.plan().id != first.id
 
 
-def test_a_plan_names_everything_that_is_not_touched(life: Life) -> None:
+def test_plan_lists_refused_resources(life: Life) -> None:
     urls = drifted_queues(life, 2)
     sqs().delete_queue(QueueUrl=urls[1])
     life.record("Refused", "AWS::SQS::Queue", urls[0], {}, observed=False, observedBaselineRefused=True)

@@ -1,4 +1,4 @@
-"""Zones and records: a record is written whole under its own name, and a zone keeps a network."""
+"""Reverts of Route 53 hosted zones and record sets."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def zone(life: Life) -> Zone:
     return Zone(life)
 
 
-def test_the_comment_of_a_zone_goes_back(zone: Zone) -> None:
+def test_comment_of_zone_is_reverted(zone: Zone) -> None:
     zone.record_zone()
 
     def edit() -> None:
@@ -72,7 +72,7 @@ def test_the_comment_of_a_zone_goes_back(zone: Zone) -> None:
     assert calls == [("UpdateHostedZoneComment", {"Id": zone.id, "Comment": "ours"})]
 
 
-def test_only_the_difference_of_tags_is_sent(zone: Zone) -> None:
+def test_only_changed_tags_are_sent(zone: Zone) -> None:
     zone.record_zone()
 
     def edit() -> None:
@@ -97,7 +97,7 @@ def test_only_the_difference_of_tags_is_sent(zone: Zone) -> None:
         ),
     ],
 )
-def test_a_record_is_written_whole(zone: Zone, edit: dict[str, Any], path: str) -> None:
+def test_record_is_written_whole(zone: Zone, edit: dict[str, Any], path: str) -> None:
     zone.record_record()
     calls = zone.life.goes_round("Www", lambda: zone.change(**edit), expect=[path])
     assert calls == zone.upserted(TTL=300, ResourceRecords=[OURS])
@@ -106,7 +106,7 @@ def test_a_record_is_written_whole(zone: Zone, edit: dict[str, Any], path: str) 
 ALIAS = {"HostedZoneId": "Z2", "DNSName": "lb.example.", "EvaluateTargetHealth": False}
 
 
-def test_a_record_gets_its_values_back_from_an_alias(zone: Zone) -> None:
+def test_alias_is_reverted_to_values(zone: Zone) -> None:
     zone.record_record()
     zone.change("DELETE", TTL=300, ResourceRecords=[OURS])
     zone.change(AliasTarget=ALIAS)
@@ -116,13 +116,12 @@ def test_a_record_gets_its_values_back_from_an_alias(zone: Zone) -> None:
 
 
 def found(**members: Any) -> tuple[Record, dict[str, Any]]:
-    """A record set that answers with these members."""
     record = a_record("AWS::Route53::RecordSet", "Z1|www.shop.example.|A")
     listed = {"Name": "www.shop.example.", "Type": "A", **members}
     return record, {"ListResourceRecordSets": {"ResourceRecordSets": [listed]}}
 
 
-def test_a_record_becomes_an_alias_again_without_its_values() -> None:
+def test_values_are_reverted_to_alias() -> None:
     record, answers = found(TTL=60, ResourceRecords=[OURS])
     wanted = {"AliasTarget": {"HostedZoneId": "Z2", "DNSName": "lb.example."}}
     ((_, request),) = sent(record, answers, wanted)
@@ -130,7 +129,7 @@ def test_a_record_becomes_an_alias_again_without_its_values() -> None:
     assert change["ResourceRecordSet"] == {"Name": "www.shop.example.", "Type": "A", "AliasTarget": ALIAS}
 
 
-def test_routing_that_did_not_drift_goes_along() -> None:
+def test_undrifted_routing_is_resent() -> None:
     record, answers = found(
         TTL=60, ResourceRecords=[OURS], SetIdentifier="blue", Weight=90, HealthCheckId="h1"
     )
@@ -141,20 +140,19 @@ def test_routing_that_did_not_drift_goes_along() -> None:
     assert change["ResourceRecordSet"]["HealthCheckId"] == "h1"
 
 
-def test_a_record_without_an_answer_is_never_written() -> None:
+def test_record_without_target_is_never_written() -> None:
     record, answers = found(TTL=60, ResourceRecords=[OURS])
     with pytest.raises(UpdateFailed, match="neither values"):
         sent(record, answers, {"ResourceRecords": []})
 
 
 def private_zone(**answers: Any) -> tuple[Record, dict[str, Any]]:
-    """A private zone in one network."""
     zone = {"Id": "/hostedzone/Z1", "Name": "shop.internal.", "Config": {"PrivateZone": True}}
     record = a_record("AWS::Route53::HostedZone", "Z1")
     return record, {"GetHostedZone": {"HostedZone": zone, "VPCs": [SECOND]}, **answers}
 
 
-def test_a_network_is_associated_before_the_other_goes() -> None:
+def test_vpc_is_associated_before_disassociating() -> None:
     record, answers = private_zone()
     assert sent(record, answers, {"VPCs": [FIRST]}) == [
         ("AssociateVPCWithHostedZone", {"HostedZoneId": "Z1", "VPC": FIRST}),
@@ -162,7 +160,7 @@ def test_a_network_is_associated_before_the_other_goes() -> None:
     ]
 
 
-def test_accelerated_recovery_goes_back() -> None:
+def test_accelerated_recovery_is_reverted() -> None:
     record, answers = private_zone()
     assert sent(record, answers, {"HostedZoneFeatures": {"AcceleratedRecoveryStatus": "ENABLED"}}) == [
         ("UpdateHostedZoneFeatures", {"HostedZoneId": "Z1", "EnableAcceleratedRecovery": True})
@@ -178,7 +176,7 @@ def create(group: str) -> tuple[str, dict[str, Any]]:
     return "CreateQueryLoggingConfig", {"HostedZoneId": "Z1", "CloudWatchLogsLogGroupArn": group}
 
 
-def test_query_logging_moves_back_and_goes_away() -> None:
+def test_query_logging_is_replaced_or_deleted() -> None:
     record, answers = private_zone(ListQueryLoggingConfigs=logging_to(OTHER_LOGS))
     delete = ("DeleteQueryLoggingConfig", {"Id": "q1"})
     wanted = {"QueryLoggingConfig": {"CloudWatchLogsLogGroupArn": LOGS}}
@@ -186,7 +184,7 @@ def test_query_logging_moves_back_and_goes_away() -> None:
     assert sent(record, answers, {"QueryLoggingConfig": {}}) == [delete]
 
 
-def test_the_former_log_group_comes_back_when_the_recorded_one_is_refused() -> None:
+def test_query_logging_rolls_back_on_failure() -> None:
     refused = failure("NoSuchCloudWatchLogsLogGroup", "CreateQueryLoggingConfig")
     record, answers = private_zone(
         ListQueryLoggingConfigs=logging_to(OTHER_LOGS), CreateQueryLoggingConfig=[refused, {}]

@@ -1,4 +1,4 @@
-"""Buckets and bucket policies: what a careless revert would break."""
+"""Safeguards for reverts of S3 buckets and bucket policies."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def bucket(life: Life) -> Bucket:
     return a_bucket(life)
 
 
-def test_each_of_several_edits_goes_back_by_its_own_request(bucket: Bucket) -> None:
+def test_each_configuration_has_its_own_request(bucket: Bucket) -> None:
     put_cors(bucket, CORS)
     put_tags(bucket, team="shop")
     bucket.recorded()
@@ -48,30 +48,30 @@ def test_each_of_several_edits_goes_back_by_its_own_request(bucket: Bucket) -> N
     assert [name for name, _ in calls] == ["PutBucketCors", "PutBucketTagging"]
 
 
-def test_a_bucket_that_was_closed_is_not_opened_by_a_record_of_nothing(bucket: Bucket) -> None:
+def test_empty_baseline_never_removes_public_access_block(bucket: Bucket) -> None:
     bucket.recorded()
     put_access(bucket)
     put_tags(bucket, team="shop")
     bucket.life.forget_calls()
     (refusal,) = bucket.life.plan().refused
     assert refusal.kind is Refusal.REFUSED
-    assert "could open the bucket to everybody" in refusal.reason
+    assert "could make the bucket public" in refusal.reason
     bucket.life.revert()
     assert bucket.life.written() == ["DeleteBucketTagging"]
     (left,) = bucket.life.drift().values()
     assert {path.partition(".")[0] for path in left} == {"PublicAccessBlockConfiguration"}
 
 
-def test_opening_a_bucket_in_part_is_announced(bucket: Bucket) -> None:
+def test_weakening_public_access_block_warns(bucket: Bucket) -> None:
     put_access(bucket, BlockPublicPolicy=False)
     bucket.recorded()
     put_access(bucket)
     assert warnings(bucket) == [
-        "PublicAccessBlockConfiguration: public access that is blocked now becomes possible"
+        "PublicAccessBlockConfiguration: public access that is currently blocked becomes possible"
     ]
 
 
-def test_closing_a_bucket_is_not_announced(bucket: Bucket) -> None:
+def test_restoring_public_access_block_does_not_warn(bucket: Bucket) -> None:
     put_access(bucket)
     bucket.recorded()
     bucket.s3.delete_public_access_block(**NAME)
@@ -83,21 +83,21 @@ def warnings(bucket: Bucket) -> list[str]:
     return list(step.warnings)
 
 
-def test_a_rule_that_deletes_objects_is_announced(bucket: Bucket) -> None:
+def test_expiration_rule_warns(bucket: Bucket) -> None:
     put_lifecycle(bucket, KEEP)
     bucket.recorded()
     bucket.s3.delete_bucket_lifecycle(**NAME)
-    assert warnings(bucket) == ["LifecycleConfiguration: the rules that come back delete objects"]
+    assert warnings(bucket) == ["LifecycleConfiguration: the restored lifecycle rules delete objects"]
 
 
-def test_suspending_versioning_is_announced(bucket: Bucket) -> None:
+def test_suspending_versioning_warns(bucket: Bucket) -> None:
     bucket.recorded()
     put_versioning(bucket, "Enabled")
     assert len(warnings(bucket)) == 1
     assert "can no longer be restored" in warnings(bucket)[0]
 
 
-def test_notifications_of_a_custom_resource_stay(bucket: Bucket) -> None:
+def test_custom_resource_notifications_are_preserved(bucket: Bucket) -> None:
     put_notifications(bucket, ON_ARRIVAL)
     bucket.recorded()
     theirs = {"TopicArn": OTHER_TOPIC, "Events": ["s3:ObjectRemoved:*"]}
@@ -125,7 +125,7 @@ def topics(bag: dict[str, Any]) -> list[dict[str, Any]]:
     return found
 
 
-def test_notifications_of_a_custom_resource_stay_where_the_record_has_none_of_their_kind(
+def test_custom_notifications_of_other_type_are_preserved(
     bucket: Bucket,
 ) -> None:
     boto3.client("sqs", region_name=REGION).create_queue(QueueName="arrivals")
@@ -160,7 +160,7 @@ def test_notifications_of_a_custom_resource_stay_where_the_record_has_none_of_th
     assert bucket.life.drift() == {}
 
 
-def test_another_name_in_the_record_is_refused(bucket: Bucket) -> None:
+def test_rename_is_refused(bucket: Bucket) -> None:
     name = {"BucketName": "another"}
     bucket.life.record("Invoices", "AWS::S3::Bucket", BUCKET, name, observedProperties=name)
     bucket.life.forget_calls()
@@ -194,7 +194,7 @@ class TestBucketPolicy:
         return bucket
 
     @pytest.mark.parametrize("kind", ["changed", "added", "removed"])
-    def test_a_statement_edit_goes_back_by_one_request(self, policy: Bucket, kind: str) -> None:
+    def test_statement_edit_is_reverted_by_one_request(self, policy: Bucket, kind: str) -> None:
         statement = POLICY["Statement"][0]
         edited = {
             "changed": [{**statement, "Action": "s3:*"}],
@@ -208,7 +208,7 @@ class TestBucketPolicy:
         assert "ConfirmRemoveSelfBucketAccess" not in policy.life.calls[0][1]
 
     @pytest.mark.parametrize("nothing", [{}, ""])
-    def test_an_empty_policy_is_never_put(self, policy: Bucket, nothing: Any) -> None:
+    def test_empty_policy_is_never_put(self, policy: Bucket, nothing: Any) -> None:
         observed = {"Bucket": BUCKET, "PolicyDocument": nothing}
         policy.life.record(
             "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET}, observedProperties=observed
@@ -218,7 +218,7 @@ class TestBucketPolicy:
         policy.life.revert()
         assert policy.life.calls == []
 
-    def test_the_policy_of_another_bucket_is_refused(self, policy: Bucket) -> None:
+    def test_policy_of_another_bucket_is_refused(self, policy: Bucket) -> None:
         observed = {**policy.life.read("Policy"), "Bucket": "another"}
         policy.life.record(
             "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET}, observedProperties=observed
@@ -227,7 +227,7 @@ class TestBucketPolicy:
         assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
 
 
-def test_object_lock_cannot_be_taken_back(bucket: Bucket) -> None:
+def test_object_lock_cannot_be_disabled(bucket: Bucket) -> None:
     bucket.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     bucket.life.record("Locked", "AWS::S3::Bucket", "locked", {"BucketName": "locked"})
     observed = {**bucket.life.read("Locked"), "ObjectLockConfiguration": {}}

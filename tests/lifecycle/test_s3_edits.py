@@ -1,4 +1,4 @@
-"""Buckets: every kind of edit of every configuration goes back by one request of its own."""
+"""Each change to a bucket configuration is reverted with exactly one request."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ Step = Callable[[Bucket], object]
 
 
 def nothing(_: Bucket) -> None:
-    """The bucket as it was created."""
+    """Leave the bucket as created."""
 
 
 EDITS: dict[str, tuple[Step, Step, str, str]] = {
@@ -238,7 +238,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
 
 
 @pytest.mark.parametrize(("before", "edit", "path", "operation"), EDITS.values(), ids=EDITS)
-def test_an_edit_goes_back_by_one_request(
+def test_edit_is_reverted_by_one_request(
     bucket: Bucket, before: Step, edit: Step, path: str, operation: str
 ) -> None:
     before(bucket)

@@ -1,4 +1,4 @@
-"""Buckets: the requests for what no emulator keeps, made from S3's answers and checked by S3's model."""
+"""S3 revert requests for features that emulators lack, validated against the service model."""
 
 from __future__ import annotations
 
@@ -23,13 +23,11 @@ from tests.lifecycle.requests import Requests, a_record, member, sent
 
 
 class TestWithoutAnEmulator:
-    """What moto cannot keep: the requests alone, made against S3's answers and checked by S3's model."""
-
     @staticmethod
     def sent(answers: dict[str, Any], **wanted: Any) -> Requests:
         return sent(a_record("AWS::S3::Bucket", BUCKET), answers, wanted)
 
-    def test_a_drifted_replication_rule_keeps_what_no_property_shows(self) -> None:
+    def test_replication_rule_keeps_unmodeled_fields(self) -> None:
         first, second = replication("first", Priority=1), replication("second", Priority=2)
         answers = {
             "GetBucketReplication": {"ReplicationConfiguration": {"Role": ROLE, "Rules": [first, second]}}
@@ -50,7 +48,7 @@ class TestWithoutAnEmulator:
         }
 
     @pytest.mark.parametrize("nothing", [{}, None, ABSENT])
-    def test_replication_that_was_not_recorded_goes_by_a_delete_call(self, nothing: Any) -> None:
+    def test_added_replication_is_deleted(self, nothing: Any) -> None:
         answers = {
             "GetBucketReplication": {
                 "ReplicationConfiguration": {"Role": ROLE, "Rules": [replication("first")]}
@@ -59,18 +57,18 @@ class TestWithoutAnEmulator:
         assert self.sent(answers, ReplicationConfiguration=nothing) == [("DeleteBucketReplication", NAME)]
 
     @pytest.mark.parametrize("nothing", [{}, None, ABSENT])
-    def test_an_empty_website_is_never_put(self, nothing: Any) -> None:
+    def test_empty_website_is_never_put(self, nothing: Any) -> None:
         answers = {"GetBucketWebsite": WEBSITE}
         assert self.sent(answers, WebsiteConfiguration=nothing) == [("DeleteBucketWebsite", NAME)]
 
-    def test_acceleration_without_a_status_is_suspended(self) -> None:
+    def test_acceleration_without_status_is_suspended(self) -> None:
         answers = {"GetBucketAccelerateConfiguration": {"Status": "Enabled"}}
         requests = self.sent(answers, AccelerateConfiguration={})
         assert member(requests, "PutBucketAccelerateConfiguration", "AccelerateConfiguration") == {
             "Status": "Suspended"
         }
 
-    def test_a_retention_goes_back(self) -> None:
+    def test_retention_is_reverted(self) -> None:
         lock = {
             "ObjectLockEnabled": "Enabled",
             "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 30}},
@@ -81,7 +79,7 @@ class TestWithoutAnEmulator:
         requests = self.sent(answers, ObjectLockConfiguration=lock)
         assert member(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == lock
 
-    def test_a_retention_that_was_not_recorded_is_removed_by_leaving_the_rule_out(self) -> None:
+    def test_added_retention_is_removed_by_omission(self) -> None:
         live = {
             "ObjectLockEnabled": "Enabled",
             "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}},
@@ -107,7 +105,7 @@ class TestWithoutAnEmulator:
         off = self.sent(answers, VersioningConfiguration={"Status": "Suspended"}, ReplicationConfiguration={})
         assert [name for name, _ in off] == ["DeleteBucketReplication", "PutBucketVersioning"]
 
-    def test_logging_keeps_the_grants_that_no_property_shows(self) -> None:
+    def test_logging_keeps_target_grants(self) -> None:
         grants = [{"Grantee": {"Type": "Group", "URI": "http://example.com/group"}, "Permission": "READ"}]
         live = {"TargetBucket": "logs", "TargetPrefix": "elsewhere/", "TargetGrants": grants}
         requests = self.sent(
@@ -119,7 +117,7 @@ class TestWithoutAnEmulator:
             "TargetPrefix": "log/",
         }
 
-    def test_a_lifecycle_rule_that_did_not_drift_is_sent_as_it_is(self) -> None:
+    def test_undrifted_lifecycle_rule_is_resent_unchanged(self) -> None:
         odd = {**MOVE, "Filter": {"And": {"Prefix": "raw/"}}}
         rules = [{**KEEP, "Expiration": {"Days": 9}}, odd]
         keep = {"Id": "keep", "Status": "Enabled", "Filter": {"Prefix": "logs/"}, "ExpirationInDays": 90}
@@ -158,7 +156,7 @@ class TestWithoutAnEmulator:
             ({}, {"Filter": {}}),
         ],
     )
-    def test_conditions_of_a_template_become_one_filter(
+    def test_conditions_of_template_become_one_filter(
         self, template: dict[str, Any], expected: dict[str, Any]
     ) -> None:
         rule = {"Id": "r", "Status": "Enabled", "ExpirationInDays": 1, **template}
@@ -167,7 +165,7 @@ class TestWithoutAnEmulator:
             {"ID": "r", "Status": "Enabled", "Expiration": {"Days": 1}, **expected}
         ]
 
-    def test_a_prefix_becomes_a_filter_beside_rules_that_have_one(self) -> None:
+    def test_prefix_becomes_filter_when_other_rules_use_filters(self) -> None:
         older = {"Id": "older", "Status": "Enabled", "Prefix": "a/", "ExpirationInDays": 1}
         newer = {"Id": "newer", "Status": "Enabled", "Filter": {"Prefix": "b/"}, "ExpirationInDays": 1}
         requests = self.sent({}, LifecycleConfiguration={"Rules": [older, newer]})
@@ -177,13 +175,13 @@ class TestWithoutAnEmulator:
             ({"Prefix": "b/"}, False),
         ]
 
-    def test_a_rule_with_an_age_says_nothing_of_delete_markers(self) -> None:
+    def test_expiration_days_omit_delete_marker_flag(self) -> None:
         rule = {"Id": "r", "Status": "Enabled", "ExpirationInDays": 1, "ExpiredObjectDeleteMarker": False}
         requests = self.sent({}, LifecycleConfiguration={"Rules": [rule]})
         rules = member(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules")
         assert rules[0]["Expiration"] == {"Days": 1}
 
-    def test_replication_without_rules_is_none(self) -> None:
+    def test_replication_without_rules_is_deleted(self) -> None:
         answers = {
             "GetBucketReplication": {
                 "ReplicationConfiguration": {"Role": ROLE, "Rules": [replication("first")]}
@@ -192,7 +190,7 @@ class TestWithoutAnEmulator:
         requests = self.sent(answers, ReplicationConfiguration={"Role": ROLE})
         assert requests == [("DeleteBucketReplication", NAME)]
 
-    def test_tags_of_aws_are_sent_along_as_they_are(self) -> None:
+    def test_system_tags_are_preserved(self) -> None:
         stack = {"Key": "aws:cloudformation:stack-name", "Value": "Shop"}
         answers = {"GetBucketTagging": {"TagSet": [stack, {"Key": "team", "Value": "other"}]}}
         requests = self.sent(answers, Tags=[{"Key": "team", "Value": "shop"}])
@@ -201,7 +199,7 @@ class TestWithoutAnEmulator:
             {"Key": "team", "Value": "shop"},
         ]
 
-    def test_an_event_bus_switch_goes_back_with_the_notifications_as_they_are(self) -> None:
+    def test_eventbridge_revert_preserves_notifications(self) -> None:
         answers = {
             "GetBucketNotificationConfiguration": {
                 "TopicConfigurations": [ON_ARRIVAL],
@@ -227,7 +225,7 @@ class TestWithoutAnEmulator:
 
 
 def replication(name: str, **more: Any) -> dict[str, Any]:
-    """A live rule with a member that no property shows."""
+    """Build an API replication rule with a field that CloudFormation does not model."""
     return {
         "ID": name,
         "Status": "Enabled",
@@ -239,7 +237,6 @@ def replication(name: str, **more: Any) -> dict[str, Any]:
 
 
 def recorded_replication(name: str, **more: Any) -> dict[str, Any]:
-    """The same as a property."""
     return {
         "Id": name,
         "Status": "Enabled",
@@ -251,7 +248,7 @@ def recorded_replication(name: str, **more: Any) -> dict[str, Any]:
 
 @dataclass(frozen=True)
 class Kept:
-    """One of the configurations of which a bucket has many: live, as a property, and another of its kind."""
+    """A configuration with an id: its API form, its CloudFormation form and a live edit."""
 
     name: str
     live: dict[str, Any]
@@ -358,7 +355,7 @@ class TestConfigurationsById:
         record = a_record("AWS::S3::Bucket", BUCKET)
         return sent(record, answers, {f"{kept.name}Configurations": wanted})
 
-    def test_a_changed_one_is_put_alone_with_what_no_property_shows(self, kept: Kept) -> None:
+    def test_changed_configuration_keeps_unmodeled_fields(self, kept: Kept) -> None:
         other = {**kept.live, "Id": "two"}
         wanted = [kept.property, {**kept.property, "Id": "two"}]
         requests = self.sent(kept, [{**kept.live, **kept.edited}, other], wanted)
@@ -366,11 +363,11 @@ class TestConfigurationsById:
         assert requests[0][1]["Id"] == "one"
         assert requests[0][1][f"{kept.name}Configuration"] == kept.live
 
-    def test_an_added_one_is_deleted_alone(self, kept: Kept) -> None:
+    def test_only_added_configuration_is_deleted(self, kept: Kept) -> None:
         requests = self.sent(kept, [kept.live, {**kept.live, "Id": "two"}], [kept.property])
         assert requests == [(f"DeleteBucket{kept.name}Configuration", {"Bucket": BUCKET, "Id": "two"})]
 
-    def test_a_removed_one_is_put_again(self, kept: Kept) -> None:
+    def test_deleted_configuration_is_restored(self, kept: Kept) -> None:
         requests = self.sent(kept, [], [kept.property])
         assert [name for name, _ in requests] == [f"PutBucket{kept.name}Configuration"]
         shown = requests[0][1][f"{kept.name}Configuration"]

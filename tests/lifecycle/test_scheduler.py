@@ -1,4 +1,4 @@
-"""Schedules: updated whole, and one that was paused by hand stays paused."""
+"""Reverts of EventBridge Scheduler schedules."""
 
 from __future__ import annotations
 
@@ -62,9 +62,7 @@ class Schedule:
     ],
 )
 @pytest.mark.parametrize("state", ["ENABLED", "DISABLED"])
-def test_a_change_goes_back_in_a_request_that_holds_the_whole_schedule(
-    life: Life, state: str, edited: dict[str, Any], expect: str
-) -> None:
+def test_revert_sends_whole_schedule(life: Life, state: str, edited: dict[str, Any], expect: str) -> None:
     life.settings = ScanSettings(undeclared="drift")
     schedule = Schedule(life, State=state)
     extra = ["FlexibleTimeWindow.MaximumWindowInMinutes"] if "FlexibleTimeWindow" in edited else []
@@ -73,7 +71,7 @@ def test_a_change_goes_back_in_a_request_that_holds_the_whole_schedule(
     assert {name: params.get(name) for name in MEMBERS} == schedule.members
 
 
-def test_a_paused_schedule_that_will_run_again_is_warned_of(life: Life) -> None:
+def test_reenabling_schedule_warns(life: Life) -> None:
     schedule = Schedule(life)
     ((_, params),) = schedule.goes_round(lambda: schedule.put(State="DISABLED"), "State")
     assert params["State"] == "ENABLED"
@@ -85,20 +83,20 @@ def test_a_paused_schedule_that_will_run_again_is_warned_of(life: Life) -> None:
 RECORD = a_record("AWS::Scheduler::Schedule", "nightly", GroupName="shop")
 
 
-def test_what_is_no_property_is_sent_as_it_is() -> None:
+def test_action_after_completion_is_preserved() -> None:
     now = {"GetSchedule": {**MEMBERS, "ActionAfterCompletion": "DELETE"}}
     ((_, params),) = sent(RECORD, now, {"Description": "x"})
     assert params == {**MEMBERS, "Description": "x", "ActionAfterCompletion": "DELETE"}
 
 
-def test_what_was_not_set_is_left_out() -> None:
+def test_unset_fields_are_omitted() -> None:
     now = {"GetSchedule": {**MEMBERS, "KmsKeyArn": "arn:x", "EndDate": "2030-01-01T00:00:00Z"}}
     ((_, params),) = sent(RECORD, now, {"KmsKeyArn": "", "EndDate": "", "Description": ""})
     assert params == {name: value for name, value in MEMBERS.items() if name != "Description"}
 
 
 @pytest.mark.parametrize("member", ["Target", "ScheduleExpression", "FlexibleTimeWindow"])
-def test_a_schedule_is_not_updated_without_what_it_needs(life: Life, member: str) -> None:
+def test_removing_required_field_is_refused(life: Life, member: str) -> None:
     life.settings = ScanSettings(undeclared="drift")
     schedule = Schedule(life)
     observed = {**life.read("Nightly"), member: {}}
@@ -108,6 +106,6 @@ def test_a_schedule_is_not_updated_without_what_it_needs(life: Life, member: str
     assert schedule.life.drift() != {}
     life.forget_calls()
     (reason,) = life.withheld()
-    assert "a schedule cannot be without" in reason
+    assert "a schedule requires" in reason
     life.revert()
     assert life.calls == []

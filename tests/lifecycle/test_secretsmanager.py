@@ -1,4 +1,4 @@
-"""Secrets: what describes them goes back, and never a value."""
+"""Reverts of Secrets Manager metadata, which never change the secret value."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def secret(life: Life) -> Secret:
     return Secret(life)
 
 
-def test_a_changed_description_goes_back_alone(secret: Secret) -> None:
+def test_changed_description_is_reverted_alone(secret: Secret) -> None:
     sent = secret.goes_round(
         lambda: secret.manager.update_secret(SecretId=secret.arn, Description="x"), "Description"
     )
@@ -57,7 +57,7 @@ def test_a_changed_description_goes_back_alone(secret: Secret) -> None:
     assert set(sent[0][1]) <= {"SecretId", "Description", "ClientRequestToken"}
 
 
-def test_another_key_is_changed_back(life: Life) -> None:
+def test_kms_key_is_reverted(life: Life) -> None:
     secret = Secret(life, KmsKeyId="alias/shop")
     sent = secret.goes_round(
         lambda: secret.manager.update_secret(SecretId=secret.arn, KmsKeyId="alias/other"), "KmsKeyId"
@@ -80,7 +80,7 @@ def test_another_key_is_changed_back(life: Life) -> None:
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
+def test_only_changed_tags_are_sent(
     secret: Secret, edit: Callable[[Secret], object], written: list[str]
 ) -> None:
     assert [name for name, _ in secret.goes_round(lambda: edit(secret), "Tags")] == written
@@ -95,14 +95,14 @@ def described(*regions: str, **members: Any) -> dict[str, Any]:
     return {"DescribeSecret": {"ARN": ARN, "Name": "shop/db", "ReplicationStatus": replicas, **members}}
 
 
-def test_what_was_set_by_hand_is_taken_away() -> None:
+def test_added_settings_are_cleared() -> None:
     now = described(Description="by hand", KmsKeyId="alias/x")
     ((operation, params),) = sent(RECORD, now, {"Description": "", "KmsKeyId": ""})
     assert operation == "UpdateSecret"
     assert (params["Description"], params["KmsKeyId"]) == ("", "")
 
 
-def test_a_replica_is_added_before_another_is_removed() -> None:
+def test_replica_is_added_before_another_is_removed() -> None:
     now = described("eu-west-1", "eu-west-2")
     requests = sent(RECORD, now, {"ReplicaRegions": [{"Region": "eu-west-1"}, {"Region": "eu-central-1"}]})
     assert requests == [
@@ -111,20 +111,20 @@ def test_a_replica_is_added_before_another_is_removed() -> None:
     ]
 
 
-def test_a_replica_that_came_up_is_never_deleted(life: Life) -> None:
+def test_undeclared_replica_is_never_deleted(life: Life) -> None:
     secret = Secret(life)
     secret.manager.replicate_secret_to_regions(
         SecretId=secret.arn, AddReplicaRegions=[{"Region": "eu-west-1"}]
     )
     life.settings = ScanSettings(undeclared="drift")
     (reason,) = life.withheld()
-    assert "replicas that the record does not list are deleted" in reason
+    assert "replicas that are not in the baseline are deleted" in reason
     life.forget_calls()
     life.revert()
     assert life.calls == []
 
 
-def test_a_replica_is_not_made_again_for_another_key() -> None:
+def test_replica_key_change_is_refused() -> None:
     now = described("eu-west-1")
-    with pytest.raises(UpdateFailed, match="another key"):
+    with pytest.raises(UpdateFailed, match="recreating the replica"):
         sent(RECORD, now, {"ReplicaRegions": [{"Region": "eu-west-1", "KmsKeyId": "alias/x"}]})

@@ -1,4 +1,4 @@
-"""SQS and SNS: every kind of edit is reported exactly, pushed back, and nothing else is touched."""
+"""Detection, revert and accept of SQS and SNS drift."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def topic(life: Life) -> str:
     return arn
 
 
-def test_a_changed_number_goes_back_alone(life: Life, queue: str) -> None:
+def test_only_drifted_attribute_is_sent(life: Life, queue: str) -> None:
     def edit() -> None:
         sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
 
@@ -63,7 +63,7 @@ def test_a_changed_number_goes_back_alone(life: Life, queue: str) -> None:
     ]
 
 
-def test_a_document_that_was_set_by_hand_is_removed(life: Life, queue: str) -> None:
+def test_added_redrive_policy_is_removed(life: Life, queue: str) -> None:
     other = sqs().create_queue(QueueName="dead")["QueueUrl"]
     arn = sqs().get_queue_attributes(QueueUrl=other, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
     policy = json.dumps({"deadLetterTargetArn": arn, "maxReceiveCount": 3})
@@ -76,7 +76,7 @@ def test_a_document_that_was_set_by_hand_is_removed(life: Life, queue: str) -> N
     assert life.calls == [("SetQueueAttributes", {"QueueUrl": queue, "Attributes": {"RedrivePolicy": ""}})]
 
 
-def test_two_attributes_go_back_in_one_request(life: Life, queue: str) -> None:
+def test_two_attributes_are_reverted_in_one_request(life: Life, queue: str) -> None:
     def edit() -> None:
         sqs().set_queue_attributes(
             QueueUrl=queue, Attributes={"DelaySeconds": "5", "MessageRetentionPeriod": "600"}
@@ -95,7 +95,7 @@ def test_two_attributes_go_back_in_one_request(life: Life, queue: str) -> None:
         ({"extra": "1", "team": "other"}, ["cost"], ["UntagQueue", "TagQueue"]),
     ],
 )
-def test_of_tags_only_the_difference_is_sent(
+def test_only_changed_tags_are_sent(
     life: Life, queue: str, add: dict[str, str], remove: list[str], written: list[str]
 ) -> None:
     def edit() -> None:
@@ -110,7 +110,7 @@ def test_of_tags_only_the_difference_is_sent(
     assert all(params.get("TagKeys", ["extra"]) == ["extra"] for _, params in life.calls)
 
 
-def test_a_policy_document_goes_back_whole(life: Life) -> None:
+def test_policy_document_is_reverted_whole(life: Life) -> None:
     url = sqs().create_queue(QueueName="orders", Attributes={"Policy": json.dumps(POLICY)})["QueueUrl"]
     life.record("Policy", "AWS::SQS::QueuePolicy", url, {"Queues": [url], "PolicyDocument": POLICY})
     opened = {**POLICY, "Statement": [*POLICY["Statement"], {**POLICY["Statement"][0], "Sid": "Theirs"}]}  # type: ignore[dict-item]
@@ -121,15 +121,15 @@ def test_a_policy_document_goes_back_whole(life: Life) -> None:
     life.goes_round("Policy", edit, expect=["PolicyDocument.Statement"])
 
 
-def test_shortening_a_retention_is_announced(life: Life, queue: str) -> None:
+def test_shortening_retention_warns(life: Life, queue: str) -> None:
     sqs().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "1209600"})
     (step,) = life.plan().resources
     assert step.warnings == (
-        "MessageRetentionPeriod: messages older than that are deleted within 15 minutes",
+        "MessageRetentionPeriod: messages older than the retention period are deleted within 15 minutes",
     )
 
 
-def test_making_a_retention_longer_is_not_announced(life: Life, queue: str) -> None:
+def test_longer_retention_does_not_warn(life: Life, queue: str) -> None:
     sqs().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "600"})
     (step,) = life.plan().resources
     assert step.warnings == ()
@@ -143,9 +143,7 @@ def test_making_a_retention_longer_is_not_announced(life: Life, queue: str) -> N
         ("KmsMasterKeyId", "alias/aws/sns", "KmsMasterKeyId"),
     ],
 )
-def test_a_topic_attribute_goes_back_in_a_request_of_its_own(
-    life: Life, topic: str, attribute: str, value: str, path: str
-) -> None:
+def test_topic_attribute_is_reverted(life: Life, topic: str, attribute: str, value: str, path: str) -> None:
     life.settings = type(life.settings)(undeclared="drift")
 
     def edit() -> None:
@@ -155,7 +153,7 @@ def test_a_topic_attribute_goes_back_in_a_request_of_its_own(
     assert life.written() == ["SetTopicAttributes"]
 
 
-def test_topic_tags_go_back(life: Life, topic: str) -> None:
+def test_topic_tags_are_reverted(life: Life, topic: str) -> None:
     def edit() -> None:
         sns().tag_resource(
             ResourceArn=topic, Tags=[{"Key": "team", "Value": "x"}, {"Key": "n", "Value": "1"}]
@@ -168,7 +166,7 @@ def test_topic_tags_go_back(life: Life, topic: str) -> None:
     ]
 
 
-def test_a_topic_policy_goes_back(life: Life, topic: str) -> None:
+def test_topic_policy_is_reverted(life: Life, topic: str) -> None:
     policy = sns().get_topic_attributes(TopicArn=topic)["Attributes"]["Policy"]
     life.record("Policy", "AWS::SNS::TopicPolicy", topic, {"Topics": [topic], "PolicyDocument": policy})
 
@@ -182,7 +180,7 @@ def test_a_topic_policy_goes_back(life: Life, topic: str) -> None:
     life.goes_round("Policy", edit, expect=["PolicyDocument.Statement"])
 
 
-def test_a_subscription_is_changed_in_place_and_never_made_again(life: Life, topic: str) -> None:
+def test_subscription_is_updated_in_place(life: Life, topic: str) -> None:
     arn = sns().subscribe(
         TopicArn=topic,
         Protocol="sqs",
@@ -205,7 +203,7 @@ def test_a_subscription_is_changed_in_place_and_never_made_again(life: Life, top
     assert life.written() == ["SetSubscriptionAttributes"]
 
 
-def test_what_only_a_replacement_can_change_is_refused_and_the_rest_goes_back(life: Life, queue: str) -> None:
+def test_create_only_property_is_refused_and_rest_reverted(life: Life, queue: str) -> None:
     observed = {**life.read("Queue"), "QueueName": "another", "VisibilityTimeout": 5}
     life.record("Queue", "AWS::SQS::Queue", queue, TEMPLATE, observedProperties=observed)
     plan = life.plan()
@@ -220,7 +218,7 @@ def test_what_only_a_replacement_can_change_is_refused_and_the_rest_goes_back(li
     assert life.drift() == {"Queue": ["QueueName"]}
 
 
-def test_a_resource_that_changed_after_the_plan_is_left_alone(life: Life, queue: str) -> None:
+def test_resource_changed_after_plan_is_skipped(life: Life, queue: str) -> None:
     sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
     plan = life.plan()
     sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "78"})
@@ -230,7 +228,7 @@ def test_a_resource_that_changed_after_the_plan_is_left_alone(life: Life, queue:
     assert life.calls == []
 
 
-def test_accepting_takes_the_live_values_over_and_ends_the_drift(life: Life, queue: str) -> None:
+def test_accept_stores_live_values(life: Life, queue: str) -> None:
     before = life.document
     sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
     sqs().tag_queue(QueueUrl=queue, Tags={"extra": "1"})

@@ -1,4 +1,4 @@
-"""Parameters: a plain one is put whole, and the value of an encrypted one is never sent."""
+"""Reverts of SSM parameters, which never overwrite a SecureString."""
 
 from __future__ import annotations
 
@@ -60,9 +60,7 @@ def parameter(life: Life) -> Parameter:
         ({"Description": "orders a day", "AllowedPattern": "[0-9]+"}, "AllowedPattern"),
     ],
 )
-def test_a_change_goes_back_and_all_else_is_sent_as_it_is(
-    parameter: Parameter, edited: dict[str, Any], expect: str
-) -> None:
+def test_revert_resends_undrifted_fields(parameter: Parameter, edited: dict[str, Any], expect: str) -> None:
     ((operation, params),) = parameter.goes_round(lambda: parameter.put(**edited), expect)
     assert operation == "PutParameter"
     assert params["Value"] == "10"
@@ -81,7 +79,7 @@ def test_a_change_goes_back_and_all_else_is_sent_as_it_is(
     ids=["added", "changed", "removed"],
 )
 @pytest.mark.parametrize("kind", ["String", "SecureString"])
-def test_tags_go_back_by_tag_calls_alone(
+def test_tags_are_reverted_by_tag_calls_alone(
     life: Life, kind: str, edit: Callable[[Parameter], None], drifted: str, written: list[str]
 ) -> None:
     parameter = Parameter(life, kind)
@@ -90,7 +88,7 @@ def test_tags_go_back_by_tag_calls_alone(
 
 
 @pytest.mark.parametrize("member", ["Description", "Value"])
-def test_an_encrypted_value_is_never_put(life: Life, member: str) -> None:
+def test_encrypted_value_is_never_put(life: Life, member: str) -> None:
     parameter = Parameter(life, "SecureString")
     parameter.put(**{member: "something else"})
     parameter.tag(team="other")
@@ -101,7 +99,7 @@ def test_an_encrypted_value_is_never_put(life: Life, member: str) -> None:
 
 
 @pytest.mark.parametrize(("recorded", "now"), [("String", "SecureString"), ("SecureString", "String")])
-def test_a_parameter_that_was_or_will_be_encrypted_is_refused(life: Life, recorded: str, now: str) -> None:
+def test_secure_string_type_change_is_refused(life: Life, recorded: str, now: str) -> None:
     parameter = Parameter(life, recorded)
     parameter.ssm.delete_parameter(Name=NAME)
     parameter.ssm.put_parameter(Name=NAME, Type=now, Value="10", Description="orders a day")
@@ -109,7 +107,7 @@ def test_a_parameter_that_was_or_will_be_encrypted_is_refused(life: Life, record
     assert refusal.kind is Refusal.REFUSED
 
 
-def test_an_advanced_parameter_does_not_become_a_standard_one(parameter: Parameter) -> None:
+def test_tier_downgrade_is_refused(parameter: Parameter) -> None:
     parameter.put(Description="orders a day", Tier="Advanced")
     (refusal,) = parameter.life.plan().refused
     assert (refusal.kind, "Tier" in refusal.reason) == (Refusal.REFUSED, True)
@@ -127,17 +125,17 @@ def answers(*policies: dict[str, Any], **described: Any) -> dict[str, Any]:
 PLAIN = a_record("AWS::SSM::Parameter", NAME)
 
 
-def test_policies_are_sent_as_one_text() -> None:
+def test_policies_are_sent_as_json() -> None:
     ((_, params),) = sent(PLAIN, answers(Tier="Advanced"), {"Policies": [POLICY]})
     assert json.loads(params["Policies"]) == [POLICY]
     assert params["Tier"] == "Advanced"
 
 
-def test_policies_that_did_not_drift_are_sent_as_they_are() -> None:
+def test_undrifted_policies_are_resent() -> None:
     ((_, params),) = sent(PLAIN, answers(POLICY, Tier="Advanced"), {"Value": "9"})
     assert json.loads(params["Policies"]) == [POLICY]
 
 
-def test_policies_are_removed_by_an_empty_one() -> None:
+def test_policies_are_removed_by_empty_one() -> None:
     ((_, params),) = sent(PLAIN, answers(POLICY), {"Policies": []})
     assert json.loads(params["Policies"]) == [{}]

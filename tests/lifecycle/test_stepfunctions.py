@@ -1,4 +1,4 @@
-"""State machines: a definition is never emptied, and logs, traces and keys go back by their own members."""
+"""Reverts of Step Functions state machines."""
 
 from __future__ import annotations
 
@@ -63,13 +63,13 @@ def machine(life: Life) -> Machine:
         ({"loggingConfiguration": {**LOGGING, "level": "ALL"}}, "LoggingConfiguration.Level"),
     ],
 )
-def test_a_change_goes_back_alone(machine: Machine, edited: dict[str, Any], expect: str) -> None:
+def test_only_drifted_field_is_sent(machine: Machine, edited: dict[str, Any], expect: str) -> None:
     ((operation, params),) = machine.goes_round(lambda: machine.update(**edited), expect)
     assert operation == "UpdateStateMachine"
     assert set(params) == {"stateMachineArn", "roleArn", *edited}
 
 
-def test_a_definition_goes_back_with_a_warning(machine: Machine) -> None:
+def test_definition_is_reverted_with_warning(machine: Machine) -> None:
     machine.update(definition=json.dumps(OTHER))
     (step,) = machine.life.plan().resources
     assert any("running executions" in text for text in step.warnings)
@@ -83,7 +83,7 @@ def test_a_definition_goes_back_with_a_warning(machine: Machine) -> None:
     assert json.loads(params["definition"]) == DEFINITION
 
 
-def test_an_empty_definition_is_never_sent(machine: Machine) -> None:
+def test_empty_definition_is_never_sent(machine: Machine) -> None:
     observed = {**machine.life.read("Machine"), "Definition": {}}
     machine.life.record(
         "Machine", "AWS::StepFunctions::StateMachine", machine.arn, observedProperties=observed
@@ -110,13 +110,13 @@ def test_an_empty_definition_is_never_sent(machine: Machine) -> None:
     ],
     ids=["added", "changed", "removed"],
 )
-def test_of_tags_only_the_difference_is_sent(
+def test_only_changed_tags_are_sent(
     machine: Machine, edit: Callable[[Machine], object], written: list[str]
 ) -> None:
     assert [name for name, _ in machine.goes_round(lambda: edit(machine), "Tags")] == written
 
 
-def test_a_template_text_goes_back_with_its_substitutions(life: Life) -> None:
+def test_revert_applies_substitutions(life: Life) -> None:
     machine = Machine(life)
     text = json.dumps({**DEFINITION, "Comment": "for ${Shop}"})
     template = {
@@ -160,7 +160,7 @@ each_form = pytest.mark.parametrize("text", [True, False], ids=["text", "object"
 
 
 @each_form
-def test_an_untouched_definition_with_a_secret_is_clean_and_nothing_is_sent(life: Life, text: bool) -> None:
+def test_unchanged_definition_with_secret_is_clean(life: Life, text: bool) -> None:
     with_a_secret(life, REFERENCE, text=text, live=f"for {SECRET}")
     assert life.drift() == {}
     assert life.revert() == []
@@ -168,7 +168,7 @@ def test_an_untouched_definition_with_a_secret_is_clean_and_nothing_is_sent(life
 
 
 @each_form
-def test_a_definition_goes_back_with_the_secret_in_it(life: Life, text: bool) -> None:
+def test_revert_resolves_secret_in_definition(life: Life, text: bool) -> None:
     machine = with_a_secret(life, REFERENCE, text=text, live=f"for {SECRET}")
     machine.update(definition=json.dumps(OTHER))
     life.forget_calls()
@@ -187,7 +187,7 @@ MASKED = [["DefinitionSubstitutions", "Shop"]]
     ("given", "leaves"),
     [("***", MASKED), ("***", []), ("{{resolve:ssm-secure:/db}}", []), ("x{{resolve:ssm-secure:/db}}y", [])],
 )
-def test_a_definition_that_nobody_can_fill_is_partly_compared_and_never_written(
+def test_unresolvable_definition_is_never_written(
     life: Life, text: bool, given: str, leaves: list[Any]
 ) -> None:
     machine = with_a_secret(life, given, text=text, live="for a live value", noEchoLeaves=leaves)
@@ -246,6 +246,6 @@ NOW = {
         ),
     ],
 )
-def test_what_was_not_set_has_a_value_of_its_own(wanted: dict[str, Any], member: str, value: Any) -> None:
+def test_configuration_is_sent_in_api_format(wanted: dict[str, Any], member: str, value: Any) -> None:
     ((_, params),) = sent(RECORD, NOW, wanted)
     assert params == {"stateMachineArn": ARN, "roleArn": ROLE, member: value}

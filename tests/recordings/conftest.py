@@ -1,4 +1,4 @@
-"""AWS answers by hand: a reader's requests are answered from a small table, and any other request fails."""
+"""Fixtures that stub AWS responses for reader tests. A request without a stub fails the test."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ REGION = "eu-central-1"
 
 
 class Answers(dict[str, Any]):
-    """`service:Operation` -> its answer: a list holds one per call, a function makes it of the parameters.
+    """Stubbed responses, keyed by `service:Operation`.
 
-    `calls` holds what was asked, in order. Request parameters are checked against the service model, and so
-    are the names of the members that an answer has at its top.
+    A value is a response, a list with one response per call, or a function of the request parameters.
+    Requests and top-level response fields are validated against the service model. `calls` logs requests.
     """
 
     def __init__(self) -> None:
@@ -33,18 +33,18 @@ class Answers(dict[str, Any]):
         self.calls: list[tuple[str, dict[str, Any]]] = []
 
     def fails(self, operation: str, code: str, *, status: int = 400) -> None:
-        """The operation answers with this error code."""
+        """Make the operation raise a ClientError with this code."""
         self[operation] = ClientError(
             {"Error": {"Code": code, "Message": "no"}, "ResponseMetadata": {"HTTPStatusCode": status}},
             operation.partition(":")[2],
         )
 
     def breaks(self, operation: str) -> None:
-        """The connection is reset before the operation answers."""
+        """Make the operation raise ConnectionClosedError."""
         self[operation] = ConnectionClosedError(endpoint_url="https://example.invalid")
 
     def asked(self, operation: str) -> list[dict[str, Any]]:
-        """The parameters of every request of the operation."""
+        """Return the parameters of each request to the operation."""
         return [params for name, params in self.calls if name == operation]
 
     def answer(self, client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
@@ -54,23 +54,23 @@ class Answers(dict[str, Any]):
             report = ParamValidator().validate(params, model.input_shape)
             assert not report.has_errors(), f"{name}: {report.generate_report()}"
         self.calls.append((name, params))
-        assert name in self, f"{name} was asked, and the test has no answer for it"
+        assert name in self, f"no stubbed response for {name}"
         found = self[name]
         if isinstance(found, list):
             count = len(self.asked(name))
-            assert count <= len(found), f"{name} was asked {count} times, the test has {len(found)} answers"
+            assert count <= len(found), f"{name}: {count} calls, but {len(found)} stubbed responses"
             found = found[count - 1]
         if callable(found):
             found = found(params)
         if isinstance(found, Exception):
             raise found
-        assert set(found) <= set(model.output_shape.members), f"{name} has no such members: {sorted(found)}"
+        assert set(found) <= set(model.output_shape.members), f"unknown field for {name}: {sorted(found)}"
         return {**found, "ResponseMetadata": {"HTTPStatusCode": 200}}
 
 
 @pytest.fixture
 def answers(monkeypatch: pytest.MonkeyPatch) -> Answers:
-    """The table from which every AWS call of the test is answered."""
+    """Route all AWS calls to a table of stubs, and return it."""
     from_nowhere(monkeypatch)
     table = Answers()
 
@@ -97,9 +97,9 @@ _CLIENTS = Clients(region=REGION)
 
 @pytest.fixture
 def read(answers: Answers) -> Read:
-    """Reads one resource in REGION: `read("AWS::SQS::Queue", url, template_properties)` -> Live, Gone, ...
+    """Return a function that reads one resource in REGION.
 
-    The answer has the shape of captures, unless none was made.
+    Properties have the format of cdkd's observed properties, or of a template if `captured` is false.
     """
 
     def run(
@@ -125,7 +125,7 @@ def record_of(
     attributes: Mapping[str, Any] | None = None,
     provisioned_by: str = "sdk",
 ) -> Record:
-    """A state record, for a resource or its sibling."""
+    """Build the state of a resource."""
     return Record(
         logical_id=logical_id,
         resource_type=resource_type,
@@ -137,12 +137,12 @@ def record_of(
 
 
 def live(result: ReadResult) -> dict[str, Any]:
-    """The properties of a resource that was read."""
+    """Assert that the read succeeded and return the properties."""
     assert isinstance(result, Live), result
     return dict(result.properties)
 
 
 def unreadable(result: ReadResult) -> Unreadable:
-    """The reason why a resource was not read."""
+    """Assert that the read failed and return the failure."""
     assert isinstance(result, Unreadable), result
     return result

@@ -1,4 +1,4 @@
-"""A resource that the template names by a reference is asked for by what the reference stands for."""
+"""Dynamic references in identifying properties are resolved before the resource is read."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TOKEN = "{{resolve:ssm:/shop/api}}"
 
 
 class Table:
-    """Resolves every token to one answer."""
+    """Resolver that returns the same result for every reference."""
 
     def __init__(self, answer: Answer) -> None:
         self.redactor = Redactor()
@@ -56,7 +56,7 @@ def verdict(api: str, answer: Answer, **more: Any) -> Finding:
 
 @pytest.mark.parametrize("secret", [True, False])
 @pytest.mark.parametrize("observed", [None, {"ApiId": TOKEN, "RouteKey": "GET /"}])
-def test_it_is_asked_for_by_the_resolved_value(answers: Answers, secret: bool, observed: Any) -> None:
+def test_request_uses_resolved_value(answers: Answers, secret: bool, observed: Any) -> None:
     answers["apigatewayv2:GetRoute"] = {"RouteId": "r1", "RouteKey": "GET /"}
     finding = verdict(TOKEN, Resolved(text="a1b2c3d4", secret=secret), observed=observed)
     assert (finding.outcome, finding.changes) == (Outcome.CLEAN, ())
@@ -66,11 +66,11 @@ def test_it_is_asked_for_by_the_resolved_value(answers: Answers, secret: bool, o
 @pytest.mark.parametrize(
     ("api", "more"), [("***", {}), ("***", {"no_echo_leaves": (("ApiId",),)}), (TOKEN, {}), (f"x{TOKEN}", {})]
 )
-def test_what_nobody_can_tell_is_not_asked_for_and_not_called_deleted(
+def test_unresolvable_identifier_is_not_read_or_reported_deleted(
     answers: Answers, api: str, more: dict[str, Any]
 ) -> None:
     answers.fails("apigatewayv2:GetRoute", "NotFoundException", status=404)
     finding = verdict(api, Unresolved(cause=Cause.REFUSED, reason="refused"), **more)
     assert finding.outcome in (Outcome.NOT_SUPPORTED, Outcome.NOT_COMPARED)
-    assert "lacks what" in finding.reason
+    assert "lacks a parameter" in finding.reason
     assert answers.calls == []

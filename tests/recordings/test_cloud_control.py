@@ -1,4 +1,4 @@
-"""Cloud Control reads what has no declaration of its own, and whatever was provisioned through it."""
+"""Cloud Control reads types without a dedicated reader, and all resources that it provisioned."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def _answer(**properties: object) -> dict[str, object]:
 @pytest.mark.parametrize(
     ("resource_type", "by"), [(WORKSPACE, "sdk"), (WORKSPACE, "cc-api"), (QUEUE, "cc-api")]
 )
-def test_a_type_without_a_declaration_and_every_cloud_control_record_is_read_here(
+def test_cloud_control_is_used_for_fallback_and_cc_api_resources(
     answers: Answers, resource_type: str, by: str
 ) -> None:
     answers[GET] = _answer(Alias="metrics")
@@ -38,7 +38,7 @@ def test_a_type_without_a_declaration_and_every_cloud_control_record_is_read_her
     assert answers.asked(GET) == [{"TypeName": resource_type, "Identifier": "the-id"}]
 
 
-def test_tags_come_as_from_every_other_reader(answers: Answers) -> None:
+def test_tags_are_normalized(answers: Answers) -> None:
     tags = [{"Key": "b", "Value": "2"}, {"Key": "aws:cdk:path", "Value": "x"}, {"Key": "a", "Value": "1"}]
     answers[GET] = _answer(Tags=tags)
     assert _read(WORKSPACE, "cc-api") == Live(
@@ -46,13 +46,13 @@ def test_tags_come_as_from_every_other_reader(answers: Answers) -> None:
     )
 
 
-def test_not_found_is_a_deletion_only_where_the_id_is_cloud_controls_own(answers: Answers) -> None:
+def test_not_found_means_deleted_only_for_cc_api_resources(answers: Answers) -> None:
     answers.fails(GET, "ResourceNotFoundException")
     assert _read(WORKSPACE, "cc-api") == Gone()
     assert isinstance(_read(WORKSPACE, "sdk"), Unsupported)
 
 
-def test_an_id_of_another_form_is_no_failure_of_the_read_unless_it_is_cloud_controls_own(
+def test_invalid_id_is_failure_only_for_cc_api_resources(
     answers: Answers,
 ) -> None:
     answers.fails(GET, "ValidationException")
@@ -61,12 +61,12 @@ def test_an_id_of_another_form_is_no_failure_of_the_read_unless_it_is_cloud_cont
 
 
 @pytest.mark.parametrize("code", ["UnsupportedActionException", "TypeNotFoundException"])
-def test_a_type_that_cloud_control_cannot_read_is_drift_unknown(answers: Answers, code: str) -> None:
+def test_unreadable_type_is_unsupported(answers: Answers, code: str) -> None:
     answers.fails(GET, code)
     assert isinstance(_read(WORKSPACE, "cc-api"), Unsupported)
 
 
-def test_a_denied_read_names_the_action_and_is_never_a_deletion(answers: Answers) -> None:
+def test_denied_read_names_action_and_is_never_deletion(answers: Answers) -> None:
     answers.fails(GET, "AccessDeniedException", status=403)
     result = _read(WORKSPACE, "cc-api")
     assert isinstance(result, Unreadable)
@@ -77,7 +77,7 @@ def test_a_denied_read_names_the_action_and_is_never_a_deletion(answers: Answers
 @pytest.mark.parametrize(
     "code", ["ThrottlingException", "HandlerInternalFailureException", "GeneralServiceException"]
 )
-def test_a_failing_handler_is_a_failed_read(answers: Answers, code: str) -> None:
+def test_failing_handler_is_failed_read(answers: Answers, code: str) -> None:
     answers.fails(GET, code)
     result = _read(WORKSPACE, "cc-api")
     assert isinstance(result, Unreadable)
@@ -87,11 +87,11 @@ def test_a_failing_handler_is_a_failed_read(answers: Answers, code: str) -> None
 @pytest.mark.parametrize(
     "answer", [{}, {"ResourceDescription": {}}, {"ResourceDescription": {"Properties": "{"}}]
 )
-def test_an_answer_without_the_resource_is_a_failed_read(answers: Answers, answer: dict[str, object]) -> None:
+def test_response_without_resource_is_failed_read(answers: Answers, answer: dict[str, object]) -> None:
     answers[GET] = answer
     assert isinstance(_read(WORKSPACE, "cc-api"), Unreadable)
 
 
-def test_a_nested_stack_is_never_compared(answers: Answers) -> None:
+def test_nested_stack_is_never_compared(answers: Answers) -> None:
     assert isinstance(_read("AWS::CloudFormation::Stack", "cc-api"), Unsupported)
     assert answers.calls == []

@@ -1,4 +1,4 @@
-"""A read takes from its quota as often as it asks, and no more."""
+"""Each request consumes exactly one rate limit token."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The recorded cases beside the checkout: service answers, read-backs of real AWS, and a frozen cloud.
+"""Tests against external recordings: service responses, real AWS read-backs and a frozen cloud.
 
-They are not part of the project. Where they are not there, these tests are skipped.
+The recordings are not part of the repository. These tests are skipped if they are missing.
 """
 
 from __future__ import annotations
@@ -37,29 +37,29 @@ DECLARED = tuple(sorted(declared.name for declared in all_types() if declared.ha
 EDITS = ("none", "a", "b", "c", "d")
 
 OURS_IS_RIGHT = {
-    "differ RdsAuroraStack/SecurityCluster (AWS::RDS::DBCluster)": "the answer names the managed secret",
+    "differ RdsAuroraStack/SecurityCluster (AWS::RDS::DBCluster)": "the response includes the managed secret",
 }
-"""Resources on which the recorded answer is wrong, and why."""
+"""Resources whose recorded result is wrong, with the reason."""
 
 EDITS_SHOWN = {"a": 300, "b": 199, "c": 75, "d": 30}
-"""At least so many edits are in the report."""
+"""Minimum number of edits that the report must show, per edit set."""
 
 ASKED_BESIDES: frozenset[str] = frozenset(
     {"ec2.DescribeAddresses", "ecr.GetRepositoryPolicy", "s3tables.GetNamespace"}
 )
-"""`service.Operation` of calls for what the deploy tool does not read: no recording holds their answers.
+"""Calls (`service.Operation`) that cdkd never makes, so no recording has their responses.
 
-ec2.DescribeAddresses: the deploy tool reads no address back.
-s3tables.GetNamespace: the deploy tool takes every namespace for live; asking tells whether it was deleted."""
+cdkd does not read Elastic IP addresses, and assumes that S3 Tables namespaces still exist.
+"""
 
 pytestmark = [
     pytest.mark.recorded,
-    pytest.mark.skipif(not SHARED.is_dir(), reason="the recorded cases are not beside the checkout"),
+    pytest.mark.skipif(not SHARED.is_dir(), reason="the recorded cases are not available"),
 ]
 
 
 def measure(*command: str | Path) -> list[str]:
-    """The lines that a scorer prints; the last one holds its figures."""
+    """Run a scorer and return its output lines. The last line has the metrics."""
     done = subprocess.run(
         [sys.executable, *command],
         capture_output=True,
@@ -73,7 +73,6 @@ def measure(*command: str | Path) -> list[str]:
 
 
 def figures(pattern: str, line: str) -> tuple[int, ...]:
-    """The numbers that a scorer's last line gives for `pattern`."""
     found = re.search(pattern, line)
     assert found, f"no {pattern!r} in {line!r}"
     return tuple(int(number) for number in found.groups())
@@ -81,12 +80,12 @@ def figures(pattern: str, line: str) -> tuple[int, ...]:
 
 @cache
 def reader_scorer() -> dict[str, Any]:
-    """The names of the program that scores readers."""
+    """Return the globals of the reader scoring script."""
     return runpy.run_path(str(TOOLS / "score_readers.py"))
 
 
 @pytest.mark.parametrize("file", RECORDINGS, ids=lambda file: file.stem)
-def test_a_reader_gives_all_that_the_deploy_tool_read(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reader_returns_everything_cdkd_read(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     scorer = reader_scorer()
     cases = [case for case in json.loads(file.read_text()) if case["resourceType"] in DECLARED]
     told = [(case["id"], verdict) for case in cases if (verdict := _verdict(scorer, case, monkeypatch))]
@@ -94,7 +93,7 @@ def test_a_reader_gives_all_that_the_deploy_tool_read(file: Path, monkeypatch: p
 
 
 @pytest.mark.parametrize("file", RECORDINGS, ids=lambda file: file.stem)
-def test_what_stands_for_nothing_is_what_the_deploy_tool_recorded_for_it(file: Path) -> None:
+def test_empty_values_match_cdkd_recordings(file: Path) -> None:
     cases = json.loads(file.read_text())
     known = declared(cases[0]["resourceType"])
     recorded = [case["expected"] for case in cases if case["expected"]]
@@ -104,11 +103,11 @@ def test_what_stands_for_nothing_is_what_the_deploy_tool_recorded_for_it(file: P
         if prop.empty is not ABSENT and not prop.evidence
         if not any(one.get(name, ABSENT) == prop.empty for one in recorded)
     }
-    assert unfounded == {}, "say in `evidence` where that is from"
+    assert unfounded == {}, "cite a source for these `empty` values in `evidence`"
 
 
 def _verdict(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> str:
-    """The scorer's word on one case, or nothing; what we read besides is no difference."""
+    """Return the scorer's failure message, or an empty string. Extra properties are ignored."""
 
     def read(*given: Any, **named: Any) -> Any:
         found, expected = read_back(*given, **named), case["expected"]
@@ -119,13 +118,13 @@ def _verdict(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytest.M
     monkeypatch.setattr(driftwarden, "read_back", read)
     verdict: str = scorer["judge"](case)
     _, _, unrecorded = verdict.partition("calls what was not recorded: ")
-    # The parts of a resource are asked for side by side: the others too when one is denied.
+    # Secondary calls run concurrently, so the others are still made when one is denied.
     failed = isinstance(case["expected"], dict) and "throws" in case["expected"]
     return "" if unrecorded in ASKED_BESIDES or (unrecorded and failed) else verdict
 
 
 def common(ours: Any, theirs: Any) -> Any:
-    """Of what we read, the members that the deploy tool's reader knows, at every depth."""
+    """Recursively drop the fields that cdkd's recording does not have."""
     if isinstance(ours, dict) and isinstance(theirs, dict) and theirs:
         return {key: common(value, theirs[key]) for key, value in ours.items() if key in theirs}
     if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
@@ -134,7 +133,7 @@ def common(ours: Any, theirs: Any) -> Any:
 
 
 @pytest.mark.parametrize("corpus", sorted(file.stem for file in CORPUS.glob("*.jsonl")))
-def test_comparing_raises_no_false_alarm_and_hides_nothing(corpus: str) -> None:
+def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     command = f"{DRIFTWARDEN} compare --jsonl"
     line = measure(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)[-1]
     assert figures(r"unanswered (\d+)", line) == (0,)
@@ -145,7 +144,7 @@ def test_comparing_raises_no_false_alarm_and_hides_nothing(corpus: str) -> None:
 
 
 @pytest.mark.parametrize("edits", EDITS)
-def test_the_frozen_cloud_reads_as_recorded_and_shows_every_edit(
+def test_frozen_cloud_matches_recording_and_detects_edits(
     edits: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     report, log = tmp_path / "report.json", tmp_path / "edits.jsonl"
@@ -169,17 +168,17 @@ def test_the_frozen_cloud_reads_as_recorded_and_shows_every_edit(
 
 
 def _edited(row: dict[str, str]) -> str:
-    """How a check names a resource. An edit that the deploy tool does not read is a difference of ours."""
+    """Return the checker's line prefix for an edited resource, whose edit cdkd may not detect."""
     return f"differ {row['stack']}/{row['logicalId']} ({row['type']})"
 
 
 @contextmanager
 def frozen_cloud(*edits: str | Path) -> Iterator[tuple[str, str]]:
-    """Start a copy of the cloud and make the edits: its endpoint and state bucket."""
+    """Start a copy of the frozen cloud, apply the edits, and yield (endpoint, state bucket)."""
     tell_and_wait = 'echo "$AWS_ENDPOINT_URL" "$CDKD_STATE_BUCKET"; cat'
     with subprocess.Popen(
         [sys.executable, GOLDEN / "cloud.py", "run", *edits, "--", "sh", "-c", tell_and_wait],
-        stdin=subprocess.PIPE,  # which ends with this block, and the cloud with it
+        stdin=subprocess.PIPE,  # closing stdin at the end of the block stops the cloud
         stdout=subprocess.PIPE,
         text=True,
         env={**os.environ, "MINISTACK": str(EMULATOR)},

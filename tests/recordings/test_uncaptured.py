@@ -1,4 +1,4 @@
-"""Where nothing was captured, a service's answer is held against the template, in the template's shape."""
+"""Without observed properties, responses are converted to template format and compared with it."""
 
 from __future__ import annotations
 
@@ -22,9 +22,7 @@ def changes(read: Any, kind: str, template: Mapping[str, Any]) -> tuple[Change, 
     return compare(record, template, live(read(kind, "subject", template, captured=False)), context).changes
 
 
-def test_the_conditions_of_lifecycle_rules_are_found_where_templates_have_them(
-    answers: Any, read: Any
-) -> None:
+def test_lifecycle_conditions_use_template_format(answers: Any, read: Any) -> None:
     def bucket(**conditions: Any) -> dict[str, Any]:
         rule = {"Id": "old", "Status": "Enabled", "ExpirationInDays": 30, **conditions}
         return {"LifecycleConfiguration": {"Rules": [rule]}}
@@ -44,7 +42,7 @@ def test_the_conditions_of_lifecycle_rules_are_found_where_templates_have_them(
     assert changes(read, "AWS::S3::Bucket", bucket(TagFilters=[{**tag, "Value": "yes"}]))
 
 
-def test_the_backup_beside_another_destination_is_compared(answers: Any, read: Any) -> None:
+def test_firehose_backup_is_compared(answers: Any, read: Any) -> None:
     kind = "AWS::KinesisFirehose::DeliveryStream"
     answers["firehose:ListTagsForDeliveryStream"] = {"Tags": [], "HasMoreTags": False}
     for destination in ("HttpEndpoint", "Splunk", "Amazonopensearchservice"):
@@ -64,7 +62,7 @@ def test_the_backup_beside_another_destination_is_compared(answers: Any, read: A
         assert changes(read, kind, stream(destination, "elsewhere"))
 
 
-def test_members_that_captures_lack_are_compared_with_the_template(answers: Any, read: Any) -> None:
+def test_uncaptured_fields_are_compared_with_template(answers: Any, read: Any) -> None:
     def tagged(spread: bool) -> dict[str, Any]:
         return {"Tags": [{"Key": "team", "Value": "shop", "PropagateAtLaunch": spread}]}
 

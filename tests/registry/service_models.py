@@ -1,4 +1,4 @@
-"""Service models as the lint sees them: shapes by dotted path, exactly as the readers write them."""
+"""Shape lookup in botocore's service models, and responses generated from them."""
 
 from __future__ import annotations
 
@@ -30,13 +30,11 @@ _OTHERS = 0.6
 
 @cache
 def service_model(service: str) -> ServiceModel:
-    """botocore's model of a service, by boto3's name."""
     return _SESSION.get_service_model(service)
 
 
 @cache
 def paginators(service: str) -> dict[str, Any]:
-    """Operation -> botocore's paginator."""
     try:
         found: dict[str, Any] = _SESSION.get_paginator_model(service)._paginator_config
     except loaders.UnknownServiceError:
@@ -45,7 +43,7 @@ def paginators(service: str) -> dict[str, Any]:
 
 
 def operation_model(service: str, operation: str) -> OperationModel:
-    """The model of an operation; the test fails where the service has none of that name."""
+    """Return an operation's model, failing the test if it does not exist."""
     names = service_model(service).operation_names
     if operation not in names:
         pytest.fail(f"{service} has no operation {operation}")
@@ -53,7 +51,7 @@ def operation_model(service: str, operation: str) -> OperationModel:
 
 
 def shape_at(shape: Shape | None, path: str) -> Shape | None:
-    """The shape at a dotted path (numbers are list positions), or None where the model has no such member."""
+    """Return the shape at a dotted path, or None if the model has no such field."""
     for segment in path.split(".") if path else ():
         if isinstance(shape, StructureShape):
             shape = shape.members.get(segment)
@@ -67,7 +65,7 @@ def shape_at(shape: Shape | None, path: str) -> Shape | None:
 
 
 def full_answer(shape: Shape | None, text: str, depth: int = 0) -> Any:
-    """An answer that holds every member of the model, with `text` for every string."""
+    """Build a response with every field in the model, using `text` for all strings."""
     if depth > _DEPTH:
         return None
     if isinstance(shape, StructureShape):
@@ -83,8 +81,10 @@ def full_answer(shape: Shape | None, text: str, depth: int = 0) -> Any:
 
 
 def some_answer(shape: Shape | None, pick: Random, texts: tuple[str, ...], seen: tuple[str, ...] = ()) -> Any:
-    """One of the many answers that the model allows. Most texts are the first of `texts`; the others are keys
-    of maps as well. Where a service answers one of several members, each comes alone at times.
+    """Build a random response that the model allows.
+
+    Strings favor the first of `texts`, which also supplies map keys. Structures sometimes get a single field,
+    to cover mutually exclusive fields.
     """
     if isinstance(shape, StructureShape):
         if shape.name in seen:

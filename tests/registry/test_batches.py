@@ -1,4 +1,4 @@
-"""Every declared batch is held against botocore's models: what it asks, and what it says of other calls."""
+"""Validate batch declarations against botocore's service models."""
 
 from __future__ import annotations
 
@@ -37,7 +37,6 @@ def item_shape(spec: ResourceType, batch: Batch) -> Shape:
 
 
 def strangers(shape: Shape | None, answer: Any) -> list[str]:
-    """Members of an answer that the model does not have."""
     if isinstance(answer, Mapping) and isinstance(shape, StructureShape):
         unknown = [name for name in answer if name not in shape.members]
         known = [name for name in answer if name in shape.members]
@@ -54,7 +53,7 @@ def members(shape: Shape | None) -> tuple[str, ...]:
 
 
 @each_batch
-def test_its_request_is_one_that_the_service_takes(spec: ResourceType, batch: Batch) -> None:
+def test_request_matches_service_model(spec: ResourceType, batch: Batch) -> None:
     shape = operation_model(service_of(spec, batch), batch.operation).input_shape
     assert unknown_members(shape, batch.params) == []
     assert shape is not None
@@ -62,19 +61,19 @@ def test_its_request_is_one_that_the_service_takes(spec: ResourceType, batch: Ba
 
 
 @each_batch
-def test_its_items_have_the_name_that_they_are_found_by(spec: ResourceType, batch: Batch) -> None:
+def test_item_name_path_exists(spec: ResourceType, batch: Batch) -> None:
     if isinstance(batch.named, str):
         assert shape_at(item_shape(spec, batch), batch.named) is not None
 
 
 @each_batch
-def test_it_answers_calls_that_the_type_makes_once(spec: ResourceType, batch: Batch) -> None:
+def test_prefetched_operations_are_declared_once(spec: ResourceType, batch: Batch) -> None:
     made = Counter(call.operation for call in (*spec.calls, *spec.more))
     assert {made[operation] for operation in batch.answers or (batch.operation,)} == {1}
 
 
 @each_batch
-def test_what_it_says_has_the_shape_of_the_real_answer(spec: ResourceType, batch: Batch) -> None:
+def test_built_response_matches_service_model(spec: ResourceType, batch: Batch) -> None:
     item = full_answer(item_shape(spec, batch), "name")
     services = {call.operation: call.service or spec.service for call in (*spec.calls, *spec.more)}
     for operation, answer in batch.answers.items():
@@ -85,8 +84,8 @@ def test_what_it_says_has_the_shape_of_the_real_answer(spec: ResourceType, batch
 
 
 @each_batch
-def test_it_tells_every_property_that_the_real_answer_tells(spec: ResourceType, batch: Batch) -> None:
-    """What an item left out could come up on the resource, and nobody would see it."""
+def test_built_response_covers_every_property(spec: ResourceType, batch: Batch) -> None:
+    """Drift in a property that the batch omits would go undetected."""
     item = full_answer(item_shape(spec, batch), "name")
     calls = {call.into or "main": call for call in spec.calls}
     for name, prop in spec.sourced.items():
@@ -99,12 +98,12 @@ def test_it_tells_every_property_that_the_real_answer_tells(spec: ResourceType, 
 
 
 @each_batch
-def test_its_permission_exists(spec: ResourceType, batch: Batch) -> None:
+def test_iam_action_exists(spec: ResourceType, batch: Batch) -> None:
     action = batch.action or action_for(service_of(spec, batch), batch.operation)
     assert action.lower() in iam_actions()
 
 
-def test_a_part_that_another_answer_holds_has_the_same_shape_there() -> None:
+def test_cached_path_has_same_shape_as_call_result() -> None:
     held = [(spec, call) for spec in registry.all_types() for call in spec.calls if call.held]
     assert held
     for spec, call in held:

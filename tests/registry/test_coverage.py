@@ -1,4 +1,4 @@
-"""Whatever a template can declare is read back, down to nested members, or says why nobody can read it."""
+"""Check that every declarable field is read, or has a documented reason why it is not."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ OTHERWISE: Mapping[str, Mapping[str, str]] = {
     "AWS::DynamoDB::GlobalTable": {
         "KeySchema": "a list, where the schema allows an object as well",
         "LocalSecondaryIndexes.*.KeySchema": "a list, where the schema allows an object as well",
-        "Replicas.*.Tags": "by the table's ARN, which made-up answers lack",
+        "Replicas.*.Tags": "by the table's ARN, which generated responses lack",
     },
     "AWS::DynamoDB::Table": {
         "KeySchema": "a list, where the schema allows an object as well",
@@ -60,7 +60,7 @@ OTHERWISE: Mapping[str, Mapping[str, str]] = {
     "AWS::SQS::Queue": {"RedrivePolicy": "of an attribute that is a document"},
     "AWS::StepFunctions::StateMachine": {"DefinitionString": "compared with the whole Definition"},
 }
-"""What made-up answers do not lead to, and where it is read from; the tests of the services show that."""
+"""Fields that generated responses cannot reach, and how they are read. Service tests cover them."""
 
 NO_CALL_READS = "AWS::IAM::UserToGroupAddition"
 
@@ -83,17 +83,17 @@ SPECIAL_TEXTS = {
     "AWS::EC2::Route": ("vpce-1",),
     "AWS::Lambda::Permission": (json.dumps({"Statement": [_STATEMENT]}),),
 }
-"""What a service says in a text, where a type's members are made of that."""
+"""Extra strings for types whose properties are parsed from a string."""
 
 ANSWERS = 10_000
-"""How many made-up answers a member may need until one holds it; nearly all need a few."""
+"""Limit on generated responses per type. Most types need only a few."""
 
 TEXTS = ("x", "1", "true", "a/GET", '{"a": {"b": "c"}}', "2030-01-01T00:00:00Z", "Allow")
 _TOKEN = re.compile("(?i)token|marker|truncated")
 
 
 def readable(spec: ResourceType, root: Shape) -> set[SchemaPath]:
-    """The innermost members that the type's schema lets a read return, and nothing explains."""
+    """Return the schema's leaf paths, except read-only, write-only and exempt ones."""
     schema = schema_of(spec.name)
     assert schema is not None
     unread = [path for path, prop in spec.properties.items() if prop.unread]
@@ -103,7 +103,7 @@ def readable(spec: ResourceType, root: Shape) -> set[SchemaPath]:
 
 
 def innermost(shape: Shape, path: SchemaPath = (), around: tuple[int, ...] = ()) -> Iterator[SchemaPath]:
-    """Every place without members of its own; those that hold themselves are walked once."""
+    """Yield every leaf path, visiting recursive shapes once."""
     members = shape.properties
     if id(members) in around:
         return
@@ -119,7 +119,6 @@ def innermost(shape: Shape, path: SchemaPath = (), around: tuple[int, ...] = ())
 
 
 def held(value: Any, shape: Shape, path: SchemaPath = ()) -> Iterator[SchemaPath]:
-    """Every place at which a read-back holds something."""
     if value is not None:
         yield path
     if isinstance(value, Mapping):
@@ -132,7 +131,7 @@ def held(value: Any, shape: Shape, path: SchemaPath = ()) -> Iterator[SchemaPath
 
 
 def declaring_all(shape: Shape, text: str, around: tuple[int, ...] = ()) -> Any:
-    """A template with every member, since some are read only where they are declared."""
+    """Build a template with every field, since some are read only if declared."""
     members = shape.properties
     if id(members) in around:
         return {}
@@ -145,12 +144,10 @@ def declaring_all(shape: Shape, text: str, around: tuple[int, ...] = ()) -> Any:
 
 
 @pytest.mark.parametrize("spec", [s for s in READ if s.name != NO_CALL_READS], ids=lambda spec: spec.name)
-def test_every_readable_member_is_read_or_explained(
-    spec: ResourceType, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_every_readable_field_is_read_or_exempt(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
     schema = schema_of(spec.name)
     assert schema is not None
-    pick = Random(spec.name)  # noqa: S311 - the same answers in every run
+    pick = Random(spec.name)  # noqa: S311 - seeded for repeatability
     first = (physical_id_for(spec), *TEXTS, *SPECIAL_TEXTS.get(spec.name, ()))
     texts = (*first, *schema.root.properties)
 
@@ -174,7 +171,7 @@ def test_every_readable_member_is_read_or_explained(
     assert missing == set()
 
 
-def test_every_explained_member_exists() -> None:
+def test_every_exempt_field_exists() -> None:
     for name, members in OTHERWISE.items():
         schema = schema_of(name)
         assert schema is not None

@@ -1,4 +1,4 @@
-"""A fact that no schema states says where it is from, so that whoever doubts it can look it up."""
+"""Check that every declared fact that no schema states cites a source."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.checks import Checks
 from tests.registry.service_models import operation_model, service_model
 
 NOTHING_WRITTEN: Final = 26
-"""Facts for which no source is known. Whoever finds one lowers the number."""
+"""Limit on facts without a known source. Lower it when you find one."""
 
 _REFERENCE: Final = re.compile(r"\b([A-Z]\w+) reference\b")
 
@@ -26,10 +26,9 @@ each_type_of_a_service = Checks()
 
 
 def facts_of(spec: ResourceType, path: str, prop: Prop) -> Iterator[str]:
-    """The words by which a declaration says what neither a schema nor a service's model proves.
+    """Yield the names of the `Prop` attributes that need evidence.
 
-    `owned_by` names the type that puts the elements in, and that type's schema says where. `empty` is held
-    against recordings.
+    `owned_by` is backed by the owning type's schema, and `empty` is checked against recordings.
     """
     for word in ("kind", "stores", "users_own", "rewritten", "alternate", "substitutions", "successor"):
         if getattr(prop, word):
@@ -44,20 +43,18 @@ def facts_of(spec: ResourceType, path: str, prop: Prop) -> Iterator[str]:
 
 
 def dimension_of(prop: Prop) -> str:
-    """The name by which Application Auto Scaling knows the number that it moves."""
     found: str = inspect.getclosurevars(prop.moved_by).nonlocals.get("dimension", "") if prop.moved_by else ""
     return found
 
 
 def unanswered(spec: ResourceType, path: str) -> bool:
-    """No answer to a read of the type can hold a member of that name."""
     name = path.rpartition(".")[2].lower()
     answers = [operation_model(call.service or spec.service, call.operation) for call in spec.calls]
     return bool(answers) and not any(name in members_in(answer.output_shape) for answer in answers)
 
 
 def members_in(shape: Shape | None, seen: frozenset[str] = frozenset()) -> set[str]:
-    """The names of all members at any depth, in small letters."""
+    """Return the lower-cased field names at every depth."""
     if shape is None or shape.name in seen:
         return set()
     seen |= {shape.name}
@@ -70,24 +67,24 @@ def members_in(shape: Shape | None, seen: frozenset[str] = frozenset()) -> set[s
 
 
 def sources_of(spec: ResourceType) -> Iterator[tuple[str, str]]:
-    """(fact, source) for each fact of a type; the source is empty where none is named."""
+    """Yield (fact, source) for each fact of a type. The source is empty if none is cited."""
     for path, prop in spec.properties.items():
         for word in facts_of(spec, path, prop):
             yield f"{spec.name} {path}: {word}", prop.evidence or (spec.evidence if word == "default" else "")
 
 
 @each_type
-def test_a_fact_that_no_schema_states_says_where_it_is_from(spec: ResourceType) -> None:
+def test_every_fact_cites_evidence(spec: ResourceType) -> None:
     assert [fact for fact, source in sources_of(spec) if not source] == []
 
 
-def test_no_more_facts_than_now_rest_on_experience_alone() -> None:
+def test_undocumented_facts_do_not_increase() -> None:
     unfounded = [fact for spec in all_types() for fact, source in sources_of(spec) if source == EXPERIENCE]
     assert len(unfounded) <= NOTHING_WRITTEN, "\n".join(unfounded)
 
 
 @each_type_of_a_service
-def test_a_reference_that_is_named_exists(spec: ResourceType) -> None:
+def test_cited_references_exist(spec: ResourceType) -> None:
     model = service_model(spec.service)
     known = {*model.operation_names, *model.shape_names}
     texts = [spec.evidence, *(prop.evidence for prop in spec.properties.values())]
@@ -95,7 +92,7 @@ def test_a_reference_that_is_named_exists(spec: ResourceType) -> None:
 
 
 @each_type_of_a_service
-def test_the_reference_that_is_named_for_a_default_speaks_of_it(spec: ResourceType) -> None:
+def test_cited_reference_mentions_default(spec: ResourceType) -> None:
     for path, prop in spec.properties.items():
         source = prop.evidence or spec.evidence
         if prop.default is not ABSENT and (named := _REFERENCE.findall(source)):
@@ -104,7 +101,7 @@ def test_the_reference_that_is_named_for_a_default_speaks_of_it(spec: ResourceTy
 
 
 def texts_of(service: str, name: str) -> Iterator[str]:
-    """What botocore's model says of an operation, or of a structure, and of its members."""
+    """Yield botocore's documentation of an operation or structure and its fields."""
     model = service_model(service)
     shapes = [model.shape_for(name)] if name in model.shape_names else []
     if name in model.operation_names:
@@ -114,7 +111,7 @@ def texts_of(service: str, name: str) -> Iterator[str]:
         yield from (member.documentation.lower() for member in shape.members.values())
 
 
-def test_whatever_is_scaled_is_known_to_application_auto_scaling() -> None:
+def test_scalable_dimensions_exist() -> None:
     known = service_model("application-autoscaling").shape_for("ScalableDimension").enum
     moved = {dimension_of(prop) for spec in all_types() for prop in spec.properties.values()} - {""}
     assert moved <= set(known)

@@ -1,4 +1,4 @@
-"""Whatever a service fails to say, no declared type may ever be taken for deleted because of it."""
+"""Check that no type reports a failed read as a deletion."""
 
 from __future__ import annotations
 
@@ -40,9 +40,7 @@ PHYSICAL_IDS = {
     "AWS::S3Tables::TableBucket": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b",
     "AWS::WAFv2::WebACL": "arn:aws:wafv2:eu-central-1:123456789012:regional/webacl/name/id",
 }
-"""Where any other text names no resource, or none that made-up answers hold. Every text of the full answers
-is the physical id, too.
-"""
+"""Physical ids for types that need a specific format. Generated responses use the id for every string."""
 
 LOOKS_INSIDE = {
     "AWS::AppSync::ApiKey": "it must be among the API's keys",
@@ -53,7 +51,7 @@ LOOKS_INSIDE = {
     "AWS::Route53::RecordSet": "its name and type must be among the zone's records",
     "AWS::SQS::QueuePolicy": "the policy must be among the attributes",
 }
-"""Types that a made-up answer does not hold, and why."""
+"""Types that a generated response does not contain, with reasons."""
 
 ASKED_SOMETIMES = {
     ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only where a replica declares a policy",
@@ -69,12 +67,12 @@ ASKED_SOMETIMES = {
     ("AWS::Route53::RecordSet", "ListHostedZonesByName"): "only where the zone is known by name",
     ("AWS::S3::BucketPolicy", "GetCloudFrontOriginAccessIdentity"): "only for such principals",
 }
-"""Calls that a made-up resource does not lead to; the tests of their services make them."""
+"""Calls that generated responses do not trigger. Service tests cover them."""
 
 NOTHING_MEANS_GONE = {
     "AWS::SQS::QueuePolicy": "SQS leaves the attributes out where a queue has no policy",
 }
-"""Types for which an empty answer is AWS's way to say that there is none."""
+"""Types for which an empty response means that the resource does not exist."""
 
 _TOKEN = re.compile("(?i)token|marker|truncated")
 
@@ -86,8 +84,8 @@ Answer = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
 
 @cache
 def properties_for(type_name: str) -> dict[str, Any]:
-    """A value for every property, so that whatever a reader needs to name the resource is there."""
-    from cfnlint.schema.manager import PROVIDER_SCHEMA_MANAGER  # every process of a test run would load it
+    """Build a value for every property, so that readers can always identify the resource."""
+    from cfnlint.schema.manager import PROVIDER_SCHEMA_MANAGER  # slow to import
 
     properties = PROVIDER_SCHEMA_MANAGER.get_resource_schema("us-east-1", type_name).schema["properties"]
     return {name: sample(shape) for name, shape in properties.items()}
@@ -132,7 +130,7 @@ def failing_with(code: str) -> Answer:
 
 
 def denying_only(denied: str, text: str, asked: list[str]) -> Answer:
-    """Every other operation answers with all members that its model knows, and has no further page."""
+    """Build a stub that denies one operation and returns a full, single-page response for the rest."""
 
     def answer(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
         asked.append(operation)
@@ -200,23 +198,19 @@ def test_a_single_denied_call_leaves_the_resource_unreadable(
 
 
 @each_type
-def test_a_full_answer_is_understood(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reads_full_response(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
     result = read_when(spec, monkeypatch, denying_only("", physical_id_for(spec), []))
     assert isinstance(result, Live) is (spec.name not in LOOKS_INSIDE), result
 
 
 @each_type
-def test_an_answer_without_the_resource_is_no_deletion(
-    spec: ResourceType, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_empty_response_is_not_deletion(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
     result = read_when(spec, monkeypatch, answering_nothing)
     assert isinstance(result, Gone) is (spec.name in NOTHING_MEANS_GONE)
 
 
 @each_type
-def test_the_services_own_not_found_is_a_deletion(
-    spec: ResourceType, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_not_found_code_is_deletion(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
     results = {
         code: read_when(spec, monkeypatch, failing_with(code)) for code in spec.gone if ": " not in code
     }
@@ -226,5 +220,5 @@ def test_the_services_own_not_found_is_a_deletion(
 test_each_type = each_type.over({spec.name: (spec,) for spec in CALLING})
 
 
-def test_a_type_without_calls_has_no_error_that_means_gone() -> None:
+def test_type_without_calls_has_no_not_found_codes() -> None:
     assert [spec.name for spec in TYPES if spec.gone and spec not in CALLING] == []

@@ -1,4 +1,4 @@
-"""A type that is read either can be updated, or there is a reason why nobody can."""
+"""Check that every readable type can be updated, or has a documented reason why not."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ NO_UPDATE: Final = {
 }
 
 
-def test_whatever_is_read_can_be_updated_or_is_explained() -> None:
+def test_readable_types_are_updatable_or_exempt() -> None:
     without = {spec.name for spec in all_types() if spec.has_reader and not spec.writes}
     assert without == NO_UPDATE.keys()
 
 
 @pytest.mark.parametrize("name", sorted(NO_UPDATE))
-def test_a_reason_says_something(name: str) -> None:
+def test_exemption_has_a_reason(name: str) -> None:
     assert " " in NO_UPDATE[name]

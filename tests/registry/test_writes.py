@@ -1,4 +1,4 @@
-"""Every declared write is held against CloudFormation's schemas, botocore's models and IAM's actions."""
+"""Validate write declarations against CloudFormation schemas, botocore models and IAM actions."""
 
 from __future__ import annotations
 
@@ -33,18 +33,18 @@ _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 _OF_THE_MOMENT = {"member", "value"}
 
 ADDRESSED_BY_PROPERTY: Mapping[tuple[str, str], str] = {}
-"""Properties that are not create-only and yet name the resource in a request, and why that is safe."""
+"""Mutable properties that identify the resource in a request, and why that is safe."""
 
 READ_IN_ANOTHER_WAY: Mapping[tuple[str, str], str] = {
-    ("AWS::DynamoDB::GlobalTable", "DeletionProtectionEnabled"): "its own reader answers it for the table",
-    ("AWS::DynamoDB::GlobalTable", "TableClass"): "its own reader answers it for the table",
+    ("AWS::DynamoDB::GlobalTable", "DeletionProtectionEnabled"): "its custom reader returns it for the table",
+    ("AWS::DynamoDB::GlobalTable", "TableClass"): "its custom reader returns it for the table",
     ("AWS::StepFunctions::StateMachine", "DefinitionString"): "it is compared with the Definition",
 }
-"""Written properties that no declaration reads, and how they are proved all the same."""
+"""Written properties that no declaration reads, and how their revert is verified."""
 
 
 def requests_of(spec: ResourceType) -> Iterator[tuple[Write | Tags | Items, str, str]]:
-    """(declaration, service, operation) of every write that sends declared members."""
+    """Yield (declaration, service, operation) for every write that sends declared fields."""
     for write in spec.writes:
         service = (write.service if isinstance(write, Write | Tags) else "") or spec.service
         if isinstance(write, Write):
@@ -74,7 +74,7 @@ def members_of(spec: ResourceType, write: Write | Tags | Items, operation: str) 
 
 
 @each_writable
-def test_every_operation_exists_and_is_allowed_by_an_action_that_exists(spec: ResourceType) -> None:
+def test_operations_and_iam_actions_exist(spec: ResourceType) -> None:
     for write in spec.writes:
         for one in operations_of(write):
             service = one.service or spec.service
@@ -85,7 +85,7 @@ def test_every_operation_exists_and_is_allowed_by_an_action_that_exists(spec: Re
 
 
 @each_writable
-def test_every_request_member_exists(spec: ResourceType) -> None:
+def test_request_fields_exist(spec: ResourceType) -> None:
     for write, service, operation in requests_of(spec):
         shape = input_of(service, operation)
         if not callable(write.params):
@@ -95,7 +95,7 @@ def test_every_request_member_exists(spec: ResourceType) -> None:
 
 
 @each_writable
-def test_what_a_request_cannot_do_without_is_there(spec: ResourceType) -> None:
+def test_required_request_fields_are_sent(spec: ResourceType) -> None:
     for write, service, operation in requests_of(spec):
         shape = input_of(service, operation)
         if isinstance(shape, StructureShape) and not callable(write.params):
@@ -106,19 +106,19 @@ def test_what_a_request_cannot_do_without_is_there(spec: ResourceType) -> None:
 
 
 @each_writable
-def test_every_written_property_can_be_read_back_and_spelled(spec: ResourceType) -> None:
+def test_written_properties_are_readable_and_serializable(spec: ResourceType) -> None:
     known = set(spec.sourced) if spec.custom is None else set(schema_properties(spec.name))
     known |= set(rules_of(spec.name).alternates)
     for write in spec.writes:
         tops = {path.partition(".")[0] for path in (*written_by(spec, write), *removed_by(spec, write))}
         tops = {top for top in tops if (spec.name, top) not in READ_IN_ANOTHER_WAY}
-        assert tops <= known, "only what a read-back shows can be proved to be reverted"
+        assert tops <= known, "a revert can only be verified for properties that are read"
         if isinstance(write, Write):
             members(spec, write)
 
 
 @each_writable
-def test_every_write_is_made_for_a_property_and_every_property_by_a_write_that_is_made(
+def test_writes_match_property_references(
     spec: ResourceType,
 ) -> None:
     referred = {w for prop in spec.properties.values() for w in (*prop.writes, prop.remove) if w is not None}
@@ -131,7 +131,7 @@ def test_every_write_is_made_for_a_property_and_every_property_by_a_write_that_i
 
 
 @each_writable
-def test_no_write_names_the_resource_by_a_value_that_can_drift(spec: ResourceType) -> None:
+def test_writes_identify_resource_by_immutable_values(spec: ResourceType) -> None:
     schema = schema_of(spec.name)
     fixed = {path[0] for path in schema.create_only} if schema else set()
     for write in spec.writes:
@@ -142,14 +142,14 @@ def test_no_write_names_the_resource_by_a_value_that_can_drift(spec: ResourceTyp
                 head, _, rest = path.partition(".")
                 if head in _OF_THE_MOMENT:
                     continue
-                assert resolves(spec, path), f"{text} leads nowhere"
+                assert resolves(spec, path), f"{text} does not resolve"
                 if head == "props":
                     name = rest.partition(".")[0]
                     assert name in fixed or (spec.name, name) in ADDRESSED_BY_PROPERTY
 
 
 @each_writable
-def test_a_write_never_sends_what_only_creation_can_set(spec: ResourceType) -> None:
+def test_writes_never_send_create_only_properties(spec: ResourceType) -> None:
     schema = schema_of(spec.name)
     fixed = set(schema.create_only) if schema else set()
     written = {path for path, prop in spec.properties.items() if prop.writes or prop.remove}

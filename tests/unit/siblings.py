@@ -1,4 +1,4 @@
-"""One case for every way in which a resource of a stack owns an element of another one's property."""
+"""Test cases in which one resource manages part of another resource's property."""
 
 from __future__ import annotations
 
@@ -23,8 +23,10 @@ _FUNCTION, _QUEUE, _TOPIC = (
 
 @dataclass(frozen=True, slots=True)
 class Owned:
-    """The subject's property, an element of it that the owner explains, and one that nobody does (None where
-    the owner explains the whole property). The subject's physical id is "subject", the owner's "neighbour".
+    """A property of the `subject` type, part of which a sibling of the `owner` type manages.
+
+    The sibling manages `element`. `manual_element` was added by a user, and is None if the sibling manages
+    the whole property. The physical ids are "subject" and "neighbour".
     """
 
     subject: str
@@ -37,28 +39,28 @@ class Owned:
 
     @property
     def live(self) -> Any:
-        """The property when only the owner put something there."""
+        """The live value with only the sibling's element."""
         return self.element if self.single else [self.element]
 
     @property
     def both(self) -> Any:
-        """The property when somebody put more there by hand."""
+        """The live value with the sibling's element and the user's."""
         return [self.element, self.stranger]
 
     def bag(self, value: Any) -> dict[str, Any]:
-        """The properties that hold this value at the path."""
+        """Build properties that have `value` at this case's path."""
         for name in reversed(self.path.split(".")):
             value = {name: value}
         return dict(value)
 
     @property
     def strange(self) -> Any:
-        """What a report shows of it."""
+        """The undeclared value that the report should show."""
         _, _, rest = self.path.partition(".")
         return {rest: [self.stranger]} if rest else [self.stranger]
 
     def captured(self, *elements: Any) -> dict[str, Any]:
-        """What a deploy captured when these elements were there."""
+        """Build an observed baseline that contains the given elements."""
         first, _, rest = self.path.partition(".")
         if rest and not elements:
             return {first: {}}

@@ -1,4 +1,4 @@
-"""Whatever lies in a file or an answer: an error in words or a named gap, and never too much memory."""
+"""Malformed files and responses produce clear errors and use bounded memory."""
 
 from __future__ import annotations
 
@@ -77,14 +77,14 @@ BROKEN = (
 
 
 def parents(value: Any) -> list[tuple[Any, Any]]:
-    """Every place below a value, as the container and the key or position in it."""
+    """Return (container, key or index) for every nested value."""
     keys = list(value) if isinstance(value, dict) else range(len(value)) if isinstance(value, list) else []
     return [(value, key) for key in keys] + [place for key in keys for place in parents(value[key])]
 
 
 @st.composite
 def broken_states(draw: st.DrawFn) -> dict[str, Any]:
-    """A state with some of its values replaced by others, or gone."""
+    """Generate a state with some values replaced or deleted."""
     state: dict[str, Any] = json.loads(json.dumps(STATE))
     for _ in range(draw(st.integers(1, 4))):
         container, key = draw(st.sampled_from(parents(state)))
@@ -109,25 +109,25 @@ def read_state(body: bytes) -> None:
 
 
 @pytest.mark.parametrize("body", BROKEN, ids=range(len(BROKEN)))
-def test_a_broken_state_is_unreadable_or_names_its_bad_rows(body: bytes) -> None:
+def test_malformed_state_is_rejected_or_lists_bad_entries(body: bytes) -> None:
     read_state(body)
 
 
 @settings(max_examples=150, deadline=None)
 @given(broken_states())
-def test_a_state_with_any_values_is_read_or_refused_in_words(state: dict[str, Any]) -> None:
+def test_arbitrary_state_values_parse_or_fail_clearly(state: dict[str, Any]) -> None:
     read_state(json.dumps(state).encode())
 
 
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200) | json_values.map(lambda value: json.dumps(value).encode()))
-def test_a_state_of_any_bytes_is_read_or_refused_in_words(body: bytes) -> None:
+def test_arbitrary_state_bytes_parse_or_fail_clearly(body: bytes) -> None:
     read_state(body)
 
 
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=100) | json_values.map(lambda value: json.dumps(value).encode()))
-def test_a_lock_of_any_bytes_is_a_lock(body: bytes) -> None:
+def test_arbitrary_lock_bytes_count_as_a_lock(body: bytes) -> None:
     bucket: Any = Memory()
     bucket.create("lock", body)
     found = read_lock(bucket, "lock")
@@ -137,14 +137,14 @@ def test_a_lock_of_any_bytes_is_a_lock(body: bytes) -> None:
 
 @pytest.mark.parametrize("model", [PlanDocument, Approval, Decision, RunOutcome])
 @pytest.mark.parametrize("body", BROKEN, ids=range(len(BROKEN)))
-def test_a_broken_document_of_the_gate_is_no_document(model: type[StoredModel], body: bytes) -> None:
+def test_malformed_gate_document_is_rejected(model: type[StoredModel], body: bytes) -> None:
     with pytest.raises(ValidationError):
         model.model_validate_json(body)
 
 
 @settings(max_examples=100, deadline=None)
 @given(st.sampled_from([PlanDocument, Approval, Decision, RunOutcome]), json_values)
-def test_a_document_of_any_values_is_no_document_of_the_gate(model: type[StoredModel], value: Any) -> None:
+def test_arbitrary_json_is_not_a_gate_document(model: type[StoredModel], value: Any) -> None:
     with pytest.raises(ValidationError):
         model.model_validate_json(json.dumps(value))
 
@@ -161,7 +161,7 @@ until = 2030-01-01
 
 @settings(max_examples=150, deadline=None)
 @given(st.integers(0, len(RULES)), st.integers(0, 30), st.text(max_size=12))
-def test_an_ignore_file_that_was_cut_or_typed_over_is_refused_in_words(at: int, gone: int, new: str) -> None:
+def test_corrupted_ignore_file_fails_clearly(at: int, gone: int, new: str) -> None:
     try:
         parse_rules(RULES[:at] + new + RULES[at + gone :])
     except ConfigurationError as error:
@@ -192,7 +192,7 @@ TYPES = (
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.sampled_from(TYPES), st.data())
-def test_a_read_back_of_any_values_is_live_gone_or_a_named_failure(
+def test_arbitrary_response_yields_a_read_result(
     monkeypatch: pytest.MonkeyPatch, type_name: str, data: st.DataObject
 ) -> None:
     def answer(client: Any, operation: str, params: Any) -> Any:

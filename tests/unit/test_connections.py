@@ -1,4 +1,4 @@
-"""Clients that outlive the call that they were made for: Lambda lets a process sleep between two calls."""
+"""Connection reuse within and between Lambda invocations."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from runtime.function import guarded
 
 
 class Line(BaseHTTPRequestHandler):
-    """Takes any request, and keeps the connection for the next one."""
+    """Accepts HEAD requests and records each new connection."""
 
     protocol_version = "HTTP/1.1"
     opened: list[object]
@@ -28,7 +28,7 @@ class Line(BaseHTTPRequestHandler):
         self.end_headers()
 
     def log_message(self, format: str, *args: object) -> None:
-        """A test server keeps no log."""
+        """Disable request logging."""
 
 
 @pytest.fixture
@@ -44,7 +44,7 @@ def opened(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[object]]:
         server.shutdown()
 
 
-def test_a_write_after_a_sleep_does_not_take_a_connection_that_may_have_died(opened: list[object]) -> None:
+def test_close_connections_forces_reconnect(opened: list[object]) -> None:
     clients = Clients(region="us-east-1")
     for _ in range(2):
         clients.writer("s3").head_bucket(Bucket="reports")
@@ -54,7 +54,7 @@ def test_a_write_after_a_sleep_does_not_take_a_connection_that_may_have_died(ope
     assert len(opened) == 2
 
 
-def test_a_function_keeps_its_connections_while_it_works_and_begins_each_call_with_new_ones(
+def test_connections_are_reused_only_within_an_invocation(
     opened: list[object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("driftwarden.clients._own", {})

@@ -1,4 +1,4 @@
-"""The exit status is 1 for drift, 2 for a comparison that could have been made and was not, else 0."""
+"""The exit code is 1 for drift, 2 for an incomplete comparison, and otherwise 0."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from driftwarden.model import Cause, Finding, Outcome, StackRef, StackReport
 
 
 def _status(*verdicts: tuple[Outcome, Cause | None]) -> int:
-    """The status of a run over one stack for each verdict."""
+    """Compute the exit code for one stack per (outcome, cause)."""
     return detection_status(
         StackReport(
             ref=StackRef("Shop", "us-east-1"),
@@ -34,16 +34,16 @@ def test_drift_and_deletion_are_status_1(outcome: Outcome) -> None:
 
 
 @pytest.mark.parametrize("outcome", [Outcome.CLEAN, Outcome.NOT_SUPPORTED, Outcome.SKIPPED])
-def test_what_matches_and_what_nothing_reads_back_are_status_0(outcome: Outcome) -> None:
+def test_clean_unsupported_and_skipped_are_status_0(outcome: Outcome) -> None:
     assert _status((outcome, None)) == 0
 
 
 @pytest.mark.parametrize("cause", [cause for cause in Cause if cause is not Cause.UNRESOLVED_TOKEN])
-def test_a_comparison_that_somebody_can_repair_is_status_2(cause: Cause) -> None:
+def test_fixable_cause_is_status_2(cause: Cause) -> None:
     assert _status((Outcome.NOT_COMPARED, cause)) == 2
 
 
-def test_a_reference_that_nobody_resolves_never_counts() -> None:
+def test_unresolved_token_is_status_0() -> None:
     assert _status((Outcome.NOT_COMPARED, Cause.UNRESOLVED_TOKEN)) == 0
 
 
@@ -54,9 +54,9 @@ def test_drift_outranks_an_incomplete_comparison_in_any_order(
     assert _status(*verdicts) == 1
 
 
-def test_one_incomplete_stack_among_clean_ones_decides() -> None:
+def test_one_incomplete_stack_is_status_2() -> None:
     assert _status(CLEAN, FAILED, CLEAN) == 2
 
 
-def test_a_verdict_without_its_cause_does_not_pass_for_clean() -> None:
+def test_not_compared_without_cause_is_status_2() -> None:
     assert _status((Outcome.NOT_COMPARED, None)) == 2

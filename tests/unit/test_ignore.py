@@ -1,4 +1,4 @@
-"""Ignore rules: what they hide, for how long, and what is said about those that are wrong or of no use."""
+"""Ignore rules: matching, expiry, unused rules and parse errors."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_a_partly_compared_resource_does_not_become_clean() -> None:
     assert only(applied(RULE, partly)).outcome is Outcome.NOT_COMPARED
 
 
-def test_what_appeared_is_covered_too() -> None:
+def test_undeclared_values_are_ignored_too() -> None:
     finding = only(applied(RULE, report(appeared=(change("Parameters"),))))
     assert finding.appeared == ()
     assert finding.ignored
@@ -93,7 +93,7 @@ def test_what_appeared_is_covered_too() -> None:
         ("*", ("Anything", "at", "all"), True),
     ],
 )
-def test_paths_match_step_by_step_and_everything_below(pattern: str, path: Any, covered: bool) -> None:
+def test_paths_match_by_segment_and_include_nested_paths(pattern: str, path: Any, covered: bool) -> None:
     (rule,) = parse_rules(RULE.replace('"Parameters"', f"'{pattern}'"))
     assert rule.covers(path) is covered
 
@@ -118,7 +118,7 @@ def test_a_rule_for_another_stack_hides_nothing() -> None:
     assert found[0].warnings == ()
 
 
-def test_a_rule_that_matches_nothing_is_named_once_with_its_owner() -> None:
+def test_unused_rule_warns_once_with_its_owner() -> None:
     found = applied(RULE, report(change("Family")), report(change("Family"), stack="Shop2"))
     (warning,) = found[0].warnings
     assert "matches nothing" in warning
@@ -126,7 +126,7 @@ def test_a_rule_that_matches_nothing_is_named_once_with_its_owner() -> None:
     assert found[1].warnings == ()
 
 
-def test_a_rule_hides_on_its_last_day_and_is_named_as_expired_afterwards() -> None:
+def test_rule_applies_through_its_expiry_date() -> None:
     subject = report(change("Parameters"))
     assert only(applied(RULE, subject, today=date(2026, 3, 31))).outcome is Outcome.CLEAN
     late = applied(RULE, subject, today=date(2026, 4, 1))
@@ -136,7 +136,7 @@ def test_a_rule_hides_on_its_last_day_and_is_named_as_expired_afterwards() -> No
     assert "team-data" in warning
 
 
-def test_a_rule_that_matches_in_one_of_many_stacks_is_of_use() -> None:
+def test_rule_that_matches_in_any_stack_is_used() -> None:
     found = applied(RULE, report(change("Family")), report(change("Parameters"), stack="Shop2"))
     assert found[0].warnings == found[1].warnings == ()
 
@@ -150,7 +150,7 @@ def test_a_rule_that_matches_in_one_of_many_stacks_is_of_use() -> None:
         (RULE.replace("reason", "because"), r"rule 1, line 6: unknown key 'because'"),
         (RULE.replace('reason = "tuned by hand"', ""), r"rule 1, line 2: reason"),
         (RULE.replace('reason = "tuned by hand"', 'reason = " "'), r"rule 1, line 6: reason"),
-        (RULE.replace("tuned by hand", "..."), r"rule 1, line 6: reason says nothing"),
+        (RULE.replace("tuned by hand", "..."), r"rule 1, line 6: reason is not meaningful"),
         (RULE.replace("2026-03-31", '"soon"'), r"rule 1, line 8: expires"),
         (RULE.replace('"Parameters"', '"A..B"'), r"rule 1, line 5: the path"),
         (RULE.replace('"Parameters"', '"A["'), r"rule 1, line 5: the path"),

@@ -1,4 +1,4 @@
-"""A fault of our own leaves a trace: where it happened, and nothing of what it happened with."""
+"""Internal errors are logged with their location and without any values."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def failure() -> ValueError:
     return caught.value
 
 
-def test_the_trace_names_every_place_of_the_error_and_of_its_cause(caplog: pytest.LogCaptureFixture) -> None:
+def test_log_includes_locations_of_error_and_cause(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
     assert noted(log, "counting failed", failure()).startswith("ValueError at ")
     first, second = (record.getMessage() for record in caplog.records)
@@ -42,13 +42,13 @@ def test_the_trace_names_every_place_of_the_error_and_of_its_cause(caplog: pytes
     assert all(f"{__name__}:" in line and SECRET not in line for line in (first, second))
 
 
-def test_a_place_in_this_package_is_named_rather_than_one_below_it() -> None:
+def test_summary_prefers_location_in_this_package() -> None:
     with pytest.raises(AttributeError) as caught:
         compare_lines._state({"siblings": {"Other": {"resourceType": "A"}}}, None)  # type: ignore[arg-type]
     assert in_words(caught.value).startswith("AttributeError at driftwarden.cli.compare_lines:")
 
 
-def test_a_failed_comparison_of_a_line_says_where(
+def test_offline_comparison_error_reports_location(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO)
@@ -57,11 +57,11 @@ def test_a_failed_comparison_of_a_line_says_where(
     (answer,) = compare_lines.compare_lines([line])
     assert answer["outcome"] == "error"
     assert "ValueError at driftwarden.cli.compare_lines:" in answer["error"]
-    assert "by way of" in caplog.text
+    assert "call stack:" in caplog.text
     assert SECRET not in caplog.text + json.dumps(answer)
 
 
-def test_a_failed_reader_says_where(
+def test_reader_error_reports_location(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO)

@@ -1,4 +1,4 @@
-"""The shared TLS context: certificates are checked as before, and their bundle is read once."""
+"""The shared TLS context verifies certificates and loads the CA bundle once."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class Authority:
         return cls(made, key, bundle)
 
     def issue(self, name: x509.GeneralName) -> Path:
-        """A file with a server's key and certificate for `name`."""
+        """Write a server key and certificate for `name` and return the file."""
         key = ec.generate_private_key(ec.SECP256R1())
         unsigned = _certificate(x509.Name([]), self.certificate.subject, key).add_extension(
             x509.SubjectAlternativeName([name]), critical=True
@@ -79,7 +79,7 @@ def _certificate(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePri
 
 
 class _Identity(BaseHTTPRequestHandler):
-    """Answers GetCallerIdentity, and closes the connection, so that the next request opens a new one."""
+    """Serves GetCallerIdentity and closes the connection after each request."""
 
     def do_POST(self) -> None:
         body = (
@@ -95,7 +95,7 @@ class _Identity(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """A test server keeps no log."""
+        """Disable request logging."""
 
 
 @dataclass
@@ -144,7 +144,7 @@ def context_of(client: Any) -> Any:
     return client._endpoint.http_session._manager.connection_pool_kw["ssl_context"]
 
 
-def test_a_trusted_server_is_spoken_to_and_the_bundle_is_read_once(
+def test_ca_bundle_is_loaded_once(
     tmp_path: Path, servers: Servers, client_of: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     loads: list[str] = []
@@ -164,7 +164,7 @@ def test_a_trusted_server_is_spoken_to_and_the_bundle_is_read_once(
     assert context_of(clients[0]) is context_of(clients[1])
 
 
-def test_an_untrusted_server_is_refused_also_after_a_trusted_one(
+def test_untrusted_server_is_rejected_after_trusted_one(
     tmp_path: Path, servers: Servers, client_of: Any
 ) -> None:
     trusted, stranger = Authority.found(tmp_path, "trusted"), Authority.found(tmp_path, "stranger")
@@ -174,9 +174,7 @@ def test_an_untrusted_server_is_refused_also_after_a_trusted_one(
         client.get_caller_identity()
 
 
-def test_who_trusts_another_bundle_gets_another_context(
-    tmp_path: Path, servers: Servers, client_of: Any
-) -> None:
+def test_different_bundles_use_different_contexts(tmp_path: Path, servers: Servers, client_of: Any) -> None:
     first, second = Authority.found(tmp_path, "first"), Authority.found(tmp_path, "second")
     endpoint = servers.start(first.issue(LOCALHOST))
     assert client_of(endpoint, first).get_caller_identity()
@@ -198,7 +196,7 @@ def test_a_certificate_for_another_host_is_refused(tmp_path: Path, servers: Serv
         SimpleNamespace(_manager=SimpleNamespace(connection_pool_kw={}), _verify=True),
     ],
 )
-def test_a_client_that_is_built_otherwise_is_left_as_it_is(session: Any) -> None:
+def test_unexpected_client_internals_are_left_unchanged(session: Any) -> None:
     assert not share_context(SimpleNamespace(_endpoint=SimpleNamespace(http_session=session)))
     assert not share_context(SimpleNamespace())
 
@@ -207,7 +205,7 @@ def test_a_client_that_is_built_otherwise_is_left_as_it_is(session: Any) -> None
     "session",
     [{"_verify": False}, {"_cert_file": "own.pem"}, {"_proxy_config": SimpleNamespace(settings={"a": "b"})}],
 )
-def test_settings_of_its_own_keep_a_client_out(session: dict[str, Any]) -> None:
+def test_custom_tls_settings_disable_sharing(session: dict[str, Any]) -> None:
     context = ssl.create_default_context()
     manager = SimpleNamespace(connection_pool_kw={"ssl_context": context})
     usual = {"_verify": True, "_cert_file": None, "_proxy_config": SimpleNamespace(settings={})}

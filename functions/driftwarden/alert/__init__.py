@@ -1,1 +1,1 @@
-"""What operators are told of a scan, in one message."""
+"""Builds the SNS alert for a scan."""

@@ -1,4 +1,4 @@
-"""What an alert means and what to do about it, in words."""
+"""The explanation and next steps included in an alert."""
 
 from __future__ import annotations
 
@@ -11,49 +11,45 @@ from driftwarden.model import Cause
 from driftwarden.report.document import Document
 
 _BY_CAUSE: Final = {
-    Cause.READ_FAILED: "Reads that failed: grant the scanner the action named beside the resource; "
-    "if it was a throttle or a timeout, scan again.",
-    Cause.REFUSED: "Secret references that were not resolved: grant the scanner the action named beside the "
-    "resource, or spell the reference as a full ARN, which names its region.",
-    Cause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack, which records one.",
-    Cause.UNREADABLE_RECORD: "Records that nobody can read: deploy the stack again, or restore an earlier "
-    "version of the state object.",
+    Cause.READ_FAILED: "Failed reads: grant the scanner the action listed with the resource; "
+    "after throttling or a timeout, scan again.",
+    Cause.REFUSED: "Unresolved secret references: grant the scanner the action listed with the "
+    "resource, or write the reference as a full ARN, which includes its region.",
+    Cause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
+    Cause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, or restore an earlier ",
 }
 _SAME_AS: Final = {Cause.UNREADABLE_MAP: Cause.UNREADABLE_RECORD}
 
 
 def meaning(document: Document) -> str:
-    """One or two sentences on what the outcome says, and what it does not say."""
+    """Summarize the scan outcome and any coverage gaps in one or two sentences."""
     if document.error:
-        return (
-            "The scan did not come to its end, so nothing is known about this stack: "
-            "neither that it drifted nor that it did not."
-        )
+        return "The scan did not finish, so the drift status of this stack is unknown."
     if document.exit_status == CLEAN and document.is_part:
-        return "What differed at the resources that were looked at does not differ any more."
+        return "Drift is resolved on the scanned resources. The rest of the stack was not scanned."
     if document.exit_status == CLEAN:
-        return "What differed does not differ any more, and everything that can be compared was."
+        return "Drift is resolved. All supported resources were compared."
     if document.summary.drifted or document.summary.deleted:
-        text = "Live resources no longer match what the last deploy recorded: something else changed them."
+        text = "Live resources were changed outside a deployment and no longer match the recorded state."
         if document.summary.not_compared:
-            text += " There may be more, because not everything was compared."
+            text += " There may be more drift, because not everything was compared."
         return text
     return (
-        "Nothing was found to differ, but not everything was compared. "
-        "This is not a clean bill of health: a change may hide in what was not looked at."
+        "No drift was found, but not everything was compared. "
+        "Resources that were not compared may have drifted."
     )
 
 
 def next_steps(document: Document) -> list[str]:
-    """What to do, most useful first. Names are quoted for a shell."""
+    """List the recommended actions, most useful first. Names in commands are shell-quoted."""
     if document.error:
         return [
-            "Remove the cause that the error names.",
-            f"If that is not enough, search the scanner's log for {document.scan_id}.",
+            "Fix the error shown above.",
+            f"For details, search the scanner's log for {document.scan_id}.",
             "Scan again: run the stack's schedule target once, or wait for the next scheduled scan.",
         ]
     if document.exit_status == CLEAN:
-        return ["Nothing has to be done."]
+        return ["No action is needed."]
     return [*_drift_steps(document), *_coverage_steps(document)]
 
 
@@ -66,12 +62,12 @@ def _drift_steps(document: Document) -> list[str]:
         order = json.dumps({"stack": document.stack, "region": document.region, "reason": "why"})
         steps = [
             "Open the full report and find out who made the change (CloudTrail, by resource name).",
-            f"A change that is wanted: put it into the template and deploy, or record it: {command} --accept",
-            "A change that is not wanted: ask for an approved revert, by starting the `revert` state machine "
-            f"with {order}, or undo it yourself: {command} --revert",
+            f"To keep the change, add it to the template and deploy, or record it: {command} --accept",
+            "To undo the change, request a revert by starting the `revert` state machine "
+            f"with {order}, or revert it yourself: {command} --revert",
         ]
     if document.summary.deleted:
-        steps.append("A deleted resource: deploy the stack again, which creates it anew.")
+        steps.append("To recreate a deleted resource, deploy the stack again.")
     return steps
 
 

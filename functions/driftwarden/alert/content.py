@@ -1,4 +1,4 @@
-"""What an alert says, as a JSON object: the programs' version, and what the readable text is made from."""
+"""The JSON payload of an alert, from which the plain-text version is also rendered."""
 
 from __future__ import annotations
 
@@ -26,12 +26,15 @@ _OVER: Final = 20
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Circumstances:
-    """What the document itself does not know.
+    """Inputs to an alert that are not part of the scan report.
 
-    `location` is None when the report could not be stored, and `problem` then says why (redacted).
-    `unchanged_since` is set when the same was alerted before: when that began. `news` is why the alert is
-    due. `elsewhere`: open findings that a scan of a part of the stack did not look at. `owner`: whose stack
-    it is, where that is known.
+    Attributes:
+        location: Location of the stored report, or None if storing it failed.
+        unchanged_since: For a reminder, when the findings last changed (ISO 8601).
+        storage_error: Redacted reason why the report could not be stored.
+        changes: The finding changes that triggered the alert.
+        unscanned_findings: Open findings outside the scope of a partial scan.
+        owner: Owner of the stack, if known.
     """
 
     location: ReportLocation | None = None
@@ -43,13 +46,13 @@ class Circumstances:
 
 
 def known_status(document: Document, circumstances: Circumstances) -> int:
-    """The exit status of the stack as far as it is known: that of a part, with what is open beside it."""
+    """Combine the scan's exit status with that of open findings outside its scope."""
     open_beside = {DRIFTED if life.type else INCOMPLETE for life in circumstances.elsewhere}
     return min((status for status in (document.exit_status, *open_beside) if status), default=CLEAN)
 
 
 def kind_of(document: Document, status: int) -> AlertKind:
-    """`failed`: no verdict at all; `incomplete`: exit status 2; `resolved`: nothing is wrong any more."""
+    """Map a scan outcome to the value of the `kind` message attribute."""
     if document.error:
         return "failed"
     if status == CLEAN:
@@ -58,7 +61,7 @@ def kind_of(document: Document, status: int) -> AlertKind:
 
 
 def content(document: Document, circumstances: Circumstances, *, limit: int) -> dict[str, Any]:
-    """The alert with at most `limit` entries in each list; `omitted` counts what was left out."""
+    """Build the alert payload with at most `limit` entries per list; `omitted` counts the rest."""
     lists, omitted = _lists(document, limit)
     status = known_status(document, circumstances)
     return {
@@ -89,7 +92,6 @@ def content(document: Document, circumstances: Circumstances, *, limit: int) -> 
 
 
 def _severity(document: Document) -> dict[str, Any]:
-    """The worst level and how many findings have which; nothing where nothing was judged."""
     if document.level is None:
         return {}
     return {
@@ -99,7 +101,6 @@ def _severity(document: Document) -> dict[str, Any]:
 
 
 def _part(document: Document, circumstances: Circumstances) -> dict[str, Any]:
-    """What a scan of a part looked at, and how much is open that it did not look at."""
     if not document.is_part:
         return {}
     return {
@@ -115,7 +116,6 @@ def _repeat(circumstances: Circumstances) -> dict[str, Any]:
 
 
 def _news(circumstances: Circumstances) -> dict[str, Any]:
-    """Why there is an alert: how much of it is new, and what is over."""
     found = circumstances.news
     if found is None:
         return {}
@@ -156,7 +156,7 @@ def _report(circumstances: Circumstances) -> dict[str, str]:
 
 
 def _page(document: Document, circumstances: Circumstances) -> dict[str, str]:
-    """Where the page of the scan lies, and how to fetch it: no browser can open it there."""
+    """Return the HTML report's URI and a download command, because the bucket is private."""
     if circumstances.location is None or document.report is None:
         return {}
     uri = circumstances.location.page_uri

@@ -1,4 +1,4 @@
-"""The judgements of a document, by what they are on."""
+"""Severity lookup for the findings in a report."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _LAST: Final = len(Level)
 
 
 class Judgements:
-    """Finds the judgement on a change (by its path as the report shows it), or on a resource that is gone."""
+    """The severities in a report, indexed by logical id and dotted property path."""
 
     def __init__(self, report: StackObject) -> None:
         self._found: dict[tuple[str, str | None], SeverityEntry] = {}
@@ -26,25 +26,25 @@ class Judgements:
                 self._found.setdefault((entry.logical_id, entry.path), entry)
 
     def on(self, entry: ResourceEntry, path: str | None = None) -> SeverityEntry | None:
-        """The judgement; None where nobody judged."""
+        """Return the severity of a change (or of a deletion, without `path`), or None if unclassified."""
         return self._found.get((entry.logical_id, path))
 
     def may_hide(self, entry: ResourceEntry) -> Level | None:
-        """What a change that nobody looked for could amount to."""
+        """Return the highest severity that drift on an uncompared resource could have."""
         return self._hidden.get(entry.logical_id)
 
     def rank(self, entry: ResourceEntry, path: str | None = None) -> int:
-        """For sorting: the worst first."""
+        """Return a sort key that puts the most severe finding first."""
         found = self.on(entry, path)
         return found.level.rank if found and found.level else _LAST
 
     def rank_hidden(self, entry: ResourceEntry) -> int:
-        """The same for what was not compared."""
+        """Return a sort key that puts the highest potential severity first."""
         found = self.may_hide(entry)
         return found.rank if found else _LAST
 
     def entries(self, places: Iterable[tuple[Mapping[str, str], str | None]]) -> Iterator[dict[str, Any]]:
-        """The judgements on these (resource as a message names it, path) as entries of a message."""
+        """Yield the alert's `severities` entries for `({logicalId, type}, path)` pairs."""
         for head, path in places:
             found = self._found.get((head["logicalId"], path))
             if found is not None and found.level is not None:
@@ -58,7 +58,7 @@ class Judgements:
                 }
 
     def hidden_entries(self, heads: Iterable[Mapping[str, str]]) -> Iterator[dict[str, str]]:
-        """What may hide in these resources, as entries of a message."""
+        """Yield the alert's potential-severity entries for uncompared resources."""
         for head in heads:
             if (found := self._hidden.get(head["logicalId"])) is not None:
                 yield {**head, "mayHide": found.value}

@@ -1,4 +1,4 @@
-"""From a report document to the alert that operators get. Pure: no clients, no clock."""
+"""Converts a scan report to an SNS alert, without I/O."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from driftwarden.wording.plain_json import dumps
 __all__ = ["MAX_BYTES", "MAX_SUBJECT", "Alert", "Circumstances", "alert"]
 
 MAX_BYTES: Final = 200_000
-"""SNS takes 262,144 bytes, message attributes included; the rest is margin."""
+"""Leaves a margin below the SNS limit of 262,144 bytes, which includes message attributes."""
 MAX_SUBJECT: Final = 100
 _LIST_LIMITS: Final = (60, 20, 5, 0)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Alert:
-    """An SNS message. `text` is for people, `json` for programs; `attributes` serve filter policies."""
+    """An SNS message with plain-text and JSON bodies, and attributes for filter policies."""
 
     subject: str
     text: str
@@ -31,14 +31,16 @@ class Alert:
     attributes: Mapping[str, str]
 
     def message(self) -> str:
-        """The body for `MessageStructure=json`: readable text by default, compact JSON to programs."""
+        """Return the `MessageStructure=json` body: text for email, JSON for application endpoints."""
         programs = dict.fromkeys(("sqs", "lambda", "http", "https", "firehose"), self.json)
         return json.dumps({"default": self.text, "email": self.text, "sms": self.subject, **programs})
 
 
 def alert(document: Document, circumstances: Circumstances) -> Alert | None:
-    """The alert that `document` calls for; None where all is well, and was. Its lists are cut until SNS
-    takes it.
+    """Build the alert for a scan, truncating its lists to fit the SNS size limit.
+
+    Returns:
+        The alert, or None if the scan is clean and resolved no findings.
     """
     if document.exit_status == CLEAN and not (circumstances.news and circumstances.news.over):
         return None
@@ -46,7 +48,12 @@ def alert(document: Document, circumstances: Circumstances) -> Alert | None:
 
 
 def fitting(make: Callable[[int], Alert], limits: Sequence[int]) -> Alert:
-    """The alert with as many entries in its lists as SNS takes: `make` answers one with at most so many."""
+    """Build the largest alert that fits in `MAX_BYTES`.
+
+    Args:
+        build: Builds an alert with at most the given number of entries per list.
+        limits: List sizes to try, in descending order. The last is used if none fits.
+    """
     for limit in limits:
         made = make(limit)
         if len(made.message()) <= MAX_BYTES:
@@ -73,7 +80,7 @@ def _alert(told: dict[str, Any]) -> Alert:
 
 
 def _subject(told: dict[str, Any]) -> str:
-    """`[drift] MyStack us-east-1: 2 drifted, 1 deleted`; a long stack name gives way, the facts stay."""
+    """Format `[drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
     facts = told["error"]["class"] if "error" in told else counts(told["summary"])
     facts = facts or f"{told.get('news', {}).get('over', 0):,} resolved"
     tail = f" {told['region']}: {facts}" + (" (unchanged)" if told["repeat"] else "")

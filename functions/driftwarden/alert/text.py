@@ -1,4 +1,4 @@
-"""The alert as a person reads it in a mail."""
+"""Renders an alert as plain text for email."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from driftwarden.wording.message_change import change_text
 _NEWS: Final = {
     "new": "new",
     "changed": "changed again",
-    "raised": "worse than before",
-    "over": "over",
-    "flapping": "coming and going (no more alerts until it is still for a day)",
-    "held": "waiting until the deployment is over",
+    "raised": "increased in severity",
+    "over": "resolved",
+    "flapping": "flapping (alerts are suppressed until stable for a day)",
+    "held": "deferred until the deployment ends",
 }
 
 
 def alert_text(content: dict[str, Any]) -> str:
-    """Plain text, one fact a line, from the object that `alert_content.content` makes."""
+    """Render the payload from `build_alert_content` as plain text."""
     parts = (opening, _changes, _deleted, _over, _not_compared, _partly, _closing)
     return "\n".join(line for part in parts for line in part(content))
 
 
 def counts(summary: dict[str, int]) -> str:
-    """`2 drifted, 1 deleted, 3 not compared`: what is not zero."""
+    """Format the non-zero counts, for example `2 drifted, 1 deleted, 3 not compared`."""
     named = (("drifted", "drifted"), ("deleted", "deleted"), ("notCompared", "not compared"))
     return ", ".join(f"{summary[key]:,} {word}" for key, word in named if summary[key])
 
 
 def opening(content: Mapping[str, Any]) -> Iterator[str]:
-    """How bad it is and why there is a message: what comes before any single finding."""
+    """Yield the summary lines: stack, counts, highest severity and changes since the last alert."""
     place = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
     if "error" in content:
         yield f"{place}: the scan failed."
@@ -39,11 +39,11 @@ def opening(content: Mapping[str, Any]) -> Iterator[str]:
         yield f"{content['error']['class']}: {content['error']['message']}"
     else:
         summary = content["summary"]
-        yield f"{place}: {counts(summary) or 'as recorded again'}."
+        yield f"{place}: {counts(summary) or 'drift resolved'}."
         yield from _part(content)
         if "levels" in content:
             levels = ", ".join(f"{number:,} {level}" for level, number in content["levels"].items())
-            yield f"Worst: {content['severity'].upper()} ({levels})."
+            yield f"Highest severity: {content['severity'].upper()} ({levels})."
         yield f"{summary['checked']:,} of {summary['resources']:,} resources fully checked."
     yield ""
     yield f"Scanned {content['startedAt']} to {content['finishedAt']}."
@@ -57,15 +57,14 @@ def opening(content: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _part(content: Mapping[str, Any]) -> Iterator[str]:
-    """What this scan does not know: it was started by changes to a few resources."""
     if "lookedAt" not in content:
         return
     names = ", ".join(content["lookedAt"])
     left_out = content["lookedAtCount"] - len(content["lookedAt"])
     more = f" and {left_out:,} more" if left_out else ""
-    yield f"Only what somebody wrote to just now was looked at: {names}{more}."
+    yield f"Only recently modified resources were scanned: {names}{more}."
     if number := content["openElsewhere"]:
-        yield f"Beside that, {number:,} findings of earlier scans are open and were not looked at again."
+        yield f"{number:,} other findings from earlier scans are still open and were not rescanned."
 
 
 def _changes(content: dict[str, Any]) -> Iterator[str]:
@@ -93,7 +92,7 @@ def _why(content: dict[str, Any], entry: dict[str, Any], indent: str) -> Iterato
 
 
 def _judgements(content: dict[str, Any], entry: dict[str, Any], kind: str) -> list[dict[str, Any]]:
-    """At most one: the judgement on what an entry tells."""
+    """Return the severity entry that matches `entry`, as a list of at most one."""
     return [
         one
         for one in content.get("severities", [])
@@ -104,7 +103,7 @@ def _judgements(content: dict[str, Any], entry: dict[str, Any], kind: str) -> li
 def _deleted(content: dict[str, Any]) -> Iterator[str]:
     if not content["summary"]["deleted"]:
         return
-    yield from ("", "DELETED (AWS says that these are gone)")
+    yield from ("", "DELETED (not found in AWS)")
     for entry in content["deleted"]:
         yield f"  {entry['logicalId']} ({entry['type']})"
         yield from _why(content, entry, "    ")
@@ -114,7 +113,7 @@ def _deleted(content: dict[str, Any]) -> Iterator[str]:
 def _over(content: dict[str, Any]) -> Iterator[str]:
     if not content.get("over"):
         return
-    yield from ("", "OVER (no longer different)")
+    yield from ("", "RESOLVED")
     for entry in content["over"]:
         place = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
         path = f" {entry['path']}" if entry["path"] else ""
@@ -126,18 +125,18 @@ def _over(content: dict[str, Any]) -> Iterator[str]:
 def _not_compared(content: dict[str, Any]) -> Iterator[str]:
     if not content["summary"]["notCompared"]:
         return
-    yield from ("", "NOT, OR NOT FULLY, COMPARED")
+    yield from ("", "NOT FULLY COMPARED")
     for entry in content["notCompared"]:
         reason = f": {entry['reason']}" if entry["reason"] else ""
         yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
         for judgement in _judgements(content, entry, "mayHide"):
-            yield f"    A change nobody looked for could be up to {judgement['mayHide']}."
+            yield f"    Potential severity of undetected drift: {judgement['mayHide']}."
     yield from _omitted(content, "notCompared", "resources")
 
 
 def _partly(content: dict[str, Any]) -> Iterator[str]:
     if content.get("partlyCompared"):
-        yield from ("", "DECLARED, AND ANSWERED BY NO READ")
+        yield from ("", "DECLARED PROPERTIES THAT AWS DOES NOT RETURN")
     for entry in content.get("partlyCompared", []):
         for each in entry["paths"]:
             yield f"  {entry['logicalId']} ({entry['type']}) {each['path']}: {each['reason']}"
@@ -152,12 +151,12 @@ def _closing(content: dict[str, Any]) -> Iterator[str]:
         yield f"  {report['uri']}"
         yield f"  {report['console']}"
         if "openPage" in content:
-            yield f"  As a page for a browser: {content['openPage']}"
+            yield f"  Download the HTML report: {content['openPage']}"
     else:
         yield f"  The report could not be stored: {report['problem']}"
-        yield f"  This message and the scanner's log (search for {content['scanId']}) are all there is."
+        yield f"  For details, search the scanner's log for {content['scanId']}."
 
 
 def _omitted(content: dict[str, Any], name: str, what: str) -> Iterator[str]:
     if name in content["omitted"]:
-        yield f"  ... and {content['omitted'][name]:,} more {what}; the full report has them all."
+        yield f"  ... and {content['omitted'][name]:,} more {what}; see the full report."

@@ -1,1 +1,1 @@
-"""Who changed a resource, as far as CloudTrail tells. Asked after a verdict; it never changes one."""
+"""Identifies who changed a resource, using CloudTrail. Never affects the drift result."""

@@ -1,7 +1,8 @@
-"""CloudTrail events as who did what with which tool, and how sure that is; pure.
+"""Parses CloudTrail records and selects the one that best explains a change.
 
-Sources: CloudTrail User Guide, "CloudTrail userIdentity element" and "CloudTrail record contents". Request
-parameters may hold secrets: they are compared and never kept.
+Request parameters can contain secrets, so they are compared but never stored.
+
+Sources: CloudTrail User Guide, "CloudTrail userIdentity element" and "CloudTrail record contents".
 """
 
 from __future__ import annotations
@@ -57,7 +58,7 @@ GLOBAL_REGION: Final = "us-east-1"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Deed:
-    """What is kept of one event. `person` is as near to a human as the event tells."""
+    """The reportable fields of a CloudTrail write event. `person` is the most specific identity in it."""
 
     event_id: str
     time: str
@@ -70,7 +71,7 @@ class Deed:
 
     @property
     def url(self) -> str:
-        """The event's page in the console."""
+        """The event's URL in the CloudTrail console."""
         return (
             f"https://console.aws.amazon.com/cloudtrailv2/home?region={self.region}#/events/{self.event_id}"
         )
@@ -78,10 +79,10 @@ class Deed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Suspect:
-    """The newest event that fits best, and how sure it is that it made the difference.
+    """The CloudTrail event that most likely caused a change.
 
-    `exact`: it sets this property to the live value; `operation`: it sets this property; `resource only`: it
-    wrote to the resource.
+    `certainty` is `exact` if the event sets the property to its live value, `operation` if it sets the
+    property to any value, and `resource only` for any other write to the resource.
     """
 
     deed: Deed
@@ -89,13 +90,13 @@ class Suspect:
 
 
 def event_source(resource_type: str) -> str:
-    """`sqs.amazonaws.com`."""
+    """Return the CloudTrail `eventSource` of a resource type, such as `sqs.amazonaws.com`."""
     service = _service(resource_type)
     return f"{_SOURCES.get(service, service.lower())}.amazonaws.com"
 
 
 def event_region(resource_type: str, region: str) -> str:
-    """Where events about a type are recorded."""
+    """Return the region in which CloudTrail logs a resource type's events."""
     return GLOBAL_REGION if _service(resource_type) in _GLOBAL else region
 
 
@@ -104,7 +105,7 @@ def _service(resource_type: str) -> str:
 
 
 def spellings(physical_id: str) -> tuple[str, ...]:
-    """How an event may name a resource: as it is, and by the last part of an ARN or a URL."""
+    """Return the names that events may use: the physical id and, for an ARN or URL, its last segment."""
     if physical_id.startswith(("arn:", "https://")):
         return (physical_id, re.split(r"[:/]", physical_id)[-1])
     return (physical_id,)
@@ -113,10 +114,16 @@ def spellings(physical_id: str) -> tuple[str, ...]:
 def suspect(
     records: list[Mapping[str, Any]], changes: tuple[Change, ...], physical_id: str, resource_type: str
 ) -> Suspect | None:
-    """Who made these differences (none: who deleted it): of the surest events the newest; None for nobody.
+    """Select the most certain event that explains the changes, preferring the newest.
 
-    `records` are whole CloudTrail records, in any order. Reads, failed calls, other services and events that
-    do not name the resource itself explain nothing.
+    Args:
+        records: Full CloudTrail records in any order. Only successful writes that name the resource count.
+        changes: The changes to explain; empty for a deleted resource.
+        physical_id: Physical id of the resource.
+        resource_type: CloudFormation type name.
+
+    Returns:
+        The attribution, or None if no record matches.
     """
     source, ids = event_source(resource_type), frozenset(spellings(physical_id))
     found = [
@@ -129,7 +136,7 @@ def suspect(
 
 
 def deed_of(record: Mapping[str, Any]) -> Deed:
-    """What is kept of a record."""
+    """Extract the reportable fields from a CloudTrail record."""
     identity = _map(record.get("userIdentity"))
     return Deed(
         event_id=_text(record.get("eventID")),
@@ -144,7 +151,7 @@ def deed_of(record: Mapping[str, Any]) -> Deed:
 
 
 def wrote(record: Mapping[str, Any]) -> bool:
-    """Whether an event is a write, and went through. Some members are true as a text."""
+    """Return whether the record is a successful write. `readOnly` can be a boolean or a string."""
     return str(record.get("readOnly")).lower() != "true" and not record.get("errorCode")
 
 
@@ -153,7 +160,7 @@ def _counts(record: Mapping[str, Any], source: str) -> bool:
 
 
 def named(record: Mapping[str, Any]) -> list[Any]:
-    """Where an event names what it is about."""
+    """Return the fields of a CloudTrail record that can name resources."""
     return [record.get("requestParameters"), record.get("resources")]
 
 
@@ -172,7 +179,7 @@ def _certainty(record: Mapping[str, Any], changes: tuple[Change, ...]) -> Certai
 
 
 def _members(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
-    """Every member of a request by its name in lower case, the outermost last, so that it counts."""
+    """Yield `(lowercase name, value)` pairs, children first so that their parent wins in a dict."""
     if depth > _DEEPEST:
         return
     if isinstance(value, Mapping):
@@ -185,7 +192,7 @@ def _members(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
 
 
 def texts(value: Any, depth: int = 0) -> Iterator[str]:
-    """Every text in a JSON value, but for the names of members."""
+    """Yield every string in a JSON value, excluding object keys."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping | list) and depth <= _DEEPEST:
@@ -198,16 +205,16 @@ def _person(identity: Mapping[str, Any]) -> str:
     if named := _text(session.get("sourceIdentity")):
         return named
     if user := _text(_map(identity.get("onBehalfOf")).get("userId")):
-        return f"identity centre user {user}"
+        return f"Identity Center user {user}"
     kind, arn = _text(identity.get("type")), _text(identity.get("arn"))
     if kind == "AssumedRole":
-        # The name is absent here; the session's is the last part of the ARN: a mail address for SSO.
+        # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
         return arn.rsplit("/", 1)[-1]
     if kind in _UNNAMED:
         word, member = _UNNAMED[kind]
         return f"{word} {_text(identity.get(member))}".rstrip()
     provider = _text(_map(session.get("webIdFederationData")).get("federatedProvider"))
-    name = _text(identity.get("userName")) or arn.rsplit("/", 1)[-1] or kind or "nobody named"
+    name = _text(identity.get("userName")) or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
     return f"{name} ({provider})" if provider else name
 
 

@@ -1,4 +1,4 @@
-"""Who made the differences that one scan found: asked for the few that matter, worst first."""
+"""Attributes the most severe findings of a scan to CloudTrail events."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from driftwarden.attribution.events import Suspect
 
 MOST_RESOURCES: Final = 12
-"""For one scan: with CloudTrail's two calls a second that is half a minute at the most."""
+"""Limit per scan. At CloudTrail's quota of two requests per second, this takes at most 30 seconds."""
 _PAUSE: Final = 0.5
 
 log = logging.getLogger(__name__)
@@ -24,9 +24,9 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Inquiry:
-    """Asks CloudTrail about resources of one scanned stack, with the credentials of the scan.
+    """Looks up who changed the resources of a stack, using the scan's credentials.
 
-    `look` answers what was found on some of them, by logical id.
+    `scan_resources` returns a report that covers the given logical ids.
     """
 
     state: StackState
@@ -40,11 +40,20 @@ class Inquiry:
         *,
         pause: Callable[[float], None] = time.sleep,
     ) -> dict[str, Suspect]:
-        """Who is found, by logical id. Where CloudTrail does not answer, that is logged once and it ends.
+        """Search cloudtrail:LookupEvents for the writes that caused drift.
 
-        A deploy writes the state when it is done, so its own calls lie before what is looked at.
+        The search starts at the state's last modification, which excludes the deployment's own calls. The
+        first CloudTrail error is logged and ends the search.
+
+        Args:
+            logical_ids: Resources in priority order. At most `MAX_RESOURCES` are looked up.
+            now: End of the search window.
+            sleep: Waits the given number of seconds between requests.
+
+        Returns:
+            Attributions by logical id, for the resources with a matching event.
         """
-        # Only here: most scans find nothing that anybody could have made.
+        # Imported lazily: most scans find no drift.
         from driftwarden.attribution.lookup import look_up
 
         since = self.state.origin.last_modified
@@ -67,7 +76,7 @@ class Inquiry:
                 pause=pause,
             )
             if answer.problem:
-                log.warning("nobody can tell who made the changes: %s", answer.problem)
+                log.warning("Could not attribute the changes: %s", answer.problem)
                 break
             if answer.suspect:
                 found[logical_id] = answer.suspect

@@ -1,4 +1,4 @@
-"""Asks CloudTrail who wrote to a resource: few calls, paced, and never a reason to fail."""
+"""Rate-limited CloudTrail lookups for one resource."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from driftwarden.model import Change, Record
 from driftwarden.refusals import code_of
 
 MOST_CALLS: Final = 4
-"""Calls for one resource. CloudTrail takes two a second in an account and region, whoever makes them."""
+"""Limit per resource. All callers share a quota of two requests per second per account and region."""
 _PAUSE: Final = 0.5
 _KEPT: Final = timedelta(days=90)
 _SECOND: Final = timedelta(seconds=1)
@@ -25,7 +25,7 @@ _SECOND: Final = timedelta(seconds=1)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """Who did it, or in `problem` why CloudTrail could not be asked. Neither: nobody is found yet."""
+    """An attribution or a lookup error. Both are empty if no event matches yet."""
 
     suspect: Suspect | None = None
     problem: str = ""
@@ -41,9 +41,22 @@ def look_up(
     now: datetime,
     pause: Callable[[float], None] = time.sleep,
 ) -> Answer:
-    """Who made these differences to a resource since `since` (the last deploy; UTC), by CloudTrail."""
+    """Search cloudtrail:LookupEvents for the write that caused the changes.
+
+    Args:
+        record: Recorded state of the resource.
+        changes: The changes to explain; empty for a deleted resource.
+        clients: Clients for the stack's account.
+        region: Region of the stack.
+        since: Time of the last deployment (UTC). The search goes back at most 90 days.
+        now: End of the search window.
+        sleep: Waits the given number of seconds between requests.
+
+    Returns:
+        The result. AWS errors are returned in `error` instead of being raised.
+    """
     start = max(since, now - _KEPT) if since else now - _KEPT
-    end = now + _SECOND  # requests hold whole seconds: what was done in the last one would be left out
+    end = now + _SECOND  # EndTime is truncated to whole seconds, which would drop the latest events.
     client = clients.reader("cloudtrail", event_region(record.resource_type, region))
     found: list[Mapping[str, Any]] = []
     try:
@@ -59,14 +72,14 @@ def look_up(
                 return Answer(suspect=best)
     except ClientError as error:
         code = code_of(error) or "no code"
-        return Answer(problem=f"CloudTrail did not answer ({code}); allow cloudtrail:LookupEvents")
+        return Answer(problem=f"CloudTrail lookup failed ({code}); allow cloudtrail:LookupEvents")
     except BotoCoreError as error:
-        return Answer(problem=f"CloudTrail did not answer ({type(error).__name__})")
+        return Answer(problem=f"CloudTrail lookup failed ({type(error).__name__})")
     return Answer()
 
 
 def _attributes(record: Record) -> list[dict[str, str]]:
-    """What to look for: every name of the resource, then all that was written to its service."""
+    """Return a filter for each resource name, then one for the whole service."""
     names = [
         {"AttributeKey": "ResourceName", "AttributeValue": name} for name in spellings(record.physical_id)
     ]
@@ -75,7 +88,7 @@ def _attributes(record: Record) -> list[dict[str, str]]:
 
 
 def _records(answer: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """The whole records, which come as JSON texts; what is none is left out."""
+    """Decode each `CloudTrailEvent` JSON string, skipping malformed ones."""
     for event in answer.get("Events", []):
         try:
             record = json.loads(event.get("CloudTrailEvent", ""))

@@ -1,1 +1,1 @@
-"""The command line: the same core calls as the handlers make."""
+"""The `driftwarden` CLI, built on the same core functions as the Lambda handlers."""

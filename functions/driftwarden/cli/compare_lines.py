@@ -1,4 +1,4 @@
-"""Offline comparison: recorded resources with their read-backs in, verdicts out, one JSON object a line."""
+"""The `compare --jsonl` command: compare recorded and live properties without calling AWS."""
 
 from __future__ import annotations
 
@@ -23,17 +23,19 @@ log = logging.getLogger(__name__)
 
 
 class _BadLine(ValueError):
-    """The line is not a case; the text says why, without showing it."""
+    """An input line is invalid. The message never quotes the line, which may contain secrets."""
 
 
 def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterator[dict[str, Any]]:
-    """One answer per non-empty line, in order: `{"id", "outcome", "changes", "appeared"?, "cause"?}`.
+    """Compare each non-empty JSON line. Dynamic references are treated as unresolvable.
 
-    With `why`, also `{"why": [{"path", "accepted", "rule", "declared", "evidence"?}]}`: by which rule,
-    declared where, each path that is spelled differently was taken for the same or not.
+    Args:
+        lines: JSON objects with `id`, the fields of a state entry, and `aws` (live properties or null).
+        why: Add `"why": [{"path", "accepted", "rule", "declared", "evidence"?}]` for each differing path.
 
-    A line that is not such a case gives `{"id", "outcome": "error", "error"}`, and the rest goes on. Makes
-    no AWS call: dynamic references count as unresolvable.
+    Returns:
+        `{"id", "outcome", "changes", "appeared"?, "cause"?}` per line, in order. An invalid line gives
+        `{"id", "outcome": "error", "error"}` and does not stop processing.
     """
     return (_answer(line, why) for line in lines if line.strip())
 
@@ -73,7 +75,7 @@ def _verdict(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
     if live is None:
         return {"outcome": "deleted", "changes": []}
     if not isinstance(live, Mapping):
-        raise _BadLine("aws must be an object, or null where AWS knows no such resource")
+        raise _BadLine("aws must be an object, or null for a deleted resource")
     if record.resource_type in RUN_TIME_STATE and find(record.resource_type) is None:
         return {"outcome": "unsupported", "changes": []}
     state = _state(case, record)
@@ -123,7 +125,7 @@ def _record(case: Any, logical_id: str) -> Record:
     if not isinstance(case, Mapping):
         raise _BadLine("a resource must be an object")
     if not isinstance(case.get("resourceType"), str):
-        raise _BadLine("resourceType must be a text")
+        raise _BadLine("resourceType must be a string")
     observed = case.get("observedProperties")
     if observed is not None and not isinstance(observed, Mapping):
         raise _BadLine("observedProperties must be an object")

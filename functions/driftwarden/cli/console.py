@@ -1,6 +1,6 @@
-"""What the command line prints, and where: payload on stdout, progress and complaints on stderr.
+"""Console output: results go to stdout, warnings and errors to stderr.
 
-Under `--json` stdout carries the payload and nothing else, so everything human moves to stderr.
+With `--json`, stdout carries only JSON and all text moves to stderr.
 """
 
 from __future__ import annotations
@@ -41,11 +41,10 @@ _STYLES: Final = {
     "critical": "bold red",
 }
 _HANG: Final = 4
-"""Columns by which a line goes on below itself."""
 
 
 class Output:
-    """The two streams of one command. Whatever leaves through it is redacted."""
+    """Writer for a command's stdout and stderr that redacts secrets."""
 
     def __init__(self, *, json: bool, redactor: Redactor) -> None:
         self._json = json
@@ -55,23 +54,21 @@ class Output:
         self._bar: Progress | None = None
 
     def say(self, text: str) -> None:
-        """A line for people."""
+        """Print a line of text."""
         self._print(self._humans, Line(text))
 
     def warn(self, text: str) -> None:
-        """A warning, on stderr in every mode."""
+        """Print a warning to stderr."""
         self._print(self._errors, Line(f"warning: {text}", "warn"))
 
     def fail(self, text: str) -> None:
-        """The one line that tells why the command could not do its work, on stderr."""
+        """Print an error to stderr."""
         self._print(self._errors, Line(f"error: {text}", "bad"))
 
     def reports(self, reports: Iterable[StackReport], file: Path | None = None) -> None:
-        """The result of a scan, stack by stack: JSON for programs, or the human report; into a file where one
-        is named.
-        """
+        """Stream stack reports as JSON or text to `file`, or to stdout if it is None."""
         if self._json:
-            # Value by value: a secret that is a common word must not change the payload's own field names.
+            # Redact before serializing, so that a secret that is a common word cannot alter field names.
             clean = (stack_object(self._redactor.redact_report(report)) for report in reports)
             self.document(array(clean), file)
             return
@@ -88,7 +85,7 @@ class Output:
         return "".join(f"{self._redactor.safe_text(line.text)}\n" for line in report_lines(report)).encode()
 
     def document(self, pieces: Iterable[bytes], file: Path | None) -> None:
-        """A document for programs or browsers, as it is, piece by piece: into a file, else on stdout."""
+        """Write already redacted chunks unchanged to `file`, or to stdout if it is None."""
         if file is None:
             sys.stdout.flush()
             for piece in pieces:
@@ -96,7 +93,7 @@ class Output:
                     sys.stdout.buffer.write(piece)
                     sys.stdout.buffer.flush()
             return
-        # Nothing is written over before there is something to write.
+        # Do not truncate an existing file until the first chunk is ready.
         waiting = iter(pieces)
         first = next(waiting, b"")
         with file.open("wb") as written:
@@ -105,7 +102,6 @@ class Output:
 
     @contextmanager
     def _above_the_bar(self) -> Iterator[None]:
-        """Take the progress bar away while something else is written to the same terminal."""
         if self._bar is None:
             yield
             return
@@ -117,33 +113,33 @@ class Output:
 
     @property
     def _width(self) -> int:
-        """Columns where people read; 0 where no terminal wraps the lines."""
+        """Terminal width in columns, or 0 if the output is not a terminal."""
         return self._humans.width if self._humans.is_terminal else 0
 
     @property
     def json(self) -> bool:
-        """Whether stdout belongs to a program."""
+        """Whether stdout is reserved for machine-readable output."""
         return self._json
 
     def lines(self, lines: Iterable[Line]) -> None:
-        """Styled lines for people."""
+        """Print styled lines of text."""
         for line in lines:
             self._print(self._humans, line)
 
     def confirm(self, question: str) -> bool:
-        """Ask where people read; only a plain yes is one. Raises UsageError where nobody can answer."""
+        """Prompt the user and return True for "y" or "yes". Raise UsageError at the end of stdin."""
         self._humans.print(Text(self._redactor.safe_text(f"{question} [y/N] ")), end="", soft_wrap=True)
         answer = sys.stdin.readline()
         if not answer:
-            raise UsageError("Nobody answered. Where nobody can be asked, add --yes.")
+            raise UsageError("No confirmation received. For non-interactive use, add --yes.")
         return answer.strip().lower() in {"y", "yes"}
 
     def payload(self, value: object) -> None:
-        """JSON on stdout, indented when a person reads it."""
+        """Print a value to stdout as redacted, indented JSON."""
         self._write(self._redactor.redact(value))
 
     def log_to_humans(self) -> None:
-        """Send debug lines of this package to where people read; warnings go their own way."""
+        """Print this package's log records below the WARNING level."""
         handler = _Lines(lambda text: self._print(self._humans, Line(text, "dim")))
         handler.addFilter(lambda record: record.levelno < logging.WARNING)
         logger = logging.getLogger("driftwarden")
@@ -152,7 +148,7 @@ class Output:
 
     @contextmanager
     def library_warnings(self) -> Iterator[None]:
-        """Have warnings that this package and libraries log redacted; Python would print them as they are."""
+        """Redact logged warnings, which Python's default handler would print verbatim."""
         handler = logging.StreamHandler(sys.stderr)
         handler.setLevel(logging.WARNING)
         handler.setFormatter(_RedactingFormatter(self._redactor))
@@ -165,15 +161,13 @@ class Output:
 
     @contextmanager
     def progress(self, what: str) -> Iterator[Callable[[int, int], None] | None]:
-        """A progress bar where people watch, on stderr unless lines go to the same terminal meanwhile; None
-        where nobody watches.
-        """
+        """Show a progress bar and yield its (done, total) callback, or None if stderr is not a terminal."""
         if not self._errors.is_terminal:
             yield None
             return
         from driftwarden.cli.progress import progress_bar
 
-        # Lines stay above the bar only where one console writes both.
+        # Text stays above the bar only if the same console writes both.
         with progress_bar(self._humans if self._humans.is_terminal else self._errors) as bar:
             task = bar.add_task(what, total=None)
             self._bar = bar if sys.stdout.isatty() else None
@@ -183,14 +177,14 @@ class Output:
                 self._bar = None
 
     def _write(self, value: object) -> None:
-        # JSON is UTF-8 whatever the locale says.
+        # Write bytes so that JSON is UTF-8 in any locale.
         sys.stdout.flush()
         sys.stdout.buffer.write(dumps(value, indent=True) + b"\n")
 
     def _print(self, console: Console, line: Line) -> None:
         text, style = self._redactor.safe_text(line.text), _STYLES[line.style]
         if not console.is_terminal:
-            # Rich takes ten times as long to find that there is nothing to style.
+            # Bypass Rich, which is ten times slower for unstyled output.
             console.file.write(f"{text}\n")
             return
         for part in _wrapped(console, text):
@@ -198,7 +192,7 @@ class Output:
 
 
 class _Lines(logging.Handler):
-    """One line per record, however narrow the terminal is."""
+    """Logging handler that passes each record to a print callback."""
 
     def __init__(self, show: Callable[[str], None]) -> None:
         super().__init__()
@@ -218,14 +212,13 @@ class _RedactingFormatter(logging.Formatter):
 
 
 def write_any_text(*streams: object) -> None:
-    """Let no character that a stream's encoding lacks end the program in the middle of a report."""
+    """Make streams escape characters that their encoding lacks, instead of raising mid-report."""
     for stream in streams:
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
 
 
 def _wrapped(console: Console, text: str) -> list[str]:
-    """A line as wide as the terminal, and what is left of it below, under its own indent."""
     if cell_len(text) <= console.width:
         return [text]
     body = text.lstrip(" ")

@@ -1,4 +1,4 @@
-"""What `--help` shows beside the flags: examples, and the script that has a shell complete commands."""
+"""Usage examples for `--help`, and the shell completion command."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
         "driftwarden revert approve PLAN_ID --resource Orders:Tags --reason 'tags'",
     ),
     "revert cancel": ("driftwarden revert cancel PLAN_ID --reason 'not needed'",),
-    "revert reject": ("driftwarden revert reject PLAN_ID --reason 'it is meant so'",),
+    "revert reject": ("driftwarden revert reject PLAN_ID --reason 'intended change'",),
     "revert request": ("driftwarden revert request Shop --reason 'undo the hotfix'",),
     "revert show": ("driftwarden revert show PLAN_ID",),
     "stacks": ("driftwarden stacks 'Shop-*'",),
     "types": ("driftwarden types AWS::SQS::Queue",),
 }
-"""By the words of the command."""
+"""Examples by command path; the empty key is the root command."""
 
 
 def show_examples(command: click.Command, words: str = "") -> None:
-    """Put the examples under the help text of a command and of all below it."""
+    """Append examples to the help of a command and all its subcommands."""
     command.epilog = "\n".join(["\b", "Examples:", *(f"  {example}" for example in EXAMPLES[words])])
     if isinstance(command, click.Group):
         for name, below in command.commands.items():
@@ -50,7 +50,7 @@ def show_examples(command: click.Command, words: str = "") -> None:
 @click.command()
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 def completion(*, shell: str) -> int:
-    """Print a script that has a shell complete commands and flags."""
+    """Print a shell completion script."""
     completer = get_completion_class(shell)
     root = click.get_current_context().find_root().command
     if completer is not None:

@@ -1,4 +1,4 @@
-"""The command line: parses arguments, calls the core, turns errors into one line and an exit status."""
+"""CLI entry point: parse arguments, run commands and convert errors to a message and an exit code."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ INTERRUPTED: Final = 130
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Entry point of the `driftwarden` script. Every error ends with status 1, bad arguments included."""
+    """Run the CLI and exit. All errors, including usage errors, exit with status 1."""
     given = list(sys.argv[1:] if arguments is None else arguments)
     redactor = Redactor()
     write_any_text(sys.stdout, sys.stderr)
@@ -60,18 +60,18 @@ def main(arguments: Sequence[str] | None = None) -> None:
         out.fail("interrupted")
         status = INTERRUPTED
     except OSError as error:
-        out.fail(f"a file or the output failed: {error.strerror or type(error).__name__}")
+        out.fail(f"I/O error: {error.strerror or type(error).__name__}")
         status = FAILED
     except Exception as error:
-        # The edge of the program: a traceback could show a secret.
-        out.fail(f"driftwarden met a fault of its own ({in_words(error)}). Please report it.")
+        # Never print a traceback: it could contain a secret.
+        out.fail(f"Internal error ({in_words(error)}). Please report it.")
         status = FAILED
     sys.exit(status or 0)
 
 
 @contextmanager
 def _terminable() -> Iterator[None]:
-    """Make SIGTERM end the program as Ctrl-C does: by unwinding, so that locks are released."""
+    """Raise KeyboardInterrupt on SIGTERM so that the stack unwinds and locks are released."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -89,7 +89,7 @@ def _terminable() -> Iterator[None]:
 @click.group()
 @click.version_option(__version__, prog_name="driftwarden")
 def program() -> None:
-    """Finds what changed in AWS behind the recorded state of a stack."""
+    """Detect and remediate drift in AWS stacks deployed by cdkd."""
 
 
 for command in (revert, history, explain, index, types, completion):
@@ -98,7 +98,7 @@ for command in (revert, history, explain, index, types, completion):
 
 @program.command()
 @click.argument("stacks", nargs=-1)
-@click.option("--all", "every", is_flag=True, help="Every stack in the state bucket.")
+@click.option("--all", "every", is_flag=True, help="Scan every stack in the state bucket.")
 @fleet_option
 @stack_region_option
 @json_option
@@ -107,21 +107,21 @@ for command in (revert, history, explain, index, types, completion):
     type=click.Choice(["report", "drift", "ignore"]),
     default="report",
     show_default=True,
-    help="Values that came up where the template declares nothing.",
+    help="How to treat values added outside the template.",
 )
 @click.option(
     "--ignore-file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Rules that accept differences for a while, instead of those in the state bucket.",
+    help="Read ignore rules from this file instead of the state bucket.",
 )
 @click.option(
-    "--why", metavar="RESOURCE", help="Which rule judged each value of one resource, and where it is."
+    "--why", metavar="RESOURCE", help="Show the comparison rule applied to each value of a resource."
 )
 @click.option(
     "--only",
     multiple=True,
     metavar="LOGICAL_ID[:PATH]",
-    help="Look at, accept or revert this alone; may be repeated.",
+    help="Scan, accept or revert only this resource or property; may be repeated.",
 )
 @detection_options
 @resolution_options
@@ -140,15 +140,15 @@ def drift(
     only: tuple[str, ...],
     **options: Any,
 ) -> int:
-    """Compare recorded stacks with AWS: those named, in that order. A name may be a pattern: 'Shop-*'.
+    """Compare the recorded state of stacks with AWS. Names may be patterns: 'Shop-*'.
 
-    Exit status: 0 no drift, 1 drift or a failure, 2 something was not compared that you can act on. With
-    --accept or --revert: 0 done, 1 a failure, 2 something that drifted was not undone.
+    Exit status: 0 no drift, 1 drift or an error, 2 comparison incomplete for a reason you can fix. With
+    --accept or --revert: 0 success, 1 an error, 2 some drift remains.
     """
     if options["accept"] and options["revert"]:
-        raise UsageError("--accept and --revert exclude each other: which side is right?")
+        raise UsageError("--accept and --revert are mutually exclusive.")
     if options["remove_undeclared"] and not options["revert"]:
-        raise UsageError("--remove-undeclared says what a revert does: give it together with --revert.")
+        raise UsageError("--remove-undeclared requires --revert.")
     if options["why"]:
         return _why(redactor, stacks, stack_region, as_json=as_json, **options)
     from driftwarden.cli.commands.detect import Presentation, detect
@@ -158,11 +158,11 @@ def drift(
     detecting = ("fail_on", "output_format", "output_file", "keep", "resume", "since")
     if any(options[name] for name in detecting) and (options["accept"] or options["revert"]):
         raise UsageError(
-            "--fail-on, --format, --output, --keep, --resume and --since are for a detection: leave them out "
-            "with --accept and --revert."
+            "--fail-on, --format, --output, --keep, --resume and --since cannot be combined "
+            "with --accept or --revert."
         )
     if as_json and output_format not in (None, "json"):
-        raise UsageError(f"--json and --format {output_format} exclude each other.")
+        raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
     as_json = as_json or output_format not in (None, "text")
     session = session_of(redactor, options, as_json=as_json)
     settings = ScanSettings(undeclared=cast(Undeclared, undeclared), only=Choice.of(only))
@@ -180,8 +180,8 @@ def drift(
     if fleet_file := options["fleet_file"]:
         if only or stack_region or options["accept"] or options["revert"] or every == bool(stacks):
             raise UsageError(
-                "--fleet detects drift in the stacks of many buckets: give it with --all, or with names and "
-                "patterns; --only, --stack-region, --accept and --revert are for the stacks of one."
+                "--fleet requires either --all or stack names, and cannot be combined with "
+                "--only, --stack-region, --accept or --revert."
             )
         from driftwarden.cli.commands.accounts import drift_fleet
 
@@ -212,7 +212,7 @@ def _why(
     redactor: Redactor, stacks: tuple[str, ...], stack_region: str | None, *, as_json: bool, **options: Any
 ) -> int:
     if len(stacks) != 1 or options["accept"] or options["revert"]:
-        raise UsageError("--why asks about one resource of one stack, and changes nothing: name the stack.")
+        raise UsageError("--why requires exactly one stack and cannot be combined with --accept or --revert.")
     from driftwarden.cli.commands.inspect import why
 
     session = session_of(redactor, options, as_json=as_json)
@@ -236,7 +236,7 @@ def list_stacks(
     as_json: bool,
     **options: Any,
 ) -> int:
-    """List the stacks that have state: all, or those named. A name may be a pattern: 'Shop-*'."""
+    """List the stacks in the state bucket. Filter by name or pattern: 'Shop-*'."""
     session = session_of(redactor, options, as_json=as_json)
     if fleet_file is not None:
         from driftwarden.cli.commands.accounts import list_fleet
@@ -265,13 +265,13 @@ def read(
 @program.command()
 @click.argument("stack")
 @stack_region_option
-@click.option("--revert", is_flag=True, help="Also what pushing recorded values back takes.")
+@click.option("--revert", is_flag=True, help="Include the permissions needed to revert.")
 @connection_options
 @click.pass_obj
 def permissions(
     redactor: Redactor, /, *, stack: str, stack_region: str | None, revert: bool, **options: Any
 ) -> int:
-    """Print the least IAM policy that a scan of a stack needs."""
+    """Print the least-privilege IAM policy for scanning a stack."""
     from driftwarden.cli.commands import inspect
 
     session = session_of(redactor, options)
@@ -280,9 +280,9 @@ def permissions(
 
 @program.command()
 @click.option("--jsonl", is_flag=True, required=True, help="One JSON object per line on stdin and stdout.")
-@click.option("--why", is_flag=True, help="Also the rule for each path that is spelled differently.")
+@click.option("--why", is_flag=True, help="Include the rule applied to each differing path.")
 def compare(*, jsonl: bool, why: bool) -> int:
-    """Compare recorded properties with recorded read-backs, without AWS."""
+    """Compare recorded and live properties offline."""
     from driftwarden.cli.compare_lines import compare_lines
 
     for answer in compare_lines(sys.stdin.buffer, why=why):

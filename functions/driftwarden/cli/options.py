@@ -1,4 +1,4 @@
-"""Options that commands of the command line share, and the session made of them."""
+"""Options shared between commands, and session construction from their values."""
 
 from __future__ import annotations
 
@@ -27,7 +27,6 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 def _options(*options: Callable[[F], F]) -> Callable[[F], F]:
-    """Several options as one decorator, in the order of the help text."""
 
     def decorate(function: F) -> F:
         for option in reversed(options):
@@ -38,10 +37,10 @@ def _options(*options: Callable[[F], F]) -> Callable[[F], F]:
 
 
 stack_region_option = click.option(
-    "--stack-region", metavar="REGION", help="Where a stack has state in several."
+    "--stack-region", metavar="REGION", help="Region of the stack, if it has state in several."
 )
 
-REPORTS_HELP: Final = "Bucket in which the scanner keeps reports and histories."
+REPORTS_HELP: Final = "Bucket that stores reports and finding history."
 reports_option = click.option(
     "--reports-bucket",
     envvar="DRIFTWARDEN_REPORTS_BUCKET",
@@ -50,7 +49,7 @@ reports_option = click.option(
 
 
 def _moment(context: click.Context, parameter: click.Parameter, value: str | None) -> datetime | None:
-    """An age like `6h`, or a date, as a moment. One without an offset is in UTC."""
+    """Parse an age such as `6h` or an ISO 8601 date. The default time zone is UTC."""
     if value is None:
         return None
     if age := re.fullmatch(r"(\d{1,6})([mhdw])", value):
@@ -66,14 +65,14 @@ fleet_option = click.option(
     "--fleet",
     "fleet_file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Look into all state buckets that this file names, instead of one.",
+    help="Use all state buckets listed in this fleet file.",
 )
 
-json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON on stdout, and nothing else.")
+json_option = click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout.")
 
 connection_options = _options(
-    click.option("--state-bucket", envvar="CDKD_STATE_BUCKET", help="Bucket of the state records."),
-    click.option("--state-prefix", default="cdkd", show_default=True, help="Key prefix of the records."),
+    click.option("--state-bucket", envvar="CDKD_STATE_BUCKET", help="S3 bucket with the cdkd state."),
+    click.option("--state-prefix", default="cdkd", show_default=True, help="Key prefix of the state."),
     click.option("--profile", help="AWS profile."),
     click.option("--role-arn", envvar="CDKD_ROLE_ARN", help="IAM role to assume first."),
     click.option("--region", help="Deprecated; set AWS_REGION instead."),
@@ -88,7 +87,7 @@ detection_options = _options(
         "output_format",
         type=click.Choice(_TOLD_AS),
         metavar="NAME",
-        help=f"How the result of a detection is told: {', '.join(_TOLD_AS)}. --json is --format json.",
+        help=f"Output format: {', '.join(_TOLD_AS)}. --json is --format json.",
     ),
     click.option(
         "-o",
@@ -100,40 +99,42 @@ detection_options = _options(
     click.option(
         "--fail-on",
         type=click.Choice([level.value for level in Level]),
-        help="Drift below this level does not fail the run; undeclared values at it do.",
+        help="Minimum severity that fails the run, undeclared values included.",
     ),
     click.option(
         "--keep",
         type=click.Path(file_okay=False, path_type=Path),
         metavar="FOLDER",
-        help="Keep each report there as soon as it is made.",
+        help="Save each report in this directory as soon as it is ready.",
     ),
-    click.option("--resume", is_flag=True, help="Go on where the last run with --keep was interrupted."),
+    click.option("--resume", is_flag=True, help="Resume an interrupted run that used --keep."),
     click.option(
         "--since",
         metavar="AGE",
         callback=_moment,
-        help="Leave out stacks that were deployed or scanned within 6h, 2d, or since a date.",
+        help="Skip stacks deployed or scanned within this age (6h, 2d) or since a date.",
     ),
     reports_option,
 )
 
 resolution_options = _options(
-    click.option("--accept", is_flag=True, help="Take AWS's values into the state."),
-    click.option("--revert", is_flag=True, help="Push recorded values back to AWS."),
+    click.option("--accept", is_flag=True, help="Write the live values to the state."),
+    click.option("--revert", is_flag=True, help="Restore the recorded values in AWS."),
     click.option(
         "--remove-undeclared",
         is_flag=True,
-        help="With --revert: also remove what came up where the template declares nothing.",
+        help="With --revert: also remove values added outside the template.",
     ),
     click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan."),
-    click.option("--concurrency", type=click.IntRange(min=1), default=4, help="Updates at once (--revert)."),
-    click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: do not ask."),
+    click.option(
+        "--concurrency", type=click.IntRange(min=1), default=4, help="Concurrent updates (--revert)."
+    ),
+    click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation."),
 )
 
 
 def fleet_of(file: Path, options: dict[str, Any], session: Session) -> Fleet:
-    """The places that a file names. What it leaves open about credentials is as the options say."""
+    """Load a fleet file. Sources without a profile or role use those from the command line."""
     from driftwarden.cli.commands.accounts import Fleet
     from driftwarden.fleet.places import Place, read_places
 
@@ -151,7 +152,7 @@ def fleet_of(file: Path, options: dict[str, Any], session: Session) -> Fleet:
 
 
 def session_of(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> Session:
-    """What the connection options of a command say."""
+    """Create a session from the parsed `connection_options`."""
     out = Output(json=as_json, redactor=redactor)
     if options["verbose"]:
         out.log_to_humans()

@@ -1,4 +1,4 @@
-"""The progress bar, which is loaded where somebody watches: in a pipeline nobody does."""
+"""The progress bar, imported only when output goes to a terminal."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from rich.text import Text
 
 
 def progress_bar(console: Console) -> Progress:
-    """A bar that goes away once it is done."""
+    """Create a progress bar that disappears on completion."""
     columns = (
         TextColumn("{task.description}"),
         BarColumn(),
@@ -30,7 +30,7 @@ def progress_bar(console: Console) -> Progress:
 
 
 class _Rate(ProgressColumn):
-    """How many are finished in a second."""
+    """Column showing completed items per second."""
 
     def render(self, task: Task) -> Text:
         return Text(f"{task.speed:,.0f}/s" if task.speed else "", style="progress.data.speed")

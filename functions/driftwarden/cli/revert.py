@@ -1,4 +1,4 @@
-"""`driftwarden revert ...`: the approval gate of a deployment from the command line."""
+"""The `driftwarden revert` commands, which operate a deployed approval gate."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 def _connected(function: F) -> F:
     for option in (
-        click.option("--json", "as_json", is_flag=True, help="Print JSON on stdout, and nothing else."),
+        click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout."),
         click.option("--profile", help="AWS profile."),
         click.option(
             "--deployment",
@@ -32,12 +32,12 @@ def _connected(function: F) -> F:
     return function
 
 
-reason_option = click.option("--reason", required=True, help="Why; it goes on record.")
+reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
 
 
 @click.group()
 def revert() -> None:
-    """Request reverts of watched stacks, and decide on them."""
+    """Request, approve and reject reverts of watched stacks."""
 
 
 @revert.command()
@@ -49,7 +49,7 @@ def revert() -> None:
 def request(
     redactor: Redactor, /, *, stack: str, stack_region: str | None, reason: str, **options: Any
 ) -> int:
-    """Ask for recorded values to be pushed back into a stack. Nothing changes before somebody approves."""
+    """Request a revert of a stack. Nothing changes until it is approved."""
     desk, out = _desk(options), Output(json=options["as_json"], redactor=redactor)
     answer = desk.request(stack, stack_region or desk.clients.region, reason)
     if out.json:
@@ -57,13 +57,13 @@ def request(
         return 0
     outcome, plan_id = answer["outcome"], answer["planId"]
     if outcome == "nothingToRevert":
-        out.say("Nothing to revert: all that was recorded is as recorded.")
+        out.say("Nothing to revert: all recorded values match AWS.")
     elif outcome == "alreadyOpen":
-        out.say(f"The same plan is waiting for a decision already: {plan_id}")
+        out.say(f"The same plan is already awaiting approval: {plan_id}")
     else:
-        counts = f"{answer['resources']} resources to push back, {answer['removals']} with undeclared values"
-        out.say(f"Plan {plan_id} waits for a decision ({counts}).")
-    out.say(f"Look at it: driftwarden revert show {plan_id}")
+        counts = f"{answer['resources']} resources to revert, {answer['removals']} with undeclared values"
+        out.say(f"Plan {plan_id} is awaiting approval ({counts}).")
+    out.say(f"Review it: driftwarden revert show {plan_id}")
     return 0
 
 
@@ -72,7 +72,7 @@ def request(
 @_connected
 @click.pass_obj
 def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
-    """Print a plan, and what became of it."""
+    """Print a plan and its status."""
     from driftwarden.gate.record_text import record_lines, record_object
 
     desk, out = _desk(options), Output(json=options["as_json"], redactor=redactor)
@@ -99,11 +99,11 @@ def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     "removals",
     multiple=True,
     metavar="LOGICAL_ID[:PATH]",
-    help="Remove what came up undeclared on this resource, or at this path of it; may be repeated.",
+    help="Remove the undeclared values of this resource or path; may be repeated.",
 )
-@click.option("--remove-all", is_flag=True, help="Remove all that came up undeclared and can be removed.")
-@click.option("--only-removals", is_flag=True, help="Push nothing back: approve the removals alone.")
-@click.option("--digest", help="The plan's id once more: for a notice that had no room for all warnings.")
+@click.option("--remove-all", is_flag=True, help="Remove all undeclared values that can be removed.")
+@click.option("--only-removals", is_flag=True, help="Approve the removals only; revert nothing.")
+@click.option("--digest", help="Repeat the plan id; required if the notification omitted warnings.")
 @reason_option
 @_connected
 @click.pass_obj
@@ -120,11 +120,11 @@ def approve(
     reason: str,
     **options: Any,
 ) -> int:
-    """Approve a plan, or some of it. What came up undeclared is removed only where that is asked for."""
+    """Approve all or part of a plan. Undeclared values are removed only with --remove or --remove-all."""
     from driftwarden.gate.chosen import ALL, named
 
     if only_removals and resources:
-        raise click.UsageError("--only-removals pushes nothing back: leave --resource out.")
+        raise click.UsageError("--only-removals cannot be combined with --resource.")
     out = Output(json=options["as_json"], redactor=redactor)
     answer = _desk(options).decide(
         plan_id,
@@ -137,8 +137,8 @@ def approve(
     if out.json:
         out.payload(answer)
     else:
-        counts = f"{answer['resources']} resources to push back, {answer['removals']} to remove values of"
-        more = f" {answer['missing']} more have to approve the same." if answer["missing"] else ""
+        counts = f"{answer['resources']} resources to revert, {answer['removals']} with values to remove"
+        more = f" {answer['missing']} more matching approval(s) needed." if answer["missing"] else ""
         out.say(f"Approved: {counts}.{more} Follow it: driftwarden revert show {plan_id}")
     return 0
 
@@ -149,13 +149,13 @@ def approve(
 @_connected
 @click.pass_obj
 def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
-    """Take a request back before somebody decides on it. Nothing is changed then."""
+    """Cancel a pending revert request."""
     out = Output(json=options["as_json"], redactor=redactor)
     answer = _desk(options).cancel(plan_id, reason)
     if out.json:
         out.payload(answer)
     else:
-        out.say(f"Taken back: plan {plan_id}. Nothing is changed.")
+        out.say(f"Cancelled: plan {plan_id}. Nothing was changed.")
     return 0
 
 
@@ -165,18 +165,18 @@ def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) 
 @_connected
 @click.pass_obj
 def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
-    """Reject a plan as a whole. Nothing is changed then."""
+    """Reject an entire plan."""
     out = Output(json=options["as_json"], redactor=redactor)
     answer = _desk(options).decide(plan_id, "reject", reason=reason)
     if out.json:
         out.payload(answer)
     else:
-        out.say(f"Rejected: plan {plan_id}. Nothing is changed.")
+        out.say(f"Rejected: plan {plan_id}. Nothing was changed.")
     return 0
 
 
 def _desk(options: dict[str, Any]) -> Desk:
-    # Only these commands need it, and it takes time to load.
+    # Imported lazily: it is slow to load and only these commands need it.
     from driftwarden.gate.desk import Desk
 
     return Desk.find(Clients(profile=options["profile"]), options["deployment"])

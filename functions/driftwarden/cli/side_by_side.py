@@ -1,6 +1,6 @@
-"""Several streams worked on at once, whose items come in the order of the streams.
+"""Ordered, bounded prefetching of several iterators.
 
-The standard library's pools give results in order only where each is one value, and then hold them all.
+`Executor.map` is not enough: it returns one value per task and buffers all results.
 """
 
 from __future__ import annotations
@@ -19,10 +19,15 @@ T = TypeVar("T")
 
 
 def side_by_side(streams: Iterable[Iterator[T]], *, at_once: int, ahead: int, over: Event) -> Generator[T]:
-    """All items of the first stream, then of the second, and so on, while up to `at_once` are worked on.
+    """Chain iterators in order while consuming them on worker threads.
 
-    No stream gets further than `ahead` items before those of it that were taken. What a stream raises is
-    raised at its place; then, or when the caller stops, `over` is set and the others end at their next item.
+    An exception from a stream is re-raised at its position in the output.
+
+    Args:
+        streams: Iterators to chain.
+        max_workers: Number of streams consumed concurrently.
+        buffer_size: Maximum number of unconsumed items per stream.
+        stop_event: Set when the generator ends for any reason. Workers then stop at their next item.
     """
     waiting = iter(streams)
     lanes: deque[_Lane[T]] = deque()
@@ -41,13 +46,13 @@ def side_by_side(streams: Iterable[Iterator[T]], *, at_once: int, ahead: int, ov
 
 @dataclass(frozen=True, slots=True)
 class _End:
-    """After the last item. `error` is what ended the stream before its time."""
+    """End marker that carries the stream's exception, if any."""
 
     error: Exception | None = None
 
 
 class _Lane(Generic[T]):
-    """One stream on its thread, and those of its items that nobody took yet."""
+    """Consumer that fills a bounded buffer from one stream."""
 
     def __init__(self, stream: Iterator[T], ahead: int, over: Event) -> None:
         self.room = Semaphore(ahead)
@@ -56,7 +61,7 @@ class _Lane(Generic[T]):
         self._made: SimpleQueue[T | _End] = SimpleQueue()
 
     def items(self) -> Iterator[T]:
-        """What the stream gives, as it comes."""
+        """Yield buffered items until the stream ends, then raise its exception, if any."""
         while not isinstance(item := self._made.get(), _End):
             yield item
             self.room.release()
@@ -64,7 +69,7 @@ class _Lane(Generic[T]):
             raise item.error
 
     def run(self) -> None:
-        """Work on the stream until it ends, or nobody takes items any more."""
+        """Fill the buffer until the stream ends or the stop event is set."""
         end = _End()
         try:
             for item in self._stream:

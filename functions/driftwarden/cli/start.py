@@ -1,4 +1,4 @@
-"""What the `driftwarden` script calls."""
+"""Entry point of the `driftwarden` console script."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from driftwarden.start import importing
 
 
 def start() -> None:
-    """Import the command line, and run it."""
+    """Import and run the CLI."""
     with importing():
         from driftwarden.cli.main import main
     main()

@@ -1,4 +1,4 @@
-"""`driftwarden history`, `explain` and `index`: findings over time, one of them, and all stacks."""
+"""Argument parsing for the `history`, `explain` and `index` commands."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def history(
     as_json: bool,
     **options: Any,
 ) -> int:
-    """Print the findings of a stack with their life: since when, how often, told when."""
+    """Print a stack's finding history: first seen, occurrences and notifications."""
     from driftwarden.cli.commands import triage
 
     session = session_of(redactor, options, as_json=as_json)
@@ -54,7 +54,7 @@ def history(
 @click.argument("logical_id")
 @stack_region_option
 @click.option("--reports-bucket", envvar="DRIFTWARDEN_REPORTS_BUCKET", help=REPORTS_HELP)
-@click.option("--who", is_flag=True, help="Ask CloudTrail who did it (cloudtrail:LookupEvents).")
+@click.option("--who", is_flag=True, help="Look up who made the change (cloudtrail:LookupEvents).")
 @connection_options
 @click.pass_obj
 def explain(
@@ -68,7 +68,7 @@ def explain(
     who: bool,
     **options: Any,
 ) -> int:
-    """Print everything about one resource: what differs, how bad it is, since when, and the next step."""
+    """Show one resource's drift, severity, history and next steps."""
     from driftwarden.cli.commands import triage
 
     session = session_of(redactor, options)
@@ -89,7 +89,7 @@ def explain(
     "--kept",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     metavar="FOLDER",
-    help="Reports that `drift --keep` left there, instead of those in the bucket.",
+    help="Read reports saved by `drift --keep` instead of the reports bucket.",
 )
 @fleet_option
 @json_option
@@ -112,13 +112,13 @@ def index(
     output: Path | None,
     **options: Any,
 ) -> int:
-    """Report on all stacks at once: how bad, since when, how much was compared, whose; as a page or as JSON.
+    """Summarize all stacks as HTML or JSON: severity, age, coverage and owner.
 
-    With --fleet also which stacks, state buckets and accounts nobody watches.
+    With --fleet, also list unwatched stacks, state buckets and accounts.
     """
     session = session_of(redactor, options, as_json=True)
     if kept is None and reports_bucket is None:
-        raise UsageError("Say where the reports are: --reports-bucket, or --kept for those of drift --keep.")
+        raise UsageError("Specify --reports-bucket, or --kept for reports saved by drift --keep.")
     from driftwarden.cli.commands import overview
     from driftwarden.reports_bucket.bucket import ReportBucket
     from driftwarden.reports_bucket.folder import ReportFolder

@@ -1,6 +1,4 @@
-"""What is known of each resource type, for people: how it is read and written, and which IAM actions that
-takes. Everything comes from the registry and the distilled schemas.
-"""
+"""Describe how each resource type is read and reverted, based on the registry and the schemas."""
 
 from __future__ import annotations
 
@@ -22,16 +20,17 @@ _SEGMENTS: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class TypeFacts:
-    """One resource type.
+    """Read and revert support for one resource type.
 
-    read_by        the service that is asked, as boto3 names it, or Cloud Control
-    calls          the operations of a read-back, in their order; those of a reader of its own are not listed
-    not_read       path -> why no read returns it, or that nothing reads it
-    writes         the operations of a revert, in their order; none where it cannot be updated in place
-    written        the properties that a revert can push back
-    read_actions   the IAM actions of a read-back
-    batch_actions  the IAM actions by which many are read at once; optional
-    write_actions  the IAM actions of a revert, beside those
+    Attributes:
+        read_by: boto3 service name, or "Cloud Control".
+        calls: Read operations in call order, excluding those made by a custom reader.
+        not_read: Reason, by property path, why a property is not read.
+        writes: Revert operations in call order; empty if the type cannot be updated in place.
+        written: Properties that can be reverted.
+        read_actions: IAM actions needed to read the type.
+        batch_actions: Optional IAM actions for batch reads.
+        write_actions: Additional IAM actions needed to revert.
     """
 
     name: str
@@ -45,7 +44,7 @@ class TypeFacts:
     write_actions: tuple[str, ...]
 
     def as_json(self) -> dict[str, object]:
-        """The facts as the command prints them."""
+        """Return the object that `driftwarden types --json` prints."""
         return {
             "type": self.name,
             "readBy": self.read_by,
@@ -60,8 +59,10 @@ class TypeFacts:
 
 
 def facts_of(names: Iterable[str]) -> list[TypeFacts]:
-    """The facts of these types; of all that are declared where none is named. Raises UsageError for a name
-    that no resource type can have, or that nothing reads.
+    """Describe the named resource types, or all registered types if `names` is empty.
+
+    Raises:
+        UsageError: A name is malformed or the type is never compared.
     """
     return [_facts(name) for name in names or (spec.name for spec in all_types())]
 
@@ -69,7 +70,7 @@ def facts_of(names: Iterable[str]) -> list[TypeFacts]:
 def _facts(name: str) -> TypeFacts:
     segments = name.split("::")
     if is_skipped(name) or len(segments) != _SEGMENTS or not all(segments):
-        raise UsageError(f"{name} is no resource type that is compared; write one like AWS::SQS::Queue")
+        raise UsageError(f"{name} is not a comparable resource type; use a name like AWS::SQS::Queue")
     spec = declared(name)
     own = spec if spec is not None and spec.has_reader else None
     writes = [one.operation for write in own.writes for one in operations_of(write)] if own else []
@@ -97,7 +98,7 @@ def _not_read(spec: ResourceType) -> Iterator[tuple[str, str]]:
         }
         hidden = {path[0] for path in (*schema.read_only, *schema.write_only) if len(path) == 1}
         left = schema.root.properties.keys() - hidden - spec.sourced.keys() - reasons.keys()
-        reasons |= dict.fromkeys(left, "nothing reads it yet")
+        reasons |= dict.fromkeys(left, "not supported yet")
     yield from sorted(reasons.items())
 
 
@@ -108,19 +109,19 @@ def _reason(prop: Prop) -> str:
 
 
 def lines(facts: TypeFacts) -> Iterator[str]:
-    """The facts of one type for a terminal."""
+    """Yield the text description of one type, line by line."""
     yield facts.name
-    yield f"  read by {facts.read_by}: {', '.join(facts.calls) or 'a reader of its own'}"
-    yield f"  takes {', '.join(facts.read_actions) or 'no permission'}"
+    yield f"  read by {facts.read_by}: {', '.join(facts.calls) or 'custom reader'}"
+    yield f"  read permissions: {', '.join(facts.read_actions) or 'none'}"
     if facts.batch_actions:
-        yield f"  takes, to read many at once, {', '.join(facts.batch_actions)}"
+        yield f"  batch read permissions: {', '.join(facts.batch_actions)}"
     for path, why in facts.not_read.items():
         yield f"  not read: {path} ({why})"
     if not facts.writes:
         yield "  cannot be reverted in place"
         return
     yield f"  reverted by {', '.join(facts.writes)}"
-    yield f"  takes besides {', '.join(facts.write_actions)}"
+    yield f"  revert permissions: {', '.join(facts.write_actions)}"
     if facts.written:
         yield f"  properties that a revert writes: {', '.join(facts.written)}"
 
@@ -128,13 +129,13 @@ def lines(facts: TypeFacts) -> Iterator[str]:
 _HEAD: Final = """# Resource types
 
 Generated from the registry by `make schemas`; `driftwarden types [TYPE...]` prints the same. Types that
-are not listed are read and reverted through Cloud Control, which takes `cloudformation:GetResource` and
+are not listed are read and reverted through Cloud Control, which needs `cloudformation:GetResource` and
 `cloudformation:UpdateResource`, and what the type's own handlers call.
 """
 
 
 def page() -> str:
-    """The facts of all declared types as a Markdown page."""
+    """Render all registered types as a Markdown page."""
     blocks = [_HEAD]
     for facts in facts_of(()):
         name, *rest = lines(facts)

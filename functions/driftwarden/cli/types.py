@@ -1,4 +1,4 @@
-"""`driftwarden types`: what is known of resource types. It asks nobody."""
+"""The `types` command, which works offline."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 @json_option
 @click.pass_obj
 def types(redactor: Redactor, /, *, types: tuple[str, ...], as_json: bool) -> int:
-    """Print how resource types are read and reverted, what of them is not, and the IAM actions for it."""
+    """Show how resource types are read and reverted, and the IAM actions required."""
     from driftwarden.cli.type_facts import facts_of, lines
 
     out = Output(json=as_json, redactor=redactor)

@@ -1,4 +1,4 @@
-"""Hold a recorded baseline against what AWS reports: pure functions, no clients, no clock."""
+"""Compare a recorded baseline with live properties. This package makes no AWS calls."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Values at places of which the baseline says nothing at all, where they can only be somebody's doing."""
+"""Find undeclared values: live values that a user added outside the template."""
 
 from __future__ import annotations
 
@@ -19,12 +19,11 @@ from driftwarden.model import ABSENT, Change
 
 
 def appeared_in(differ: Differ, live: Mapping[str, Any]) -> Iterator[Change]:
-    """What appeared beside the baseline, by its own path.
+    """Yield a change for each user-added live value that the baseline does not contain.
 
-    Something undeclared counts where AWS puts nothing by itself, or where it is not what AWS documents for a
-    property that nobody declares. On a captured baseline what came up inside of a property is drift already,
-    and of what was not captured only tags and resource policies are surely new; on a template-only one the
-    same is asked of every member of a block.
+    A value is user-added if AWS never sets that property, or if it differs from the documented default. With
+    an observed baseline only top-level properties are checked, because nested additions are already reported
+    as drift. With a template baseline nested fields are checked too.
     """
     alternates = differ.root.rules.alternates
     for key, aws in live.items():
@@ -37,7 +36,7 @@ def appeared_in(differ: Differ, live: Mapping[str, Any]) -> Iterator[Change]:
 
 
 def _appeared(differ: Differ, place: Place, around: Mapping[str, Any], aws: Any) -> Iterator[Change]:
-    """A value that nobody declared, or what is somebody's in it; `around` is the live object around it."""
+    """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
     filled = place.rules.filled.get(place.pattern, ABSENT)
     if is_hollow(aws) or (filled is not ABSENT and differ.covers(place, filled, aws)):
         return
@@ -60,8 +59,10 @@ def _is_somebodys(differ: Differ, place: Place, around: Mapping[str, Any], aws: 
 
 
 def _default(place: Place, around: Mapping[str, Any]) -> Any:
-    """What AWS holds here when nobody declares anything. A schema's default for a member may only be meant
-    where the block around it is declared, and what is fixed at creation nobody has changed since.
+    """Return the property's default value, or ABSENT if it is unknown.
+
+    Schema defaults are used only for mutable top-level properties. A nested default may apply only when its
+    parent is declared, and a create-only property cannot have changed.
     """
     default, usual = place.default_in(around), place.shape.default
     by_schema = len(place.path) == 1 and not place.create_only and isinstance(usual, str | int | float)
@@ -69,8 +70,10 @@ def _default(place: Place, around: Mapping[str, Any]) -> Any:
 
 
 def _is_configured(differ: Differ, place: Place, aws: Any) -> bool:
-    """Whether a template that says nothing leads to something else: to what its type's reader holds then, or
-    to nothing of the kind. Blocks are asked by their members, and where something runs has to be somewhere.
+    """Return whether the value differs from what AWS reports for an unconfigured property.
+
+    Objects are excluded because their fields are checked individually. Placement properties, such as subnets,
+    are excluded because AWS always fills them in.
     """
     block = isinstance(aws, Mapping) and bool(place.shape.properties)
     if block or place.create_only or ANY in place.pattern or names.PLACED.search(place.name):
@@ -84,8 +87,10 @@ def _is_configured(differ: Differ, place: Place, aws: Any) -> bool:
 
 
 def _is_chosen(place: Place, aws: Any) -> bool:
-    """Whether services fill in no such thing: a collection of more than words for a choice, another resource
-    that is no key and no role of the service's own, a switch that is on, or a whole resource that is off.
+    """Return whether the value is of a kind that services do not set by default.
+
+    These are collections (except lists of enum values), ARNs of customer resources, enabled opt-in flags, and
+    a stopped resource status.
     """
     if isinstance(aws, Mapping) and is_off(aws):
         return False
@@ -100,18 +105,18 @@ def _is_chosen(place: Place, aws: Any) -> bool:
 
 
 def _is_its_state(place: Place) -> bool:
-    """Whether an enumeration says how the resource as a whole stands: `State`, or `FlowStatus` of a flow."""
+    """Return whether this enum is the whole resource's status, such as `State` or a flow's `FlowStatus`."""
     found = names.STANDING.fullmatch(place.name) if len(place.path) == 1 and place.shape.caseless else None
     return found is not None and place.rules.name.endswith(found[1])
 
 
 def _is_services_own(arn: re.Match[str]) -> bool:
-    """A key may be the one that AWS keeps for everybody, and its ARN does not tell."""
+    """Match service-linked roles and all KMS keys; an ARN does not show whether a key is AWS managed."""
     return arn["service"] == "kms" or arn["resource"].startswith("role/aws-service-role/")
 
 
 def _members(differ: Differ, place: Place, state: Any, aws: Any) -> Iterator[Change]:
-    """Undeclared members of a block, and undeclared entries of a map that AWS never adds to."""
+    """Yield undeclared object fields, and undeclared entries of maps that AWS never adds to."""
     if state == aws:
         return
     if isinstance(state, list) and isinstance(aws, list):
@@ -126,15 +131,13 @@ def _members(differ: Differ, place: Place, state: Any, aws: Any) -> Iterator[Cha
         if key in state:
             yield from _members(differ, inner, state[key], value)
         elif place.shape.properties and key not in place.shape.properties:
-            continue  # the service's own name for something: no template can declare it
+            continue  # API-only field that a template cannot declare
         elif not is_hollow(value) and not differ.is_aws_business(inner, ABSENT):
             yield from (Change(path=inner.path, aws=value),) if adds else _appeared(differ, inner, aws, value)
 
 
 def _has_more_inside(differ: Differ, place: Place, state: list[Any], aws: list[Any]) -> bool:
-    """Whether an element of a list, which is reported whole, holds what is somebody's doing. Elements that
-    nobody declared are drift already, and not asked.
-    """
+    """Check declared list elements for user-added fields. Extra elements are already reported as drift."""
     for element in aws:
         ours = next((item for item in state if differ.covers(place, item, element)), None)
         if ours is not None and next(_members(differ, place, ours, element), None) is not None:

@@ -1,4 +1,4 @@
-"""What read-backs of Cloud Control hold that nobody chose."""
+"""Metadata fields that AWS adds to Cloud Control API responses."""
 
 from __future__ import annotations
 
@@ -20,6 +20,4 @@ MANAGED: frozenset[str] = frozenset(
         "UpdatedAt",
     }
 )
-"""Members that only AWS writes, wherever they stand; names that some types take as inputs (`Status`) are
-not here.
-"""
+"""Fields that only AWS writes, at any depth. Excludes names that some types accept as input (`Status`)."""

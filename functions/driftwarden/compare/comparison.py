@@ -1,4 +1,4 @@
-"""The comparison: equality first, and a walk only through what differs."""
+"""Entry point for comparing one resource."""
 
 from __future__ import annotations
 
@@ -12,14 +12,21 @@ from driftwarden.model import ABSENT, Change, Record
 def compare(
     record: Record, baseline: Mapping[str, Any], live: Mapping[str, Any], context: Context
 ) -> Comparison:
-    """Report what differs between the baseline and the live properties of one resource.
+    """Compare a resource's baseline with its live properties.
 
-    `baseline` is `record.baseline` with dynamic references replaced: by a `SecretText`, or by UNKNOWN. A
-    change carries both original values; a list is reported whole at its own path.
+    Args:
+        record: The resource's entry in the state file.
+        baseline: `record.baseline` with dynamic references resolved to `SecretText`, a string or UNKNOWN.
+        live: Properties read from AWS, in CloudFormation format.
+        context: The stack that contains the resource.
+
+    Returns:
+        The drifted and undeclared values. Changes carry the original, unmasked values. A list that differs is
+        reported whole.
     """
     if baseline == live:
         return Comparison()
-    # Only here: most resources are as recorded.
+    # Imported lazily because most resources have no differences.
     from driftwarden.compare.appeared import appeared_in
     from driftwarden.compare.differ import Differ
     from driftwarden.compare.values import is_empty

@@ -1,4 +1,4 @@
-"""What a comparison needs to know beside the two sides, and what it answers."""
+"""Input context and result of a comparison."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from driftwarden.model import Change, Record
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Context:
-    """Where the compared resource lives: one for all resources of a stack.
+    """The stack, account and region of the resources being compared.
 
-    `siblings` are all records of the stack by logical id, the compared one included.
+    `siblings` maps logical ids to all resources of the stack, including the one being compared.
     """
 
     region: str
@@ -30,14 +30,17 @@ class Context:
         object.__setattr__(self, "by_type", found)
 
     def of_type(self, *type_names: str) -> Iterator[Record]:
-        """The stack's records of these types."""
+        """Iterate over the stack's resources of the given types."""
         return chain.from_iterable(self.by_type.get(name, ()) for name in type_names)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """`changes` is drift; `appeared` is what came up where the template declared, and the deploy captured,
-    nothing.
+    """The differences found in one resource.
+
+    Attributes:
+        changes: Values that drifted from the baseline.
+        undeclared: Values that were neither declared in the template nor observed after the deployment.
     """
 
     changes: tuple[Change, ...] = ()

@@ -1,4 +1,4 @@
-"""The walk through what differs between the two sides of one resource."""
+"""Recursive diff of a resource's baseline and live properties."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ from driftwarden.resources.tagging import authored_by_aws
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Differ:
-    """Walks the two sides of one resource.
+    """Finds the differences between one resource's baseline and its live properties.
 
-    On an observed baseline a nested key that only AWS has is a change; on a template-only baseline only
-    what the template declares is judged, since AWS fills in the rest.
+    With an observed baseline, a nested key that exists only in AWS is a change. With a template baseline,
+    only declared values are compared, because AWS fills in the rest.
     """
 
     record: Record
@@ -61,33 +61,32 @@ class Differ:
         )
 
     def covers(self, place: Place, template: Any, aws: Any) -> bool:
-        """Whether a live value is what a template asks for, with whatever AWS filled in."""
+        """Return whether a live value matches a template value, ignoring fields that AWS filled in."""
         return self.by_template.same(place, template, aws)
 
     @property
     def by_template(self) -> Differ:
-        """The same comparison under the rules of a template: AWS fills in the rest."""
+        """A copy of this differ that applies the rules for a template baseline."""
         if not self.observed:
             return self
         return replace(self, observed=False, values=replace(self.values, observed=False))
 
     def uncaptured(self, key: str, aws: Any) -> tuple[Change, ...]:
-        """Drift of a property that the template declares and the capture did not name. Where AWS does not
-        name it either, it is not known.
-        """
+        """Diff a property that the observed baseline lacks against its template value."""
         template = known(self.record.properties)
         return replace(self.by_template, baseline=template).changes(key, template[key], aws)
 
     def answered_otherwise(self, key: str, state: Any, live: Mapping[str, Any]) -> Any:
-        """A property that AWS answers under another one's name: there may be bare names where this one holds
-        blocks that name the same.
+        """Return the live value of a property that AWS reports under another name, or ABSENT.
+
+        Returns `state` if AWS lists just the names of the objects in `state`.
         """
         aws = live.get(self.root.rules.alternates.get(key, ""), ABSENT)
         lists = isinstance(state, list) and isinstance(aws, list)
         return state if lists and state and leftovers(state, aws, _is_named_by) == ([], []) else aws
 
     def changes(self, key: str, state: Any, aws: Any) -> tuple[Change, ...]:
-        """Drift at one top-level property, less what siblings explain."""
+        """Diff one top-level property, ignoring values set by other resources of the stack."""
         place = self.root.member(key)
         if self._is_its_own_name(place, state, aws):
             return ()
@@ -95,9 +94,7 @@ class Differ:
 
     @rule
     def _is_its_own_name(self, place: Place, state: Any, aws: Any) -> bool:
-        """The name under which the deploy tool recorded the resource, or the declared one after the stack's,
-        as the tool gives them.
-        """
+        """The name is the recorded physical name, or the declared name with cdkd's stack prefix."""
         if self.observed or not (isinstance(state, str) and isinstance(aws, str)):
             return False
         recorded = self.record.physical_id
@@ -108,7 +105,7 @@ class Differ:
         return bool(self.context.stack) and prefixed and (place.create_only or place.name.endswith("Name"))
 
     def appeared(self, place: Place, state: Any, aws: Any) -> tuple[Change, ...]:
-        """What stands where the template declared, and the deploy captured, nothing."""
+        """Return a change for an undeclared value, unless it is a default or a sibling resource set it."""
         rest = self._unexplained(place, state, aws)
         if self.same(place, state, rest) or self.is_nothing(place, rest):
             return ()
@@ -117,11 +114,11 @@ class Differ:
         return (Change(path=place.path, state=state, aws=rest),)
 
     def same(self, place: Place, state: Any, aws: Any) -> bool:
-        """Whether nothing differs at and below this place."""
+        """Return whether there are no differences at or below this property."""
         return next(self.walk(place, state, aws), None) is None
 
     def walk(self, place: Place, state: Any, aws: Any) -> Iterator[Change]:
-        """All differences at and below this place."""
+        """Yield all differences at or below this property."""
         if (state is UNKNOWN and not self._is_told_absent(place, aws)) or aws is UNKNOWN or state == aws:
             return
         if self.is_aws_business(place, state):
@@ -145,14 +142,14 @@ class Differ:
 
     @rule
     def _is_siblings_doing(self, place: Place, state: Any, aws: Any) -> bool:
-        """A number that scaling moved, or a value that was captured before a sibling set it."""
+        """The value was set by auto scaling or by another resource of the stack."""
         if siblings.in_band(self.record, self.context, place.pattern, aws):
             return True
         return state == "" and bool(self._unexplained(place, state, aws) == "")
 
     @rule
     def _is_as_declared(self, place: Place, aws: Any) -> bool:
-        """A version that AWS raised within the one that the template asks for."""
+        """AWS upgraded the version within the range that the template declares."""
         declared = self.template.at(place)
         return (
             self.observed
@@ -164,7 +161,7 @@ class Differ:
 
     @rule
     def is_aws_business(self, place: Place, state: Any) -> bool:
-        """What AWS alone writes, by the schema or by its name, unless the template declares it too."""
+        """AWS manages this property, and the template does not declare it."""
         alone = (
             place.read_only
             or place.pattern in place.rules.service_written
@@ -177,7 +174,7 @@ class Differ:
         return state is ABSENT
 
     def _inside(self, place: Place, state: Any, aws: Any) -> Iterator[Change] | None:
-        """The differences inside two values that are there; None when they simply differ."""
+        """Return the nested differences of two values, or None if they differ as a whole."""
         if self.values.same(place, state, aws):
             return iter(())
         if isinstance(state, Mapping) and isinstance(aws, Mapping):
@@ -193,12 +190,11 @@ class Differ:
 
     @rule
     def _same_content(self, place: Place, state: Any, aws: Any) -> bool:
-        """One JSON document, as text or as an object. A text that the service made of an object itself may
-        hold its numbers as texts.
-        """
+        """Both values contain the same JSON document, as a string or as an object."""
         documents = self.values.documents(place, state, aws)
         if documents is None:
             return False
+        # A service that serializes an object itself may turn its numbers into strings.
         inside, kept = place.content, is_json(state) and is_json(aws)
         return self.same(replace(inside, free=True, literal=inside.literal or kept), *documents)
 
@@ -212,11 +208,11 @@ class Differ:
 
     @rule
     def _siblings_put_in(self, place: Place, aws: Any, rest: Any) -> bool:
-        """Other resources of the stack put in what the list holds besides."""
+        """Other resources of the stack added the extra list elements."""
         return rest is not aws
 
     def _element_of(self, place: Place, state: list[Any]) -> Callable[[Place, Any, Any], bool]:
-        """How elements of a list compare: a captured one with what the template declares of this very one."""
+        """Return a comparator that uses each observed element's own template declaration."""
         numbers = {id(item): number for number, item in enumerate(state)}
         differs: dict[int, Differ] = {}
 
@@ -231,7 +227,7 @@ class Differ:
         return same if self.observed else self.same
 
     def of_element(self, place: Place, number: int, item: Any) -> Differ:
-        """The comparison of one element of a captured list, by its index there."""
+        """Return a differ whose template is the declaration of one observed list element."""
         if not self.observed:
             return self
 
@@ -278,7 +274,7 @@ class Differ:
                     yield from self.member(place.member(key), state, ours, value)
 
     def _succeeded(self, place: Place, state: Mapping[str, Any], aws: Mapping[str, Any]) -> Mapping[str, Any]:
-        """A declared block with the members that the service answers in the place of deprecated ones."""
+        """Replace deprecated template fields with the fields that the service returns instead."""
         old = {
             key: form
             for key in state
@@ -290,34 +286,32 @@ class Differ:
         return new | {key: value for key, value in state.items() if key not in old}
 
     def member(self, place: Place, around: Mapping[str, Any], state: Any, aws: Any) -> Iterator[Change]:
-        """Differences at a member of an object; `around` is that object on the baseline's side."""
+        """Yield the differences in one field. `parent` is the baseline object that contains it."""
         found = tuple(self.walk(place, state, aws))
         if found and not self._is_stored_so(place, around, aws):
             yield from found
 
     @rule
     def _is_stored_so(self, place: Place, around: Mapping[str, Any], aws: Any) -> bool:
-        """Whether the live value is what the service is known to make of the declared one. What was captured
-        it has made already, so no transform is asked there.
-        """
+        """The live value is the service's normalized form of the declared value."""
         if (form := place.rules.stores.get(place.pattern)) is not None:
             return aws is not ABSENT and bool(form(around) == (aws.strip() if type(aws) is str else aws))
         expressions = place.rules.transforms.get(place.pattern)
+        # An observed value has already been transformed.
         if self.observed or (isinstance(aws, bool) and isinstance(around.get(place.name), bool)):
             return False
         if expressions is None:
             return False
-        # Schemas are written both ways. What starts from the resource names the property on its way.
+        # Transforms are relative to the parent or to the root; the latter name the top-level property.
         from_top = [expression for expression in expressions if place.pattern[0] in expression]
         return reproduces(expressions, around, aws) or reproduces(from_top, self.baseline, aws)
 
     def _is_told_absent(self, place: Place, aws: Any) -> bool:
-        """Whether AWS says that there is nothing where something was declared that nobody can tell."""
         return (aws is ABSENT or aws is None) and not place.never_read_back
 
     @rule
     def _absent_is_same(self, place: Place, state: Any) -> bool:
-        """A value that is as good as none."""
+        """The recorded value is equivalent to an unset property."""
         if self.is_nothing(place, state) or (isinstance(state, SecretText) and place.never_read_back):
             return True
         if not self.observed and self._cannot_be_gone(place, state):
@@ -328,9 +322,7 @@ class Differ:
 
     @rule
     def _cannot_be_gone(self, place: Place, state: Any) -> bool:
-        """What AWS leaves out of a read-back although it is there: inputs, fixed values, what is out of date,
-        switches that are off.
-        """
+        """AWS may omit write-only, create-only and deprecated properties, and flags that are false."""
         if place.never_read_back or place.create_only or place.deprecated:
             return True
         if isinstance(state, Mapping | list) or place.free:
@@ -340,15 +332,13 @@ class Differ:
 
     @rule
     def _cannot_be_removed(self, place: Place, state: Any) -> bool:
-        """A single value without which the object around, which is there, cannot be: no read returns it."""
+        """A required field cannot have been removed, so AWS omitted it from the response."""
         alone = not isinstance(state, Mapping | list)
         return alone and not self.observed and not place.free and place.shape.required
 
     @rule
     def _only_defaults(self, place: Place, state: Mapping[str, Any]) -> bool:
-        """A block that is switched off, or of nothing but documented defaults and unreadable inputs, is as
-        good as no block.
-        """
+        """The object is disabled, or contains only defaults and write-only values."""
         if is_off(state) and not place.shape.required:
             return True
         for key, value in state.items():
@@ -362,7 +352,7 @@ class Differ:
 
     @rule
     def _addition_is_same(self, place: Place, aws: Any) -> bool:
-        """What AWS holds where nobody declares anything, what a sibling put there, or what is declared."""
+        """The added value is a default, is declared, or was set by another resource of the stack."""
         if self.is_nothing(place, aws) or (self.observed and does_nothing(place, aws)):
             return True
         if not is_empty(aws) and self._unexplained(place, [], aws) in ([], {}):
@@ -371,15 +361,16 @@ class Differ:
         return declared is not ABSENT and self.covers(place, known(declared), aws)
 
     def is_nothing(self, place: Place, value: Any) -> bool:
-        """A value that is as good as none: empty, what AWS holds by default, or only tags of its own."""
+        """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
         if value is None or (is_empty(value) and not place.closed) or place.holds_by_default(value):
             return True
         return (value == "" and not place.free) or self.values.no_tags(place, value)
 
 
 def _chooses_otherwise(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
-    """Whether the one block that each side holds says by its very name what is chosen, as `Allow: {}` and
-    `Block: {}` do. An empty block is as good as none everywhere else.
+    """Return whether two single-key objects select different variants, such as `Allow: {}` and `Block: {}`.
+
+    Everywhere else, an empty object is equivalent to a missing one.
     """
     both = (*state.values(), *aws.values())
     alone = len(state) == len(aws) == 1 and all(isinstance(value, Mapping) for value in both)
@@ -387,7 +378,7 @@ def _chooses_otherwise(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool
 
 
 def _are_both_off(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
-    """Whether neither side's block does anything: AWS answers more or less of what else stands in it."""
+    """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
     alone = not any(isinstance(value, Mapping | list) for value in state.values())
     return alone and has_switch_off(state) and has_switch_off(aws)
 

@@ -1,4 +1,4 @@
-"""KMS keys by alias, id or ARN."""
+"""Match KMS key aliases with key ids and ARNs."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ KEY_ID = regex(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
 
 
 def same_key(state: str, aws: str, context: Context) -> bool:
-    """Whether one text names the key and the other an alias of it.
+    """Return whether one value is a KMS key and the other may be its alias.
 
-    An alias that a resource of the stack declares must point at that very key. Which key any other alias
-    points at cannot be told from here: it stands for a key of the same account and region.
+    An alias declared in the stack must target that key. Other aliases cannot be resolved without an API call,
+    so they match any key in the same account and region.
     """
     for alias_text, key_text in ((state, aws), (aws, state)):
         alias = ALIAS.fullmatch(alias_text)

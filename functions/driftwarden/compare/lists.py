@@ -1,4 +1,4 @@
-"""When two lists mean the same: in order, as sets, by key, or with more in them than was declared."""
+"""Compare lists as sequences, sets, keyed collections or subsets."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ ID_LISTS = frozenset({"AWS::EC2::SecurityGroup.Ids", "AWS::EC2::Subnet.Ids", "AW
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListRules:
-    """Compares two lists at one place. `same` compares two elements."""
+    """Compares two lists of one property, using `is_equivalent` for their elements."""
 
     place: Place
     observed: bool
@@ -30,7 +30,7 @@ class ListRules:
 
     @rule
     def same_lists(self, state: list[Any], aws: list[Any], declared: Any) -> bool:
-        """Both lists hold the same elements. `declared`: what the template holds at this place."""
+        """Both lists contain the same elements. `declared` is the template's value for this property."""
         left = [item for item in state if item is not None]
         right = [item for item in aws if item is not None]
         rule = self.place.rule
@@ -68,9 +68,10 @@ class ListRules:
         return not (self.place.free or names.ORDERED.search(name)) and self._is_mere_collection(left, right)
 
     def _is_mere_collection(self, left: list[Any], right: list[Any]) -> bool:
-        """Whether elements that no schema gives an order are told apart by a name, an id or a type, are
-        single values, or hold one block each. Of such AWS promises no order: neither the template's, nor
-        the same in two answers.
+        """Return whether a list without a schema-defined order should be treated as a set.
+
+        AWS guarantees no order for scalars, single-object wrappers, or objects with a unique name, id or
+        type.
         """
         element = self.place.shape.element
         blocks = element.properties and all(element.member(name).properties for name in element.properties)
@@ -113,7 +114,6 @@ class ListRules:
 
 
 def _is_ec2_id(item: Any) -> bool:
-    """Lists of EC2 ids (subnets, security groups, volumes) have no order."""
     return item is UNKNOWN or (isinstance(item, str) and EC2_ID.fullmatch(item) is not None)
 
 
@@ -122,7 +122,7 @@ def _are_permissions(items: list[Any]) -> bool:
 
 
 def _is_idle(item: Any) -> bool:
-    """An element that is switched off, which the service has learned to offer."""
+    """Match a disabled element. Services append these when they launch new features."""
     return isinstance(item, Mapping) and is_off(item)
 
 
@@ -131,7 +131,7 @@ def _lower(item: Any) -> Any:
 
 
 def _are_pairs(items: list[Any]) -> bool:
-    """Whether every element is a name and its value and nothing else."""
+    """Return whether every element is just a name-value pair."""
     return any(
         all(isinstance(item, Mapping) and pair[0] in item and item.keys() <= set(pair) for item in items)
         for pair in names.PAIRS
@@ -139,7 +139,7 @@ def _are_pairs(items: list[Any]) -> bool:
 
 
 def _are_ranked(left: list[Any], right: list[Any]) -> bool:
-    """Whether the elements of both sides carry ranks of their own, no two the same. `Order: DESC` is none."""
+    """Return whether every element has a unique numeric rank, such as `Priority`."""
     return any(
         all(_is_number(item.get(rank)) for item in [*left, *right] if isinstance(item, Mapping))
         and _by_key(left, (rank,)) is not None
@@ -153,7 +153,7 @@ def _is_number(rank: Any) -> bool:
 
 
 def _by_key(items: list[Any], members: tuple[str, ...]) -> dict[tuple[Any, ...], Any] | None:
-    """Elements by identity; None when an element has none or two share one."""
+    """Index elements by their key fields. Return None if a key is missing or duplicated."""
     found: dict[tuple[Any, ...], Any] = {}
     for item in items:
         if not isinstance(item, Mapping):

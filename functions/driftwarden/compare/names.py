@@ -1,6 +1,4 @@
-"""Members that mean the same wherever AWS uses the name, for the many places where a schema is silent or
-wrong.
-"""
+"""Comparison rules based on property names, for cases where the registry schema is incomplete or wrong."""
 
 from __future__ import annotations
 
@@ -21,9 +19,7 @@ SEQUENCES = frozenset({
     "Stages", "StatefulRules", "Steps", "TerminationPolicies", "TransformationConfigurations",
     "TransformerConfig", "Upstreams",
 })  # fmt: skip
-"""Lists that are carried out, searched or overlaid in their order; some schemas call them unordered all the
-same.
-"""
+"""Lists whose order is significant, even if a schema marks them as unordered."""
 
 ORDERED = regex(
     r"(Order|Priorit(y|ies)|Hierarch(y|ies)|Gradient|Colors|Coordinates|Columns?|Column(Names|Types)|Fields?"
@@ -33,53 +29,53 @@ ORDERED = regex(
     r"|PathParameterValues|Overrides|Hooks|Messages|Prompts?|Sections?|Items|Sheets|Visuals|Widgets|Children"
     r"|EvaluateOnExit|Containers|GroupBy|PrimaryKeys|UniqueKeys|PartitionKey|Branches|Scenarios?|Examples|Levels|Values)$"
 )
-"""Endings of lists that may well be carried out, searched, overlaid or shown in their order: where no schema
-says that they have none, it is kept.
-"""
+"""Name suffixes of lists that are compared in order unless the schema marks them as unordered."""
 
 IDENTITIES = ("Id", "Name", "Key", "Type")
-"""Members by which elements are told apart where all of them carry a different one."""
+"""Fields that identify list elements, provided that their values are unique."""
 
 SETS = frozenset(
     {
-        "AlarmActions",  # what is told, all of them at once
+        "AlarmActions",  # all actions are invoked
         "AllowedInstanceTypes",  # a filter
-        "AvailabilityZones",  # where something may run
+        "AvailabilityZones",  # placement options
         "BlockDeviceMappings",  # each names its device
         "CapacityProviderStrategy",  # weights, and each names its provider
         "CountryCodes",  # at any depth of a WAF rule
         "Dimensions",  # each names itself
-        "Domains",  # each holds for itself
+        "Domains",  # independent entries
         "EventCategories",  # a filter
         "ExcludedInstanceTypes",  # a filter
         "ExcludedRules",  # at any depth of a WAF rule
         "Groups",  # memberships
-        "Headers",  # names, or conditions that all have to hold
-        "Principals",  # who is allowed something
+        "Headers",  # header names, or conditions that must all match
+        "Principals",  # grantees
         "ResourceTypes",  # a filter
         "Resources",  # a scope
         "RuleActionOverrides",  # at any depth of a WAF rule
-        "SubnetIds",  # where something may run
+        "SubnetIds",  # placement options
         "TagSpecifications",  # one for each kind of resource
         "Types",  # a choice
     }
 )
-"""Lists that are sets wherever a schema is silent: in four types at the least, or at any depth of one.
-A set of fewer types stands beside them.
+"""Lists that are unordered unless declared otherwise.
+
+Add a name here if it occurs in at least four resource types, or at arbitrary depth in one. Declare other
+lists with their resource type.
 """
 
 ARNS = regex(r"[a-z](Arns|ARNs|ArnList)$")
-"""Lists of whatever resources are meant, all of them at once."""
+"""Names of ARN lists, which are unordered."""
 
 HEADERS = frozenset({
     "AccessControlAllowHeaders", "AllowHeaders", "AllowedHeaders", "AllowedRequestHeaders",
     "AllowedResponseHeaders", "ExcludedHeaders", "ExposeHeaders", "ExposedHeaders", "Headers",
     "IncludedHeaders",
 })  # fmt: skip
-"""Lists of HTTP header names: no order and no case (RFC 9110, section 5.1)."""
+"""Lists of HTTP header names, which are unordered and case-insensitive (RFC 9110, section 5.1)."""
 
 HEADER_NAMES = frozenset({("SingleHeader", "Name"), ("SingleQueryArgument", "Name")})
-"""Objects that name one header or argument, which AWS WAF compares, and keeps, in small letters."""
+"""Paths of header and query argument names that AWS WAF stores in lowercase."""
 
 LOWER_CASING_SERVICES = (
     *(["RDS"], ["DocDB"], ["Neptune"], ["Redshift"], ["ElastiCache"], ["MemoryDB"], ["DAX"], ["DMS"]),
@@ -87,34 +83,34 @@ LOWER_CASING_SERVICES = (
 DATABASE_NAME = regex(
     r"(Identifiers?|(Group|Cluster|Cache|Snapshot|ACL)Name|GroupId|ClusterId|UserId|SourceIds|StaticMembers)$"
 )
-"""Identifiers that the database services keep in small letters, and compare without case."""
+"""Identifiers that the database services store in lowercase."""
 
 CHOICE = regex(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
-"""What picks something out: the `Values` in it are alternatives."""
+"""Names of filter objects, whose `Values` are unordered alternatives."""
 
 PERMISSION = regex(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
-"""`quicksight:DescribeDashboard`: a list of nothing else grants, or forbids, all of them at once."""
+"""An IAM action, such as `quicksight:DescribeDashboard`. Lists of actions are unordered."""
 
 WORD = regex(r"[A-Z][A-Z0-9_]*")
-"""A word for a choice that a service offers: where nobody chooses, it names what it takes."""
+"""An uppercase enum value. Services fill in default lists of these."""
 
 PLACED = regex(
     r"((Subnets?|AvailabilityZones?|SecurityGroups?|Networks?|Volumes?|Addresses|Regions|Accounts)(Ids|Mappings)?"
     r"|GroupSet|NetworkInterfaces|(IpAddress|Storage)Types|BlockDeviceMappings|Attributes|Versions)$"
 )
-"""Lists that a service fills in where nobody says where, or on what, something shall run."""
+"""Placement and platform lists that services fill in when the template omits them."""
 
 OWN_KEY = regex(r"(^|:)alias/aws/")
-"""The key that a service takes where nobody names one."""
+"""Alias of an AWS managed KMS key, which services use by default."""
 
 SWITCHED_ON = regex(
     r"^((Enable|Disable)[A-Z]|Privileged|PubliclyAccessible|Use[A-Z]\w+Credentials)"
     r"|(Protection(Enabled)?|[a-z]Disabled)$"
 )
-"""Switches that are off until somebody turns them."""
+"""Names of flags that default to false."""
 
 SWITCHED = frozenset({"enabled", "disabled", "enable", "disable", "active", "inactive", "on", "off"})
-"""Words for the two positions of a switch: a service that takes them in any case answers its own."""
+"""On/off values that services accept in any case and return in their own."""
 
 MEANINGS: tuple[tuple[re.Pattern[str], Kind], ...] = (
     (regex(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"), Kind.RESOURCE),
@@ -131,9 +127,7 @@ MEANINGS: tuple[tuple[re.Pattern[str], Kind], ...] = (
     (regex(r"Schedule\.?Expression$"), Kind.SCHEDULE),
     (regex(r"\.Principal$"), Kind.PRINCIPAL),
 )  # fmt: skip
-"""What a text stands for by its member's name and the one around it (`Schedule.Expression`), where schema
-and facts are silent: identities that AWS takes in more than one form wherever it uses the name.
-"""
+"""Comparison kinds by dotted path suffix, used when neither the declaration nor the schema gives one."""
 
 FORMATS: Mapping[str, Kind] = {
     "date-time": Kind.INSTANT,
@@ -141,45 +135,46 @@ FORMATS: Mapping[str, Kind] = {
     "ipv4-network": Kind.NETWORK,
     "ipv6-network": Kind.NETWORK,
 }
-"""What a text stands for by its format in the schema."""
+"""Comparison kinds by the schema's `format`."""
 
 RANKS = ("Priority", "Order", "RunOrder", "rulePriority")
-"""Members by which elements carry their own rank, so that the list need not."""
+"""Fields that rank list elements explicitly, making the list's order irrelevant."""
 
 WINDOW = regex(r"(Maintenance|Backup|Snapshot)Window$")
-"""`Mon:03:00-Mon:04:00`, which the database services store in small letters."""
+"""Time windows such as `Mon:03:00-Mon:04:00`, which the database services store in lowercase."""
 
 CREDENTIAL = regex(
     r"(Password|AuthToken|OAuthToken|AccessToken|SecretToken|HECToken|AccessKey|ClientSecret|PrivateKey|SharedSecret)$",
     re.IGNORECASE,
 )
-"""Members that no read returns, whether the schema calls them write-only or not."""
+"""Credential fields that AWS never returns, even if the schema does not mark them as write-only."""
 
 DOCUMENT = regex(
     r"(?<!Redrive)(?<!RedriveAllow)(?<!Delivery)(?<!Archive)(?<!Replay)(Policy|PolicyDocument"
     r"|PolicyText|Policies"
     r"|Pattern|Definition|DefinitionString|Body|Schema|J(son|SON))$"
 )
-"""Members whose JSON belongs to the user alone: AWS adds nothing to it and reads a 5 and a "5" apart."""
+"""User-authored JSON documents. AWS adds no keys to them and distinguishes 5 from "5"."""
 
 MATCHER = regex(r"(Pattern|FilterPolicy)$")
-"""Documents that events or messages are held against: every list in them is a choice, in any order (Amazon
-EventBridge, "Event patterns"; Amazon SNS, "Subscription filter policies").
+"""Event and message filters, whose lists are unordered alternatives.
+
+See Amazon EventBridge, "Event patterns", and Amazon SNS, "Subscription filter policies".
 """
 
 COMPARISONS = frozenset({"numeric"})
-"""Members of such documents whose list is a comparison, read from left to right: `[">", 0, "<=", 5]`."""
+"""Event pattern operators whose list is ordered, such as `[">", 0, "<=", 5]`."""
 
 SWITCH = regex(r"^(Enabled?|IsEnabled|enabled?)$")
 IP_VERSION = regex(r"([Ii][Pp]AddressType|NetworkType|IpDiscovery|IpFamily)$")
-"""Members that say whether a service speaks IPv6 as well: none does unless it is asked to."""
+"""Fields that select the IP version. They default to IPv4."""
 
 STATUS, OFF = frozenset({"Status", "State"}), frozenset({"disabled", "off"})
-"""Members by which a block is switched off as a whole, whatever else it names."""
+"""Status fields, and the values that disable the object containing them."""
 
 STANDING = regex(r"(.*?)(?:Desired)?(?:State|Status)")
 STOPPED = OFF | {"inactive", "paused", "stopped", "suspended"}
-"""How an enumeration says that somebody has stopped a whole resource: none starts so."""
+"""Status values of a stopped resource. None of them is a default."""
 
 TWINS = {
     "Eq": "Equals",
@@ -190,10 +185,10 @@ TWINS = {
     "Lte": "LessThanOrEqual",
 }
 TWINS |= {new: old for old, new in TWINS.items()}
-"""Deprecated members of a criterion, and the members that a service answers for them."""
+"""Maps deprecated criterion fields to their replacements, and the reverse."""
 
 CHOICES = frozenset({"LATEST", "INTELLIGENT-TIERING"})
-"""Words by which a service is asked to choose: it answers what it chose."""
+"""Values that the service replaces with a concrete choice."""
 
 OPAQUE = regex(
     r"(Values?|Variables|Commands?|Args|Arguments|EntryPoint|Input|Templates?|Content|Description|Comment"
@@ -201,7 +196,7 @@ OPAQUE = regex(
     r"|Format|Query"
     r"|QueryString)$"
 )
-"""Texts that belong to the user byte for byte, JSON or not, whatever they look like."""
+"""User-authored strings that are compared byte for byte, even if they contain JSON."""
 
 PAIRS = (
     ("Name", "Value"),
@@ -210,4 +205,4 @@ PAIRS = (
     ("ParameterName", "ParameterValue"),
     ("ParameterKey", "ParameterValue"),
 )
-"""Maps written as lists: a name and its value, nothing else, no order."""
+"""Field names of name-value pairs. A list of such pairs represents a map and is unordered."""

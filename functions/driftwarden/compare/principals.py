@@ -1,4 +1,4 @@
-"""Principals that AWS writes as ids, by what the stack's own resources say about them."""
+"""Map principal ids in policies to the ARNs of the stack's resources."""
 
 from __future__ import annotations
 
@@ -13,11 +13,10 @@ OAI_ARN = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity "
 
 
 def principal_aliases(context: Context) -> dict[str, str]:
-    """Unique ids of recorded roles and users, and canonical ids of origin access identities, with their
-    ARNs.
+    """Return ARNs by unique id (roles, users) or canonical user id (origin access identities).
 
-    IAM shows a principal by its unique id for a moment after creation, and for good once it was deleted:
-    only the id of the recorded principal is equal to its ARN (IAM User Guide, "Unique identifiers").
+    IAM shows a principal's unique id briefly after creation and permanently after deletion. Only the recorded
+    principal's id is equivalent to its ARN (IAM User Guide, "Unique identifiers").
     """
     return {alias: arn for record in context.of_type(*UNIQUE_ID, OAI) for alias, arn in _aliases(record)}
 

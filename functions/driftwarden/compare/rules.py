@@ -1,4 +1,4 @@
-"""Everything known about how one resource type compares: registry schema and declared facts, by place."""
+"""Comparison rules per resource type and property, from the registry schema and the type's declaration."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ ANY: Final = "*"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TypeRules:
-    """The rules of one type, with paths as tuples."""
+    """The comparison rules of one resource type, indexed by schema path. See `Prop` for their meaning."""
 
     name: str
     root: Shape
@@ -53,18 +53,19 @@ def _where(facts: Mapping[SchemaPath, Prop], holds: Callable[[Prop], object]) ->
 
 
 def _answers(known: ResourceType, facts: Mapping[SchemaPath, Prop], path: SchemaPath) -> bool:
-    """Whether a service answers what the schema calls an input: it is read, or its declaration says how
-    something inside of it comes back.
-    """
+    """Return whether the service API returns all or part of a property that the schema marks write-only."""
     inside = (prop for place, prop in facts.items() if place[: len(path)] == path)
     return path in {(name,) for name in known.sourced} or any(not prop.unread for prop in inside)
 
 
 @cache
 def rules_of(type_name: str, *, by_service: bool = False) -> TypeRules:
-    """The rules of a type; empty ones for a type that nobody has described.
+    """Return the comparison rules of a resource type. They are empty for an unknown type.
 
-    by_service  the service itself was asked, which answers some of what Cloud Control cannot read
+    Args:
+        type_name: CloudFormation type name, such as `AWS::S3::Bucket`.
+        by_service: Whether the resource is read through its service API, which returns some properties that
+            Cloud Control does not.
     """
     schema = schema_of(type_name) or TypeSchema(name=type_name, root=Shape())
     known = declared(type_name)
@@ -79,7 +80,7 @@ def rules_of(type_name: str, *, by_service: bool = False) -> TypeRules:
         root=schema.root,
         kinds={path: prop.kind for path, prop in facts.items() if prop.kind},
         defaults={path: prop.default for path, prop in facts.items() if prop.default is not ABSENT},
-        # The schema calls such a document an input, and the service answers it with its names filled.
+        # Documents with substitutions are write-only in the schema, but the service returns them.
         never_read_back=unread - {(name,) for name in filled},
         held={path: prop.unread for path, prop in facts.items() if prop.held},
         read_only=frozenset(schema.read_only),
@@ -103,15 +104,17 @@ def rules_of(type_name: str, *, by_service: bool = False) -> TypeRules:
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """A position inside a resource: its real path, its path in the schema, and what the schema says there.
+    """A property path within a resource, with the schema and comparison rules that apply to it.
 
-    `free` is true inside maps and documents whose content belongs to the user: a text there is only equal
-    to itself. `literal` is true in documents that AWS keeps as they were written: a number there is not its
-    text either. `closed` is true in those to which AWS adds nothing, and `matcher` in those that something is
-    held against: their lists have no order.
+    Derived properties and schema-defined children are cached and shared by all resources of a type.
 
-    A place is kept with what was asked about it, and so are the places that the schema knows inside of it:
-    resources of one type differ at the same ones.
+    Attributes:
+        path: The path at which changes are reported.
+        pattern: The schema path, with `*` for list elements and free-form map keys.
+        free: True within free-form maps and documents, where strings are compared exactly.
+        literal: True within documents that AWS stores verbatim, where 5 differs from "5".
+        closed: True within documents to which AWS adds no keys.
+        matcher: True within event patterns and filter policies, whose lists are unordered.
     """
 
     rules: TypeRules
@@ -125,7 +128,7 @@ class Place:
     _known: dict[str, Place] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def member(self, name: str) -> Place:
-        """The place of a map's value or an object's property."""
+        """Return the context of an object field or map entry."""
         found = self._known.get(name)
         if found is None:
             found = self._member(name)
@@ -148,13 +151,13 @@ class Place:
 
     @property
     def content(self) -> Place:
-        """The inside of the document that stands here."""
+        """The context for the content of this JSON document."""
         closed = self.closed or self.is_filled or names.DOCUMENT.search(self.name) is not None
         matcher = self.matcher or names.MATCHER.search(self.name) is not None
         return replace(self, literal=self.literal or closed, closed=closed, matcher=matcher)
 
     def spelled(self, name: str) -> str:
-        """Another spelling of a member name that the schema knows: in other case, or a deprecated twin."""
+        """Return the schema's alias or case variant of a field name, or the name itself if it has none."""
         known = self.shape.properties
         if name in known:
             twin = names.TWINS.get(name, name)
@@ -163,48 +166,48 @@ class Place:
 
     @cached_property
     def element(self) -> Place:
-        """The place of any element of this list; its path stays the list's, where changes are reported."""
+        """The context of this list's elements. It keeps the list's `path`, where changes are reported."""
         return replace(self, pattern=(*self.pattern, ANY), shape=self.shape.element)
 
     @property
     def is_filled(self) -> bool:
-        """A document whose names a property beside it gives values to: only the user writes into it."""
+        """Whether this is a document whose `${name}` variables are defined by another property."""
         return len(self.path) == 1 and self.path[0] in self.rules.substitutions
 
     @cached_property
     def document(self) -> bool:
-        """A JSON document."""
+        """Whether the property contains a JSON document."""
         return self.rule is Kind.JSON or self.shape.format == "json" or self.object_or_text
 
     @cached_property
     def object_or_text(self) -> bool:
-        """The schema takes it as an object or as its text: the service keeps what it says, not the text."""
+        """Whether the schema accepts an object or a JSON string, so that formatting is not preserved."""
         kinds = set(self.shape.kinds)
         return {"object", "string"} <= kinds <= {"object", "string", "array"} and not self.shape.properties
 
     @cached_property
     def name(self) -> str:
-        """The innermost property name on the way here."""
+        """The last property name in the schema path."""
         return next((str(step) for step in reversed(self.pattern) if step != ANY), "")
 
     @property
     def list_name(self) -> str:
-        """The name that a list goes by; CloudFront writes `AllowedMethods.Items`."""
+        """The list's name, skipping CloudFront's `Items` wrapper (`AllowedMethods.Items`)."""
         return self.pattern[-2] if self.name == "Items" and len(self.pattern) > 1 else self.name
 
     @cached_property
     def lists_headers(self) -> bool:
-        """A list of HTTP header names, not of objects that hold one."""
+        """Whether this is a list of HTTP header names."""
         return not self.free and self.list_name in names.HEADERS and "object" not in self.shape.element.kinds
 
     @cached_property
     def lists_alternatives(self) -> bool:
-        """The values of something that picks things out: any of them will do."""
+        """Whether this is the `Values` list of a filter."""
         return self.name == "Values" and any(names.CHOICE.search(step) for step in self.pattern[:-1])
 
     @property
     def lists_values_of_key(self) -> bool:
-        """The same in a block from what is looked at to its values, as `CostFilters` is one."""
+        """Whether this is a value in a filter or tag map, such as `CostFilters`."""
         ordered = not self.free and names.ORDERED.search(self.name) is not None
         around = map(str, () if self.literal or ordered else self.path[-2:-1])
         return any(names.CHOICE.search(name) or is_tag_property(name) for name in around)
@@ -215,15 +218,12 @@ class Place:
 
     @cached_property
     def opaque(self) -> bool:
-        """A text that AWS keeps byte for byte for the user: it is only equal to itself."""
+        """Whether AWS stores this string verbatim, so that it must match exactly."""
         return self.rule is Kind.TEXT or (self.rule is None and names.OPAQUE.search(self.name) is not None)
 
     @cached_property
     def meaning(self) -> Kind | None:
-        """What a text here stands for: by a declared fact, by the schema, or by the member's name.
-
-        None for texts that mean nothing but themselves; no other spelling is the same there.
-        """
+        """The kind of string, from the declaration, the schema or the name. None for a plain string."""
         if isinstance(self.rule, Kind):
             return self.rule
         if self.free or self.opaque:
@@ -233,61 +233,59 @@ class Place:
 
     @property
     def is_list(self) -> bool:
-        """Not an element of a list of lists, whose own order the list's rule does not speak of."""
+        """False for list elements, so that a nested list does not inherit the outer list's ordering rule."""
         return self.pattern[-1:] != (ANY,)
 
     @cached_property
     def create_only(self) -> bool:
-        """Itself or something around it cannot be changed once the resource exists."""
+        """Whether this property or an ancestor is create-only."""
         return self._is_within(self.rules.create_only)
 
     @cached_property
     def deprecated(self) -> bool:
-        """The service still takes it, and may answer something newer in its place, or nothing."""
+        """Whether this property or an ancestor is deprecated. AWS may omit it or return a replacement."""
         return self._is_within(self.rules.deprecated)
 
     def _is_within(self, places: frozenset[SchemaPath]) -> bool:
-        """Whether itself or something around it is one of them."""
+        """Return whether `paths` contains this property or an ancestor."""
         return any(self.pattern[:length] in places for length in range(1, len(self.pattern) + 1))
 
     @property
     def versioned(self) -> bool:
-        """Only the leading parts of a version may be declared here."""
+        """Whether this is a version of which the template may declare only a prefix."""
         return self.rule is Kind.VERSION or self.name.endswith("EngineVersion")
 
     @cached_property
     def caseless(self) -> bool:
-        """No edit can lie in the case of a text here: an enumeration, a header's name, or a name or window
-        that the service itself keeps in small letters.
-        """
+        """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
         return not self.free and (
             self.shape.caseless or self.pattern[-2:] in names.HEADER_NAMES or self._lower_cased
         )
 
     @property
     def _lower_cased(self) -> bool:
-        """A name or window that a database service keeps in small letters, on the resource itself or where
-        another refers to it.
-        """
+        """Whether this is an identifier or time window that a database service stores in lowercase."""
         return self.rules.lower_cases and (
             names.DATABASE_NAME.search(self.name) is not None or names.WINDOW.search(self.name) is not None
         )
 
     @cached_property
     def read_only(self) -> bool:
-        """Itself or something around it is written by AWS alone."""
+        """Whether this property or an ancestor is read-only."""
         return self._is_within(self.rules.read_only)
 
     @cached_property
     def never_read_back(self) -> bool:
-        """Itself or something around it is an input that no read returns."""
-        # A switch is no credential: `ManageMasterUserPassword`.
+        """Whether this is a credential, or is within a property that AWS never returns."""
+        # Booleans such as `ManageMasterUserPassword` are not credentials.
         credential = names.CREDENTIAL.search(self.name) and self.shape.kinds != ("boolean",)
         return bool(credential) or self._is_within(self.rules.never_read_back)
 
     def default_in(self, around: Mapping[str, Any]) -> Any:
-        """What AWS holds here, in that object, when nobody declares anything: by a declared fact, or by what
-        the schema's description says; ABSENT when neither does.
+        """Return the default from the type's declaration or the schema description, or ABSENT.
+
+        Args:
+            parent: The object that contains the property. Some defaults depend on its other fields.
         """
         if self.pattern in self.rules.defaults:
             declared = self.rules.defaults[self.pattern]
@@ -296,7 +294,7 @@ class Place:
         return ABSENT if documented is None else documented
 
     def holds_by_default(self, value: Any) -> bool:
-        """Whether AWS holds this value here when nobody declares one."""
+        """Return whether the value equals the declared default or the schema's default."""
         if self.pattern in self.rules.defaults and self.rules.defaults[self.pattern] == value:
             return True
         return not self.free and self.shape.has_default() and bool(self.shape.default == value)
@@ -309,6 +307,6 @@ def _meaning_of(dotted: str) -> Kind | None:
 
 @cache
 def root(type_name: str, *, by_service: bool = False) -> Place:
-    """The place of a whole resource."""
+    """Return the context of a resource's top-level object. See `get_type_rules` for the arguments."""
     rules = rules_of(type_name, by_service=by_service)
     return Place(rules=rules, shape=rules.root)

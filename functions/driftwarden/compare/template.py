@@ -1,4 +1,4 @@
-"""What the template declares, walked along with a captured baseline."""
+"""Look up template values while comparing against an observed baseline."""
 
 from __future__ import annotations
 
@@ -13,26 +13,26 @@ from driftwarden.schema import SchemaPath
 
 @dataclass(frozen=True, slots=True)
 class Template:
-    """What is declared at a place and below it: for a whole resource, or for one element of a list.
+    """The template's declaration of a resource or of one list element.
 
-    `depth`: how many steps lead from the resource to the list.
+    `depth` is the length of the list's path, or 0 for a whole resource.
     """
 
     declared: Any
     depth: int = 0
 
     def at(self, place: Place) -> Any:
-        """What is declared at a place; ABSENT where nothing is, or where no element of a list is meant."""
+        """Return the declared value of a property, or ABSENT. Does not descend into lists."""
         value = self.declared
         for step in place.path[self.depth :]:
             value = value.get(step, ABSENT) if isinstance(value, Mapping) else ABSENT
         return value
 
     def of_element(self, place: Place, index: int, captured: Any, covers: Callable[[Any], bool]) -> Template:
-        """The declared element that a captured one is the read-back of, as far as it was captured.
+        """Return a view of the declared list element that corresponds to an observed one.
 
-        `covers` tells whether the captured element is what a declared one asks for. Of several that it may be
-        it is the one at the same index; where that cannot be told either, nothing counts as declared.
+        `matches` tests each declared element. If several match, the one at the same index is used. If the
+        match is still ambiguous, the view is empty.
         """
         declared = self.at(place)
         fitting = [
@@ -45,7 +45,6 @@ class Template:
 
 
 def _named_in(captured: Any, declared: Any) -> Any:
-    """A declared value less the members that the captured one does not name."""
     if isinstance(captured, Mapping) and isinstance(declared, Mapping):
         return {key: _named_in(captured[key], value) for key, value in declared.items() if key in captured}
     if isinstance(captured, list) and isinstance(declared, list) and len(captured) == len(declared):
@@ -54,12 +53,11 @@ def _named_in(captured: Any, declared: Any) -> Any:
 
 
 def stands(declared: Any, pattern: SchemaPath) -> bool:
-    """Whether a template declares anything at a place, in any element of the lists on the way."""
+    """Return whether the template declares any value at a schema path."""
     return next(_standing(declared, pattern), ABSENT) is not ABSENT
 
 
 def _standing(value: Any, pattern: SchemaPath) -> Iterator[Any]:
-    """What stands at a place, in any element of the lists on the way."""
     if not pattern:
         yield value
     elif pattern[0] == ANY and isinstance(value, list):
@@ -73,7 +71,7 @@ def _standing(value: Any, pattern: SchemaPath) -> Iterator[Any]:
 
 
 def known(declared: Any) -> Any:
-    """A template's value with UNKNOWN where a dynamic reference or a mask stands, which tells nothing."""
+    """Return a copy of a template value with dynamic references and masks replaced by UNKNOWN."""
     if isinstance(declared, Mapping):
         return {key: known(value) for key, value in declared.items()}
     if isinstance(declared, list):

@@ -1,4 +1,4 @@
-"""Declared values that no read answers, so that nobody can say whether they are as declared; pure."""
+"""Find declared properties that cannot be compared because AWS does not return them."""
 
 from __future__ import annotations
 
@@ -8,14 +8,21 @@ from typing import Any, Final
 from driftwarden.compare.rules import root
 from driftwarden.model import UNKNOWN, Path, Properties, Record, Unanswered
 
-NOWHERE: Final = "neither the capture after the deploy nor AWS's answer has it"
+NOWHERE: Final = "missing from both the observed baseline and the AWS response"
 
 
 def unanswered(record: Record, live: Properties) -> tuple[Unanswered, ...]:
-    """What the template of a resource declares and its read-back cannot answer, in order of path.
+    """Return the declared properties that are missing from the AWS response.
 
-    Inputs of an action (passwords, what a database was restored from) are none of it: AWS keeps no setting of
-    that name. Nor is what AWS leaves out of an answer because it is off, or as documented.
+    Excludes write-only inputs (passwords, restore sources), create-only properties, and values that AWS omits
+    because they are false or the default.
+
+    Args:
+        record: The resource's entry in the state file.
+        live: Properties read from AWS, in CloudFormation format.
+
+    Returns:
+        The path and reason for each property, sorted by path.
     """
     place = root(record.resource_type, by_service=record.provisioned_by != "cc-api")
     held = {
@@ -38,7 +45,7 @@ def unanswered(record: Record, live: Properties) -> tuple[Unanswered, ...]:
 
 
 def is_hollow(value: Any) -> bool:
-    """Nothing, or containers of nothing."""
+    """Return whether a value is None, empty or UNKNOWN, or contains only such values."""
     if isinstance(value, Mapping):
         return all(map(is_hollow, value.values()))
     if isinstance(value, list):
@@ -51,7 +58,7 @@ def _says_nothing(value: Any) -> bool:
 
 
 def _places(value: Any, pattern: tuple[str, ...], path: Path) -> Iterator[Path]:
-    """Where a declared value stands at a pattern; `*` is any key or position."""
+    """Yield the paths that match a pattern and have a value. `*` matches any key or index."""
     if not pattern:
         if not _says_nothing(value):
             yield path

@@ -1,4 +1,4 @@
-"""When two values that are both there mean the same although they are written differently."""
+"""Decide whether two differently formatted values are equivalent."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ STORED: Mapping[Kind, Callable[[str], str]] = {
     Kind.PROTOCOL: ip_protocol,
     Kind.GRAPHQL: graphql.schema,
 }
-"""Meanings of which the service keeps one spelling, whatever it is given: no edit can lie in another."""
+"""Normalizations that the service itself applies, so they cannot hide a real edit."""
 
 SPELLED: Mapping[Kind, Callable[[str], str]] = {
     Kind.NETWORK: network,
@@ -55,18 +55,19 @@ SPELLED: Mapping[Kind, Callable[[str], str]] = {
     Kind.BUCKET_PATH: text.bucket_path,
     Kind.RESOURCE: arns.plain,
 }
-"""Meanings that a template may spell otherwise than AWS answers. What was captured is in AWS's spelling
-already, and a person who writes it in another one has edited it.
+"""Normalizations for template baselines only.
+
+An observed baseline is already in AWS's format, so a format change there is a real edit.
 """
 
 
 def is_empty(value: Any) -> bool:
-    """A container without anything in it, or null: as good as nothing to AWS."""
+    """Return whether the value is None, an empty mapping or an empty list."""
     return value is None or (isinstance(value, Mapping | list) and not value)
 
 
 def is_off(block: Mapping[str, Any]) -> bool:
-    """Whether a block is switched off as a whole."""
+    """Return whether an object is disabled by an `Enabled`, `Status` or `State` field."""
     return has_switch_off(block) or any(
         key in names.STATUS and isinstance(value, str) and value.lower() in names.OFF
         for key, value in block.items()
@@ -78,8 +79,9 @@ def has_switch_off(block: Mapping[str, Any]) -> bool:
 
 
 def does_nothing(place: Place, aws: Any) -> bool:
-    """A switch that is off, a block of such, or plain IPv4. Services learn new settings and answer them from
-    then on, so that a capture lacks them; whoever edits a resource adds none of these.
+    """Return whether the value is a false flag, a disabled object or the IPv4 default.
+
+    Services start returning such values when they launch a feature, so older observed baselines lack them.
     """
     if place.free or place.closed:
         return False
@@ -94,8 +96,9 @@ def does_nothing(place: Place, aws: Any) -> bool:
 
 
 def alike(state: Any, aws: Any) -> bool:
-    """Deep equality of canonical documents: unknown values match anything, unordered lists by their
-    elements.
+    """Compare canonical values recursively.
+
+    UNKNOWN matches any present value, and the order of an `UnorderedList` is ignored.
     """
     if state is UNKNOWN or aws is UNKNOWN:
         return ABSENT not in (state, aws)
@@ -113,13 +116,13 @@ def alike(state: Any, aws: Any) -> bool:
 
 @rule
 def _is_masked(place: Place, aws: str) -> bool:
-    """Asterisks under the name of a secret."""
+    """AWS returns asterisks in place of this credential."""
     return text.masked(aws) and names.CREDENTIAL.search(str(place.path[-1])) is not None
 
 
 @rule
 def _is_stored_alike(place: Place, state: str, aws: str) -> bool:
-    """Two spellings of which the service can keep one only."""
+    """The service normalizes both values to the same stored form."""
     meaning = place.meaning
     form = STORED.get(meaning) if meaning is not None else None
     if form is not None and form(state) == form(aws):
@@ -131,7 +134,7 @@ def _is_stored_alike(place: Place, state: str, aws: str) -> bool:
 
 @dataclass(frozen=True, kw_only=True)
 class Values:
-    """Decides on single values and whole documents, for one resource."""
+    """Compares the scalars, tags and documents of one resource."""
 
     subject: Record
     context: Context
@@ -143,25 +146,25 @@ class Values:
 
     @property
     def _itself(self) -> re.Pattern[str] | None:
-        """How the ARNs of a compared API begin, which its own policy may leave out."""
+        """Pattern for a REST API's `execute-api` ARN prefix. None for other resource types."""
         if self.subject.resource_type != "AWS::ApiGateway::RestApi":
             return None
         return re.compile(rf"^arn:aws[\w-]*:execute-api:{self._here}:{re.escape(self.subject.physical_id)}/")
 
     @property
     def _owner(self) -> re.Pattern[str]:
-        """The ARN of the resource itself."""
+        """Pattern for the compared resource's ARN."""
         return re.compile(
             rf"arn:aws[\w-]*:[\w-]+:{self._here}:(.+[:/])?{re.escape(self.subject.physical_id)}"
         )
 
     @property
     def _here(self) -> str:
-        """The part of an ARN that names region and account."""
+        """Regular expression for the `region:account` part of an ARN."""
         return f"{re.escape(self.context.region)}:{self.context.account_id or r'[0-9]+'}"
 
     def same(self, place: Place, state: Any, aws: Any) -> bool:
-        """Whether both sides mean the same without looking inside of maps and lists."""
+        """Return whether two scalars or tag sets are equivalent. Does not recurse into other containers."""
         if isinstance(state, SecretText):
             return self._same_secret(place, "".join(state), aws)
         if self._same_tags(place, state, aws):
@@ -173,7 +176,7 @@ class Values:
 
     @rule
     def _same_secret(self, place: Place, state: str, aws: Any) -> bool:
-        """Of a secret only what the service must store alike is the same, and no other spelling."""
+        """The live value is the stored or masked form of the resolved secret."""
         documents = self.documents(place, state, aws)
         if documents is not None and alike(*documents):
             return True
@@ -184,19 +187,19 @@ class Values:
         return state == right or stored or (not self.observed and _is_masked(place, right))
 
     def is_tags(self, place: Place) -> bool:
-        """Whether a set of tags stands here, and not one of them."""
+        """Return whether the property is a collection of tags."""
         return place.is_list and (is_tag_property(place.name) or place.path == (place.rules.tag_property,))
 
     def are_tags(self, place: Place, *sides: Any) -> bool:
-        """Whether both sides are sets of tags, and no conditions on them."""
+        """Return whether all values are tag collections rather than conditions on tags."""
         return self.is_tags(place) and None not in map(tags, sides)
 
     def no_tags(self, place: Place, value: Any) -> bool:
-        """Whether this is a set of tags of which no person wrote any."""
+        """Return whether the value is a tag collection without user-defined tags."""
         return self.is_tags(place) and tags(value) == {}
 
     def policies(self, state: Any, aws: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
-        """Both sides in canonical form when both are IAM policy documents."""
+        """Return both values in canonical form, or None unless both are IAM policies."""
         if not (is_policy(state) and is_policy(aws)):
             return None
         plain = policy(state), policy(aws)
@@ -213,15 +216,17 @@ class Values:
 
     @rule
     def _same_tags(self, place: Place, state: Any, aws: Any) -> bool:
-        """Tags have no order and more than one spelling, and services add their own."""
+        """The tags are equal, ignoring order, format and AWS-generated tags."""
         if not self.is_tags(place):
             return False
         left, right = tags(state), tags(aws)
         return left is not None and right is not None and alike(left, right)
 
     def documents(self, place: Place, state: Any, aws: Any) -> tuple[Any, Any] | None:
-        """Both sides as objects, where at least one is a text: of JSON, or of YAML where the other is none.
-        None where a text is only itself.
+        """Parse both values as documents when at least one is a string.
+
+        YAML is tried only if the other value is JSON or an object. Returns None if the values are not
+        documents or must match verbatim.
         """
         texts = isinstance(state, str) + isinstance(aws, str)
         itself = place.opaque and not place.object_or_text
@@ -250,7 +255,7 @@ class Values:
 
     @rule
     def _is_upgraded(self, place: Place, state: str, aws: str) -> bool:
-        """A minor version that AWS installed in a maintenance window, as it does unless it is told not to."""
+        """AWS applied an automatic minor version upgrade."""
         chosen = "AutoMinorVersionUpgrade"
         return (
             place.versioned
@@ -261,10 +266,10 @@ class Values:
 
     @rule
     def _is_spelled_otherwise(self, place: Place, state: str, aws: str) -> bool:
-        """Another spelling of what a template declares."""
+        """AWS returns the declared value in an equivalent format."""
         if place.versioned and text.version_covers(state, aws):
             return True
-        # What is fixed at creation nobody can have spelled anew since.
+        # A case difference in a create-only property cannot be a later edit.
         settled = place.create_only or aws.lower() in names.SWITCHED
         if state.lower() == aws.lower() and settled and not place.opaque:
             return True
@@ -274,7 +279,6 @@ class Values:
         return meaning is not None and self._same_meaning(meaning, state, aws)
 
     def _same_meaning(self, meaning: Kind, state: str, aws: str) -> bool:
-        """Two spellings of one thing, of which AWS chose the other."""
         if meaning in SPELLED and SPELLED[meaning](state) == SPELLED[meaning](aws):
             return True
         if meaning is Kind.SERVICE_ROLE:

@@ -1,6 +1,6 @@
-"""Which rule accepted a value that is spelled otherwise, or rejected it, and the file that declares the rule.
+"""Explain which comparison rule accepted or rejected each difference.
 
-The rules of the comparison note that they applied where somebody listens; otherwise nothing is kept.
+Rule matches are recorded only within `record_rule_matches`.
 """
 
 from __future__ import annotations
@@ -22,20 +22,23 @@ from driftwarden.resources.spec import Prop
 P = ParamSpec("P")
 
 Heard = list[tuple[Place, str, str]]
-"""Where a rule applied, what it says, and the file that it stands in."""
+"""The property, rule description and source file of each rule that matched."""
 
 _listener: ContextVar[Heard | None] = ContextVar("listener", default=None)
 
-_NONE: Final = "No rule takes the two for the same"
-_NOT_AWS: Final = "Nobody declared it, and AWS does not fill it in by itself"
+_NONE: Final = "No rule treats these values as equivalent"
+_NOT_AWS: Final = "The value is undeclared and is not an AWS default"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Why:
-    """The verdict on one path whose two sides are spelled differently. It holds no value.
+    """Explains why a difference at one path is or is not drift. Contains no property values.
 
-    declared  the file that says what the rule goes by; where none applied, the one where a fact would stand
-    evidence  where that is from, if it is a declared fact that names its source
+    Attributes:
+        accepted: True if the difference is not drift.
+        rule: Description of the deciding rule.
+        source_file: Where the rule is defined or, if none matched, where one would be added.
+        evidence: The source that the property's declaration cites, if any.
     """
 
     path: Path
@@ -45,14 +48,16 @@ class Why:
     evidence: str = ""
 
     def as_json(self, path: str) -> dict[str, object]:
-        """The verdict for a program; `path` as it may be shown."""
+        """Return the trace as a JSON object, using the given redacted path."""
         told = {"path": path, "accepted": self.accepted, "rule": self.rule, "declared": self.declared}
         return told | ({"evidence": self.evidence} if self.evidence else {})
 
 
 def rule(decide: Callable[P, bool]) -> Callable[P, bool]:
-    """A predicate of the comparison that is named, by its docstring, when it holds. One argument is the
-    Place, or has it.
+    """Decorate a comparison predicate so that its matches can be recorded.
+
+    The predicate's docstring, up to the first backtick, is shown to users as the explanation. The predicate
+    must take a positional `PropertyContext`, or be a method of an object with one in `prop`.
     """
     said = " ".join((inspect.getdoc(decide) or decide.__name__).split()).partition(" `")[0]
     origin = f"{decide.__module__.removeprefix('driftwarden.').replace('.', '/')}.py"
@@ -72,7 +77,7 @@ def rule(decide: Callable[P, bool]) -> Callable[P, bool]:
 
 @contextmanager
 def listening() -> Iterator[Heard]:
-    """Every rule that applies meanwhile, in this thread."""
+    """Yield a list that collects this thread's rule matches until the block exits."""
     heard: Heard = []
     token = _listener.set(heard)
     try:
@@ -84,7 +89,15 @@ def listening() -> Iterator[Heard]:
 def reasons(
     kind: str, baseline: Mapping[str, Any], live: Mapping[str, Any], changes: tuple[Change, ...], heard: Heard
 ) -> Iterator[Why]:
-    """One verdict for each path at which the two sides of a resource of this type differ in spelling."""
+    """Yield a trace for each path at which the raw baseline and live values differ.
+
+    Args:
+        type_name: CloudFormation type name.
+        baseline: The resolved baseline that was compared.
+        live: Properties read from AWS.
+        changes: The changes that the comparison reported.
+        matches: Collected by `record_rule_matches` during that comparison.
+    """
     reported = [change.path for change in changes]
     for path in _differing((), baseline, live):
         around = [one for one in heard if path[: len(one[0].path)] == one[0].path and one[0].path]
@@ -130,15 +143,14 @@ def _place(kind: str, path: Path) -> Place:
 
 
 def _as(place: Place) -> str:
-    """What the place is compared as."""
     known = place.rule or place.meaning or (Kind.SET if place.shape.unordered else None)
     if isinstance(known, Keyed):
-        return f" (compared as a list whose elements are told apart by {', '.join(known.members)})"
+        return f" (compared as a list keyed by {', '.join(known.members)})"
     return f" (compared as {known.value})" if isinstance(known, Kind) else ""
 
 
 def _fact(place: Place) -> Prop | None:
-    """What is declared about how the place compares."""
+    """Return the property's declaration if it affects comparison."""
     known = declared(place.rules.name)
     prop = known.properties.get(".".join(place.pattern)) if known else None
     return prop if prop and prop.compares else None
@@ -150,8 +162,9 @@ def _evidence(place: Place) -> str:
 
 
 def _file(place: Place, origin: str) -> str:
-    """The file that says what is known about a place: its type's own, else the schema, else the rule's.
-    Where nothing is known, the type's own, which is where a fact belongs.
+    """Return where the property's rule is defined: the type's module, the schema or the generic rule.
+
+    If no rule applies, return the type's module, where one would be added.
     """
     known = declared(place.rules.name)
     if known and _fact(place):
@@ -166,12 +179,12 @@ def _file(place: Place, origin: str) -> str:
 
 
 def _otherwise(state: Any) -> tuple[str, str]:
-    """What accepts a difference to which no rule applied."""
+    """Return the description and source file for a difference accepted without a traced rule."""
     if state is UNKNOWN:
-        return "Nobody can tell here what the reference stands for.", "compare/differ.py"
+        return "The recorded value is masked or an unresolved reference.", "compare/differ.py"
     if state is ABSENT:
-        return "Nobody declared it, and AWS may fill it in.", "compare/appeared.py"
-    return "A number, a flag or a moment and its text are the same.", "compare/values.py"
+        return "The value is undeclared and may be an AWS default.", "compare/appeared.py"
+    return "A number, boolean or timestamp equals its string form.", "compare/values.py"
 
 
 def _at(value: Any, path: Path) -> Any:

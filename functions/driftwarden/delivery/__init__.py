@@ -1,1 +1,1 @@
-"""Gets what a scan found to the people and the systems that it is for."""
+"""Publishes scan results to S3, SNS, EventBridge, Security Hub and chat."""

@@ -1,7 +1,7 @@
-"""An alert as Amazon Q Developer in chat applications takes it from an SNS topic, for Slack and Teams.
+"""Formats alerts for Amazon Q Developer in chat applications (Slack and Teams).
 
-It drops every message that is not of its own schema ("Custom notifications", Administrator Guide), which also
-says how long each text may be.
+The service drops SNS messages that do not match its schema. The schema and length limits are from "Custom
+notifications" in its Administrator Guide.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ from driftwarden.wording.plain_json import dumps
 LONGEST_DESCRIPTION: Final = 8_000
 LONGEST_STEP: Final = 350
 _ROOM: Final = LONGEST_DESCRIPTION - 500
-"""For findings; the rest is for what stands around them."""
+"""Reserves 500 characters for the header and footer."""
 _MOST_RELATED: Final = 10
 _SAFE: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;"})
 
 
 def chat_message(alert: Alert) -> str:
-    """The JSON of a custom notification. All messages on one stack are one thread."""
+    """Convert an alert to custom notification JSON. Messages about the same stack share a thread."""
     told = json.loads(alert.json)
     worst = told.get("severity")
     place = finding_key(StackId(told.get("account", ""), told["region"], told["stack"]))
@@ -57,11 +57,10 @@ def chat_message(alert: Alert) -> str:
 def _opening(told: Mapping[str, Any]) -> Iterator[str]:
     yield from (_safe(line) for line in opening(told) if line)
     if "error" not in told and told["summary"]["notCompared"]:
-        yield f"{told['summary']['notCompared']:,} resources were not, or not wholly, compared."
+        yield f"{told['summary']['notCompared']:,} resources were not fully compared."
 
 
 def _findings(told: Mapping[str, Any]) -> Iterator[str]:
-    """One paragraph each: what differs, the worst first, then what is over."""
     for entry in _differing(told):
         judged = _judgement(told, entry)
         level = f"*{judged['severity'].upper()}* " if judged else ""
@@ -76,11 +75,10 @@ def _findings(told: Mapping[str, Any]) -> Iterator[str]:
             lines.append(f"By {_safe(Who.model_validate(who).sentence)}")
         yield "\n".join(lines)
     for entry in told.get("over", []):
-        yield f"Over ({entry['state']}): {_place(entry)} {_safe(entry['path'])}".rstrip()
+        yield f"Closed ({entry['state']}): {_place(entry)} {_safe(entry['path'])}".rstrip()
 
 
 def _differing(told: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """Changes and deleted resources, the worst first."""
     levels = [level.value for level in Level]
 
     def rank(entry: Mapping[str, Any]) -> int:
@@ -91,26 +89,24 @@ def _differing(told: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 
 
 def _judgement(told: Mapping[str, Any], entry: Mapping[str, Any]) -> Mapping[str, Any]:
-    """How bad an entry is, why, and who did it; empty where nobody judged."""
     place = entry["logicalId"], entry.get("path")
     found = (one for one in told.get("severities", []) if "severity" in one)
     return next((one for one in found if (one["logicalId"], one.get("path")) == place), {})
 
 
 def _fitting(findings: Sequence[str]) -> Iterator[str]:
-    """As many as there is room for, and how many are left out."""
     room = _ROOM
     for number, text in enumerate(findings):
         room -= len(text) + 1
         if room < 0:
-            yield f"... and {len(findings) - number:,} more; the full report has them all."
+            yield f"... and {len(findings) - number:,} more; see the full report."
             return
         yield text
 
 
 def _closing(told: Mapping[str, Any]) -> Iterator[str]:
     if more := sum(told["omitted"].values()):
-        yield f"{more:,} more had no room in any message."
+        yield f"{more:,} more were omitted because of the message size limit."
 
 
 def _place(entry: Mapping[str, Any]) -> str:
@@ -119,5 +115,5 @@ def _place(entry: Mapping[str, Any]) -> str:
 
 
 def _safe(text: str) -> str:
-    """Text that no chat client takes for a link, a mention or the end of code."""
+    """Escape text so that it cannot form a link or a mention, or close a code span."""
     return text.translate(_SAFE).replace("](", "] (")

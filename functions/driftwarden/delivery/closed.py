@@ -1,6 +1,6 @@
-"""An account whose role does not open is told once, however many of its stacks cannot be scanned.
+"""Sends one alert per account, instead of one per stack, when its role cannot be assumed.
 
-That people know is noted in the reports bucket, on condition: of many scans at once, one tells.
+A conditional write to the reports bucket decides which of several concurrent scans sends the alert.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class _Note(LenientModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Door:
-    """The role by which scans get into another account. Its methods raise PublishError."""
+    """Alerts when a cross-account scan role stops or starts working. Methods raise `PublishError`."""
 
     clients: Clients
     bucket: ReportBucket
@@ -41,7 +41,7 @@ class Door:
     role_arn: str
 
     def found_shut(self, why: str, now: datetime) -> None:
-        """Tell people unless they know, and again every day. `why` is redacted already."""
+        """Alert that the role cannot be assumed, at most once a day. `reason` must already be redacted."""
         key = account_key(self.role_arn)
         found = held(self.bucket, key)
         if found.body and now - _told_at(found.body, now) < REMINDER:
@@ -52,21 +52,23 @@ class Door:
         try:
             self._tell("its stacks cannot be scanned", shorten(why, _PROSE), "new")
         except PublishError:
-            # Else everybody would be taken to know.
+            # The marker would otherwise suppress an alert that was never sent.
             removed(self.bucket, key, None)
             raise
 
     def found_open(self) -> None:
-        """Tell people where they were told otherwise."""
+        """Publish a recovery alert if the role was previously reported as inaccessible."""
         key = account_key(self.role_arn)
         found = held(self.bucket, key)
         if found.etag and removed(self.bucket, key, found.etag):
-            self._tell("its stacks are scanned again", f"The role {self.role_arn} opens again.", "resolved")
+            self._tell(
+                "its stacks are scanned again", f"The role {self.role_arn} can be assumed again.", "resolved"
+            )
 
     def _tell(self, what: str, why: str, change: str) -> None:
         account = self.role_arn.split(":")[4]
         told = {"schemaVersion": 1, "kind": "account", "account": account, "change": change, "reason": why}
-        again = "" if change == "resolved" else " This is told once for all of them, and again every day."
+        again = "" if change == "resolved" else " This alert covers all of them and repeats daily."
         alert = Alert(
             subject=f"[account] {account}: {what}",
             text=f"Account {account}: {what}.{again}\n\n{why}",

@@ -1,4 +1,4 @@
-"""Gets a finished document to the people: the report, the alert that is due, and what is known now."""
+"""Stores a scan report, publishes its alert and updates the finding history."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 Ask: TypeAlias = Callable[[Sequence[str], datetime], Mapping[str, "Suspect"]]
-"""Asks who made the differences of some resources."""
+"""Takes logical ids and the current time, and returns attributions by logical id."""
 
-Mute: TypeAlias = Literal["", "otherwise", "later"]
+Mute: TypeAlias = Literal["", "account", "digest"]
 
 log = logging.getLogger(__name__)
 
@@ -41,10 +41,15 @@ _ATTEMPTS = 3
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delivery:
-    """What got through. `alerted` is None when no alert was due; `problems` are redacted.
+    """The outcome of publishing a scan report.
 
-    `repeat`: something is wrong, and nothing of it is news. `held`: resources of which nobody was told yet,
-    because a deploy may explain it. `recovered`: the scan before failed, and this one did not.
+    Attributes:
+        location: Location of the stored report, or None if storing it failed.
+        alerted: Whether the alert was published; None if none was due.
+        repeat: True if findings are open and none has changed.
+        problems: Redacted error messages.
+        deferred_ids: Logical ids whose alerts are deferred until the running deployment ends.
+        recovered: True if the previous scan failed and this one succeeded.
     """
 
     location: ReportLocation | None
@@ -56,14 +61,14 @@ class Delivery:
 
     @property
     def lost(self) -> bool:
-        """Whether somebody who had to be told was not: the alert failed, or a quiet scan left no report."""
+        """Whether the alert failed, or no alert was due and the report could not be stored."""
         return self.alerted is False or (self.alerted is None and self.location is None)
 
 
 class Courier:
-    """Delivers documents to one bucket, and alerts to one topic or to those of owners (see `owners` there).
+    """Writes reports to S3 and publishes alerts to the default SNS topic or the stack owner's topic.
 
-    `owner` is whose stack it is; None where nobody knows now: then it is who it was.
+    Set `owner` before publishing. None keeps the owner that is stored in the finding history.
     """
 
     def __init__(
@@ -85,11 +90,19 @@ class Courier:
     def deliver(
         self, document: Document, ask: Ask | None = None, relay: Relay | None = None, *, mute: Mute = ""
     ) -> Delivery:
-        """Report and alert are independent: when one fails, the other still goes out and says so.
+        """Store the report, publish the alert if one is due, and update the sinks and the history.
 
-        `ask`: who made the differences that are new, where that is wanted. `relay` tells other systems, when
-        people have been told. The history comes last, because it remembers who really heard what. `mute`:
-        people hear of it in another way, or later, when all stacks of an owner are told of together.
+        The report and the alert are independent: if one fails, the other is still sent. The history is saved
+        last because it records which deliveries succeeded.
+
+        Args:
+            document: The redacted scan report.
+            attribute: Looks up who caused new findings, if attribution is enabled.
+            dispatcher: Sends finding updates to the configured sinks.
+            mute: Suppresses the alert because an `account` alert or a later `digest` replaces it.
+
+        Returns:
+            The outcome. Delivery errors are collected in `problems` instead of being raised.
         """
         problems: list[str] = []
         empty = Kept(History(stack=document.stack, region=document.region))
@@ -99,7 +112,7 @@ class Courier:
         after = attributed(after, who)
         found = _news(kept.history, after, document)
         document = _with_lives(document, after)
-        # Nobody is led to the page of a scan that had nothing to tell.
+        # Skip the HTML report when no notification will link to it.
         page = _page(document) if after.open or found.due or relay else None
         location = self._tried(lambda: self._bucket.store(document, page), problems)
         problem = "" if location else problems[-1]
@@ -110,7 +123,7 @@ class Courier:
         held = [life.key for life in found.held]
         relayed = relay.tell(after, document, held=held, report=location, alert=due) if relay else None
         problems += relayed.problems if relayed else ()
-        ending = left if mute == "later" else told if alerted else untold
+        ending = left if mute == "digest" else told if alerted else untold
         self._remember(document, kept, who, ending, relayed, problems)
         repeat = bool(_told_of(after, found)) and not found.fresh and not found.over
         return Delivery(
@@ -126,14 +139,13 @@ class Courier:
         return self._owned(life_store.load(self._bucket, document.stack_id))
 
     def _owned(self, kept: Kept) -> Kept:
-        """The same with whose stack it is now, where that is known."""
         if self.owner is None:
             return kept
         owner = self._redactor.safe_text(self.owner)
         return replace(kept, history=kept.history.model_copy(update={"owner": owner}))
 
     def _who(self, history: History, ask: Ask) -> dict[str, Who]:
-        """Who made what is new. An event's names are other people's texts: they are masked like values."""
+        """Attribute new findings. CloudTrail fields are untrusted and may contain secrets."""
         safe = self._redactor.safe_text
         return {
             logical_id: Who(
@@ -151,7 +163,7 @@ class Courier:
     def _due(
         self, document: Document, after: History, found: News, location: ReportLocation | None, problem: str
     ) -> Alert | None:
-        # Only here: most scans have nothing to tell anybody.
+        # Imported lazily: most scans send no alert.
         from driftwarden.alert.message import Circumstances, alert
 
         told_of = _told_of(after, found)
@@ -184,7 +196,7 @@ class Courier:
         relayed: Relayed | None,
         problems: list[str],
     ) -> None:
-        """Write the history; where another scan was faster, on top of what that one wrote."""
+        """Save the history, reapplying this scan to the latest version after a write conflict."""
 
         def attempt(onto: Kept) -> bool:
             after = attributed(advanced(onto.history, document), who)
@@ -202,7 +214,7 @@ class Courier:
             return False
 
         if self._tried(write, problems) is False:
-            log.warning("other scans of this stack kept writing its history; this one is not in it")
+            log.warning("Finding history was not saved because of repeated conflicts with concurrent scans")
 
     def _tried(self, work: Callable[[], T], problems: list[str]) -> T | None:
         try:
@@ -238,7 +250,6 @@ def _page(document: Document) -> bytes | None:
 
 
 def _told_of(history: History, found: News) -> list[Life]:
-    """What is open and was looked at."""
     return [life for life in history.open if life.key not in (found.beside or ())]
 
 

@@ -1,6 +1,6 @@
-"""Amazon EventBridge: an event for each finding that comes, changes or ends.
+"""Sends an EventBridge event for each new, changed or resolved finding.
 
-`finding.schema.json` beside this module describes `detail`; run the module to write it again.
+Run this module to regenerate `finding.schema.json`, which describes the event's `detail`.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ _ARN_FIELDS: Final = 6
 
 
 class FindingDetail(JsonModel):
-    """One finding. `key` is the same in every event, report and system; times are ISO 8601 in UTC.
+    """A finding in an EventBridge event. Timestamps are ISO 8601 in UTC.
 
-    `kind`: what is wrong; `failed` and `incomplete` are about the scan itself, not about a resource. `state`:
-    where the finding is in its life, and how it ended. `difference`: recorded and live value, shortened;
-    of long lists, what one of them alone holds.
+    `key` is stable across events, reports and sinks. The kinds `failed` and `incomplete` describe the scan
+    instead of a resource. `state` is the lifecycle state. `difference` shows the truncated recorded and live
+    values, or the added and removed elements of a long list.
     """
 
     key: str
@@ -58,7 +58,7 @@ class FindingDetail(JsonModel):
 
 
 class EventDetail(JsonModel):
-    """The `detail` of an event. `report`: where the whole report lies in S3, if it could be stored."""
+    """The `detail` of an event. `report` is the S3 URI of the full report, if it was stored."""
 
     schema_version: Literal[1] = 1
     account: str
@@ -71,12 +71,12 @@ class EventDetail(JsonModel):
 
 
 class EventBus:
-    """Puts events on one bus: a name in the region of `clients`, or an ARN."""
+    """Sends findings to an event bus, given as an ARN or as a name in the region of `clients`."""
 
     name = "EventBridge"
     batch = 10
     remedy = (
-        "Check that the event bus exists and takes events of this account, and that the scanner may call "
+        "Check that the event bus exists and accepts events from this account, and that the scanner may call "
         "events:PutEvents on it."
     )
 
@@ -85,7 +85,7 @@ class EventBus:
         self._bus = bus
 
     def spell(self, document: Document) -> str:
-        """An event is told once."""
+        """Return an empty string: unchanged findings are never resent."""
         return ""
 
     def wants(self, update: Update) -> bool:
@@ -94,7 +94,7 @@ class EventBus:
     def send(
         self, document: Document, found: Sequence[Update], report: ReportLocation | None
     ) -> Mapping[int, str]:
-        """PutEvents. Every text is shortened: ten events stay far below the 256 KB that a call takes."""
+        """Call events:PutEvents. Strings are truncated to keep a batch below the 256 KB request limit."""
         fields = self._bus.split(":")
         client = self._clients.reader("events", fields[3] if len(fields) == _ARN_FIELDS else None)
         answer = client.put_events(Entries=[self._entry(document, one, report) for one in found])
@@ -124,7 +124,7 @@ class EventBus:
 
 
 def schema_text() -> str:
-    """The JSON Schema of `detail`, as kept beside this module."""
+    """Return the contents of `finding.schema.json`."""
     return dumps(EventDetail.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 

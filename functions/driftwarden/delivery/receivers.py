@@ -1,4 +1,4 @@
-"""Other systems that findings are told to, and how one scan tells one of them."""
+"""The sink protocol and batched delivery of finding updates."""
 
 from __future__ import annotations
 
@@ -16,34 +16,41 @@ from driftwarden.reports_bucket.bucket import AWS_FAILURES
 from driftwarden.reports_bucket.location import ReportLocation
 
 MOST: Final = 1_000
-"""Findings that one scan tells one system, the worst first. The next scan goes on where this one stopped."""
+"""Limit per sink. The most severe findings go first, and the next scan sends the rest."""
 
 
 class Receiver(Protocol):
-    """A system that takes findings. `batch`: how many a call takes."""
+    """An external system that receives finding updates, `batch_size` per request."""
 
     name: str
     batch: int
     remedy: str
-    """What to do where it takes none."""
+    """Troubleshooting advice appended to delivery errors."""
 
     def spell(self, document: Document) -> str:
-        """Changes whenever all that is open has to be told again; empty for never."""
+        """Return a period label. All open findings are resent when it changes; empty means never."""
 
     def wants(self, update: Update) -> bool:
-        """Whether the system has any use for it."""
+        """Return whether the update is relevant to this sink."""
 
     def send(
         self, document: Document, found: Sequence[Update], report: ReportLocation | None
     ) -> Mapping[int, str]:
-        """One call. Answers which of `found`, by position, were refused, and why. Raises like botocore."""
+        """Send one batch. botocore errors propagate.
+
+        Returns:
+            An error message for each rejected update, by its index in `batch`.
+        """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """What a system took, as marks by the key of the finding. `waiting`: what it is told another time.
+    """The outcome of sending updates to one sink.
 
-    `problem`: why it did not take all that it was sent, and what to do; not redacted.
+    Attributes:
+        fingerprints: Fingerprints of the delivered updates, by finding key.
+        pending_count: Number of updates left for the next scan.
+        problem: Error message, if any. Not redacted.
     """
 
     marks: Mapping[str, str] = field(default_factory=dict)
@@ -59,9 +66,10 @@ def tell(
     held: Collection[str] = (),
     report: ReportLocation | None = None,
 ) -> Answer | None:
-    """Tell one system what it has still to hear; None where that is nothing. A failure is in the answer.
+    """Send a sink its pending updates, stopping at the first failed request.
 
-    After a call that failed the rest waits: what is wrong with one is wrong with all.
+    Returns:
+        The result, including any error, or None if nothing was pending.
     """
     spell = receiver.spell(document)
     due = updates(history, document, receiver.name, held=held, spell=spell)
@@ -82,7 +90,7 @@ def tell(
         refused += why.values()
         marks |= {one.row.key: one.mark for number, one in enumerate(batch) if number not in why}
     if refused and not problem:
-        problem = f"{len(refused):,} findings were refused, the first one for: {refused[0]}"
+        problem = f"{len(refused):,} findings were rejected; first error: {refused[0]}"
     if problem:
-        problem = f"{receiver.name} did not take what it was sent ({problem}). {receiver.remedy}"
+        problem = f"Delivery to {receiver.name} failed ({problem}). {receiver.remedy}"
     return Answer(marks=marks, waiting=len(wanted) - len(marks), problem=problem)

@@ -1,4 +1,4 @@
-"""After report and alert are out: other systems are told, and people of those systems that take nothing."""
+"""Sends finding updates to every configured sink and alerts on delivery failures."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Relayed:
-    """What became of it. `deaf`: see `History`; `problems` are redacted."""
+    """Delivery results by sink name, the last alert time of each failing sink, and redacted errors."""
 
     answers: Mapping[str, Answer] = field(default_factory=dict)
     deaf: Mapping[str, str] = field(default_factory=dict)
     problems: tuple[str, ...] = ()
 
     def noted(self, history: History) -> History:
-        """The history with what every system knows now."""
+        """Return a copy of the history that records these deliveries and failures."""
         if not self.answers:
             return history
         after = heard(history, {name: answer.marks for name, answer in self.answers.items()})
@@ -44,7 +44,7 @@ class Relayed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Relay:
-    """Tells the systems that a stack is connected to. `chat_topic`: ARN of the topic of chat channels."""
+    """Delivers findings to a stack's sinks. `chat_topic` is the ARN of the SNS topic for chat channels."""
 
     clients: Clients
     topic_arn: str
@@ -61,7 +61,20 @@ class Relay:
         report: ReportLocation | None,
         alert: Alert | None,
     ) -> Relayed:
-        """Tell all of them; what one does not take is told by the next scan, and harms nobody else."""
+        """Send finding updates to every configured sink.
+
+        A failing sink does not affect the others; the next scan retries its updates.
+
+        Args:
+            history: Finding history, including what each sink has received.
+            document: The scan report.
+            deferred_keys: Keys of findings to defer until the running deployment ends.
+            report: Location of the stored report, used for links.
+            alert: Alert to post to the chat topic, if one is due.
+
+        Returns:
+            The result per sink, with redacted error messages.
+        """
         answers = {
             receiver.name: answer
             for receiver in self.receivers

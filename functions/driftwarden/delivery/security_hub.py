@@ -1,4 +1,4 @@
-"""AWS Security Hub CSPM: findings come, change and are archived under ids that stay."""
+"""Creates, updates and archives findings in AWS Security Hub CSPM under stable ids."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from driftwarden.reports_bucket.location import ReportLocation
 
 
 class SecurityHub:
-    """Imports findings into the account and region of the stack, with the credentials that read it."""
+    """Imports findings into the stack's account and region, using the scan's credentials."""
 
     name = "Security Hub"
     batch = BATCH
     remedy = (
-        "Enable Security Hub CSPM in the stack's account and region, and allow the role that scans "
-        "securityhub:BatchImportFindings; or leave out security_hub."
+        "Enable Security Hub CSPM in the stack's account and region, and grant the scan role "
+        "securityhub:BatchImportFindings; or disable security_hub."
     )
 
     def __init__(self, clients: Clients, region: str) -> None:
@@ -26,17 +26,17 @@ class SecurityHub:
         self._region = region
 
     def spell(self, document: Document) -> str:
-        """The month: Security Hub deletes what nobody updated for 90 days."""
+        """Return the month of the scan. Security Hub deletes findings that are not updated for 90 days."""
         return document.finished_at[:7]
 
     def wants(self, update: Update) -> bool:
-        """Findings on resources: that a scan failed is nobody's security posture."""
+        """Accept resource findings only; a failed or incomplete scan is not a security finding."""
         return not update.is_health
 
     def send(
         self, document: Document, found: Sequence[Update], report: ReportLocation | None
     ) -> Mapping[int, str]:
-        """BatchImportFindings."""
+        """Call securityhub:BatchImportFindings and return the rejections by batch index."""
         findings = [finding(one.row, document.account, document.finished_at) for one in found]
         client = self._clients.reader("securityhub", self._region)
         answer = client.batch_import_findings(Findings=findings)

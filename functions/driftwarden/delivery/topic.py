@@ -1,6 +1,6 @@
-"""Publishes to SNS. Encryption at rest is the topic's own default.
+"""Publishes messages to SNS, relying on the topic's own encryption settings.
 
-All calls are retried: an alert told twice is better than none.
+Requests are retried, because a duplicate alert is better than a lost one.
 """
 
 from __future__ import annotations
@@ -22,7 +22,12 @@ _NO_TOPIC: Final = frozenset({"NotFound", "NotFoundException"})
 
 
 def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
-    """Publish `alert`, in the topic's own region. Raises PublishError, ConfigurationError for a bad ARN."""
+    """Publish an alert with its message attributes, in the topic's region.
+
+    Raises:
+        PublishError: sns:Publish failed.
+        ConfigurationError: `topic_arn` is not an SNS topic ARN.
+    """
     _publish(
         clients,
         topic_arn,
@@ -40,9 +45,17 @@ def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
 
 
 def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owners: str) -> None:
-    """Publish `alert` to the topic of the owner that it names, and to `topic_arn` where that one has none.
+    """Publish an alert to the topic of the stack's owner.
 
-    `owners`: how the names of their topics begin; empty where nobody has one. Raises as `publish_alert`.
+    Args:
+        clients: Clients for the topic's account.
+        topic_arn: Fallback topic, used if the owner is unknown or has no topic.
+        alert: The alert. Its `owner` attribute selects the topic.
+        owner_topic_prefix: Name prefix of the per-owner topics; empty if there are none.
+
+    Raises:
+        PublishError: sns:Publish failed.
+        ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
     owner = alert.attributes.get("owner")
     if owner and owners:
@@ -58,13 +71,13 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owners: 
 
 
 def owner_topic(owners: str, owner: str) -> str:
-    """The name of an owner's topic: readable, in SNS's alphabet, and nobody else's."""
+    """Return a valid SNS topic name for an owner. A hash suffix keeps sanitized names unique."""
     name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_LONGEST_OWNER]
     return f"{owners}{name}" + ("" if name == owner else f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}")
 
 
 def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
-    """The same with a message that is one text for every subscriber."""
+    """Publish one message body to all protocols. Raises the same errors as `publish_alert`."""
     _publish(clients, topic_arn, Message=text)
 
 

@@ -1,4 +1,4 @@
-"""The alert that other systems do not take what they are sent."""
+"""The alert that is sent when findings cannot be delivered to a sink."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ _PROSE: Final = 1_000
 
 
 def complaints(deaf: Mapping[str, str], answers: Mapping[str, Answer], now: str) -> dict[str, Answer]:
-    """Of whom people have to be told that they take nothing: once, and again after a while.
+    """Return the delivery failures that are new or due for a reminder, by sink name.
 
-    `deaf`: when people were last told, by the names of the systems.
+    `failing_sinks` maps each sink name to the time of its last failure alert (ISO 8601).
     """
     return {
         name: answer
@@ -33,21 +33,21 @@ def complaints(deaf: Mapping[str, str], answers: Mapping[str, Answer], now: str)
 def still_deaf(
     deaf: Mapping[str, str], answers: Mapping[str, Answer], told: Collection[str], now: str
 ) -> dict[str, str]:
-    """The same after a scan; who takes something again is deaf no more."""
+    """Drop the sinks that recovered, and set the last alert time of those in `alerted` to `now`."""
     cured = {name for name, answer in answers.items() if not answer.problem}
     return {name: since for name, since in deaf.items() if name not in cured} | dict.fromkeys(told, now)
 
 
 def undelivered(document: Document, answers: Mapping[str, Answer]) -> Alert:
-    """`answers`: by the names of the systems, with redacted problems."""
+    """Build an `undelivered` alert from results by sink name. Their errors must already be redacted."""
     stack, region = shorten(document.stack, _NAME), shorten(document.region, _NAME)
     names, account = ", ".join(answers), document.account or "unknown"
     lines = [
-        f"Findings on stack {stack} in {region} (account {account}) do not reach: {names}.",
-        "Reports and alerts are not affected. What was not taken is sent again with every scan.",
+        f"Findings on stack {stack} in {region} (account {account}) could not be delivered to: {names}.",
+        "Reports and alerts are not affected. Delivery is retried on every scan.",
         "",
         *(
-            f"{name}, {answer.waiting:,} waiting: {shorten(answer.problem, _PROSE)}"
+            f"{name}, {answer.waiting:,} pending: {shorten(answer.problem, _PROSE)}"
             for name, answer in answers.items()
         ),
     ]
@@ -63,7 +63,7 @@ def undelivered(document: Document, answers: Mapping[str, Answer]) -> Alert:
             for name, answer in answers.items()
         ],
     }
-    subject = f"[undelivered] {region}: {names} took no findings on {stack}"
+    subject = f"[undelivered] {region}: delivery to {names} failed for {stack}"
     return Alert(
         subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT],
         text="\n".join(lines),

@@ -1,7 +1,7 @@
-"""What another system has still to hear of findings; pure.
+"""Computes the finding updates that a sink has not received yet.
 
-The history remembers what each system last took. What one did not take is told it by the next scan, so that
-nothing is lost, and nothing is told twice.
+The history stores a fingerprint of the last update delivered to each sink, so failed updates are retried and
+successful ones are not repeated.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from driftwarden.report.formats.rows import Row, Told
 
 Change: TypeAlias = Literal["new", "changed", "resolved"]
 Marks: TypeAlias = Mapping[str, str]
-"""What a system took: a mark by the key of the finding."""
+"""Fingerprints of delivered updates, by finding key."""
 
 _ENDS: Final = frozenset(state.value for state in State)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Update:
-    """One finding as another system has to know it from now on. `mark` stands for what it then knows."""
+    """A new, changed or resolved finding to send to a sink. `fingerprint` is stored after delivery."""
 
     change: Change
     row: Row
@@ -33,17 +33,17 @@ class Update:
 
     @property
     def is_health(self) -> bool:
-        """Whether it is about the scan itself, and no resource."""
+        """Whether the update concerns the scan itself instead of a resource."""
         return not self.row.resource_type
 
 
 def updates(
     history: History, document: Document, system: str, *, held: Collection[str], spell: str = ""
 ) -> Iterator[Update]:
-    """What `system` has still to hear after a scan, the worst first, then what is over.
+    """Yield a sink's pending updates: open findings by severity, then closed ones.
 
-    `held`: keys of findings that wait for the end of a deploy. With another `spell` than last time, all that
-    is open is told again, for systems that forget.
+    Findings in `deferred_keys` are skipped. A new `refresh_period` makes every open finding pending again,
+    for sinks that expire findings.
     """
     rows: dict[str, Row] | None = None
     for life in (*history.open, *(life for life in history.lives if not life.is_open)):
@@ -60,7 +60,7 @@ def updates(
 
 
 def heard(history: History, taken: Mapping[str, Marks]) -> History:
-    """The history with what systems, by their names, took of it."""
+    """Return a copy of the history with the delivered fingerprints recorded by sink name."""
     if not any(taken.values()):
         return history
     lives = []
@@ -82,13 +82,12 @@ def _is_open(mark: str) -> bool:
 
 
 def _rows(document: Document) -> dict[str, Row]:
-    """All that this scan can tell of open findings, by key."""
     scan = Scan.of_document(document)
     return {row.key: row for row in scan.rows} if scan else {}
 
 
 def _row(life: Life, document: Document) -> Row:
-    """What is told of a finding that is in no report: it is over, or about the scan itself."""
+    """Build a row for a closed or scan-health finding, which the report does not list."""
     kind: Told = "over" if life.type else "recovered"
     reason = ""
     if life.is_open:
@@ -112,6 +111,6 @@ def _row(life: Life, document: Document) -> Row:
 
 def _health(life: Life, document: Document) -> tuple[Told, str]:
     if life.logical_id == COVERAGE:
-        return "incomplete", f"{document.summary.not_compared:,} resources were not, or not wholly, compared"
+        return "incomplete", f"{document.summary.not_compared:,} resources were not fully compared"
     error = document.error
     return "failed", f"{error.error_class}: {error.message}" if error else ""

@@ -1,1 +1,1 @@
-"""Many stacks in many accounts: which there are, whose they are, and how all of them do."""
+"""Discovery, ownership and reporting for stacks across many accounts."""

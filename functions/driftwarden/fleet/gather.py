@@ -1,4 +1,4 @@
-"""Gathers what a fleet report tells: from the reports that there are, and from AWS what nobody watches."""
+"""Collection of fleet report data: stored scan results, and unwatched buckets and accounts."""
 
 from __future__ import annotations
 
@@ -20,13 +20,17 @@ from driftwarden.reports_bucket.latest import last_report
 
 _READS_AT_ONCE: Final = 16
 _STATE_BUCKET: Final = "cdkd-state-"
-"""How the deploy tool names a state bucket that nobody named."""
+"""Prefix of cdkd's default state bucket names."""
 
 
 def stack_rows(
     reports: Reports, now: datetime, owner_of: Callable[[StackId], str] = lambda _: ""
 ) -> Iterator[StackRow]:
-    """A row for every stack that has a report or a history. Raises PublishError."""
+    """Yield a row for every stack that has a stored report or finding history.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
 
     def row(stack: StackId) -> StackRow | None:
         history, last = load(reports, stack).history, last_report(reports, stack)
@@ -40,7 +44,10 @@ def stack_rows(
 
 
 def unwatched_buckets(clients: Clients, watched: Collection[str]) -> Iterator[Unwatched | Unread]:
-    """State buckets of an account that are not among the watched ones, as far as their names tell."""
+    """Yield the account's `cdkd-state-*` buckets that are not in `watched`.
+
+    If ListBuckets fails, yield one UnreadableSource instead.
+    """
     account = clients.account_id
     try:
         names = [bucket["Name"] for bucket in clients.reader("s3").list_buckets()["Buckets"]]
@@ -53,7 +60,10 @@ def unwatched_buckets(clients: Clients, watched: Collection[str]) -> Iterator[Un
 
 
 def unwatched_accounts(clients: Clients, watched: Collection[str]) -> Iterator[Unwatched | Unread]:
-    """Active accounts of the organization that are not among the watched ones; none where there is none."""
+    """Yield the organization's active accounts whose ids are not in `watched`.
+
+    Yield nothing outside an organization, and one UnreadableSource if ListAccounts otherwise fails.
+    """
     try:
         pages = clients.paginator("organizations", "list_accounts").paginate()
         accounts = [account for page in pages for account in page["Accounts"]]

@@ -1,4 +1,4 @@
-"""Whose a stack is, by its own tags."""
+"""Stack ownership derived from tags."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from driftwarden.model import StackState
 from driftwarden.resources.tagging import is_tag_property
 
 _NO_NAME = ("***", "{{")
-"""What stands in a record where a value is masked, or looked up at the deploy."""
+"""Markers of a masked value or a dynamic reference."""
 
 
 def owner_by_tag(state: StackState, key: str) -> str:
-    """The value of the tag `key` that the whole stack was given; empty where it was given none.
+    """Return the value of the stack-level tag `key`, or an empty string.
 
-    No record holds the tags of a stack, but they are on every resource that takes tags. So it is the stack's
-    where all resources with tags have it, and all the same.
+    State does not store stack tags, but they propagate to every taggable resource. A tag therefore counts as
+    stack-level if all tagged resources have it with the same value.
     """
     found = set()
     for record in state.records.values():

@@ -1,4 +1,4 @@
-"""The fleet report as one HTML page: the worst first, and nothing asked of any other place."""
+"""The fleet report as a self-contained HTML page, most severe stacks first."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from driftwarden.report.formats.rows import finding_key
 from driftwarden.wording.plain_text import escape_controls
 
 MOST_SHOWN: Final = 2_000
-"""Rows that a browser shows without a pause; the document beside the page has all."""
+"""Keeps the page responsive in a browser. The JSON report has all rows."""
 
 
 def fleet_page(report: FleetReport) -> bytes:
-    """The page of a report."""
-    # Only here: no other command needs the template engine.
+    """Render a fleet report as UTF-8 HTML."""
+    # Imported lazily: only HTML output needs the template engine.
     from driftwarden.report.page import rendered
 
     shown = report.stacks[:MOST_SHOWN]
@@ -64,5 +64,5 @@ def _row(row: StackRow, days: list[str]) -> dict[str, Any]:
 
 
 def _share(checked: int | None, resources: int | None) -> str:
-    """`48 of 50`; empty where nobody knows. Rounded shares would call 999 of 1,000 all."""
+    """Format as `48 of 50`. A rounded percentage would show 999 of 1,000 as complete."""
     return "" if checked is None or resources is None else f"{checked:,} of {resources:,}"

@@ -1,9 +1,9 @@
-"""Where the stacks of a fleet are recorded: the `[[fleets]]` and `[[stacks]]` tables of a configuration file.
+"""State sources, from the `[[fleets]]` and `[[stacks]]` tables of a configuration file.
 
     [[fleets]]
-    name = "shops"                          # how messages call it; optional, as all that follows
+    name = "shops"                          # used in messages; every key is optional
     role_arns = ["arn:aws:iam::444455556666:role/driftwarden-reader"]   # one state bucket each
-    profile = "hub"                         # credentials of the command line, which assumes those roles
+    profile = "hub"                         # profile that the CLI uses to assume those roles
     state_bucket = "states"                 # `cdkd-state-{account}` when left out
     state_prefix = "cdkd"
     regions = ["eu-*"]
@@ -11,14 +11,14 @@
     exclude = ["*-preview"]
     owner = "team-shop"
     owners = { "Shop-pay*" = "team-payments" }   # the first pattern that matches wins over `owner`
-    # Where it is deployed:
+    # Used only by the deployment:
     schedule = "rate(1 day)"
     scans_at_once = 20
-    tolerated_failures = 25                 # per cent; with more, the run stops until somebody redrives it
-    digest = true                           # one alert a run and owner, instead of one a stack
+    tolerated_failures = 25                 # percent; above this, the run stops until it is redriven
+    digest = true                           # one alert per run and owner, instead of one per stack
     attribution = true                      # and `security_hub`, `event_bus`, `chat`, as for a single stack
 
-The tables of single stacks are those of the deployment; of their settings only the place counts here.
+Only the name, region, role and state location are read from `[[stacks]]` tables.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ Words = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 
 
 class Fleet(BaseModel):
-    """Stacks that are found by looking into state buckets, and nowhere listed."""
+    """A `[[fleets]]` table: stacks that are discovered by listing state buckets."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
 
@@ -84,7 +84,7 @@ RUN_BY: Final = frozenset(
         "undeclared",
     }
 )
-"""How the deployment runs a fleet: the command line has options of its own for that."""
+"""Keys that only the deployment uses. The CLI has its own options for them."""
 
 
 class _Recorded(BaseModel):
@@ -115,9 +115,12 @@ class _File(BaseModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Place:
-    """One state bucket, how to get at it, and which of its stacks are meant.
+    """A state bucket, the credentials to read it, and a filter on its stacks.
 
-    `include`: pairs of patterns, of a name and of a region. `owners`: the first pattern that matches tells.
+    Attributes:
+        include: `(name, region)` glob pairs.
+        exclude: Name globs.
+        owners: `(name glob, owner)` pairs. The first match wins.
     """
 
     fleet: str = ""
@@ -139,18 +142,18 @@ class Place:
         return ", ".join(filter(None, parts)) or "the caller's own account"
 
     def takes(self, ref: StackRef) -> bool:
-        """Whether a stack of the bucket is meant. A legacy record that names no region is, whatever it is."""
+        """Return whether the stack passes the filter. Legacy state without a region matches any region."""
         return any(_matches(ref, pair) for pair in self.include) and not any(
             fnmatchcase(ref.name, pattern) for pattern in self.exclude
         )
 
     def owner_of(self, name: str) -> str:
-        """Whose stack it is; empty where nobody said."""
+        """Return the stack's configured owner, or an empty string."""
         return next((owner for pattern, owner in self.owners if fnmatchcase(name, pattern)), "")
 
 
 def unmatched(found: Iterable[tuple[Place, Sequence[StackRef]]]) -> list[str]:
-    """The names and patterns that stand for no stack in any of the buckets in which they are looked for."""
+    """Return the include patterns, other than `*`, that match no stack in any source that uses them."""
     hits: dict[tuple[str, str], bool] = {}
     for place, refs in found:
         for pair in place.include:
@@ -164,13 +167,17 @@ def _matches(ref: StackRef, wanted: tuple[str, str]) -> bool:
 
 
 def read_places(path: Path) -> list[Place]:
-    """The places that a file names, in its order. Raises ConfigurationError."""
+    """Read the state sources of a TOML file: fleets first, then listed stacks.
+
+    Raises:
+        ConfigurationError: The file is unreadable or invalid.
+    """
     file = read_toml(path, _File, example=EXAMPLE)
     return [*_of_fleets(file), *_of_listed(file)]
 
 
 def places_of(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[Place]:
-    """The places of one fleet, from its table and that of the defaults. Both have been checked."""
+    """Return one state source per role, from validated `[[fleets]]` and `[defaults]` tables."""
     return [*_of_fleets(_File.model_validate({"defaults": defaults, "fleets": [fleet]}))]
 
 
@@ -191,7 +198,7 @@ def _of_fleets(file: _File) -> Iterator[Place]:
 
 
 def _of_listed(file: _File) -> Iterator[Place]:
-    """One place for all listed stacks that share it."""
+    """Group the listed stacks by role, bucket and prefix."""
     together: dict[tuple[str | None, str | None, str], list[tuple[str, str]]] = {}
     for stack in file.stacks:
         bucket = stack.state_bucket or file.defaults.state_bucket

@@ -1,7 +1,6 @@
-"""The fleet report: how every stack of all accounts does, what could not be read, and what nobody watches.
+"""The fleet report: status per stack, unreadable sources, and unwatched stacks, buckets and accounts.
 
-Made of what scans left behind, and pure. `fleet.schema.json` beside this module is generated from the models;
-run the module to write it again.
+It is built from stored scan results. Run this module to regenerate `fleet.schema.json`.
 """
 
 from __future__ import annotations
@@ -24,11 +23,15 @@ from driftwarden.wording.plain_json import dumps, plain
 
 
 class StackRow(JsonModel):
-    """One stack. Times are ISO 8601, UTC, and empty where there is none.
+    """The status of one stack. Times are ISO 8601 in UTC, or empty if unknown.
 
-    `levels`: how many findings are open at which level; what was not compared is one of them. `resources` and
-    `checked` (wholly compared) are of the last scan, `exit_status` too; null where no report of it is left.
-    `problem`: why it was not scanned. `days`: the worst level of each of the last 30 days, or `good`.
+    Attributes:
+        levels: Number of open findings per severity, including resources that were not compared.
+        exit_status: Exit code of the last scan; null if its report is no longer stored.
+        resources: Number of resources in the last scan.
+        checked: Number of those that were fully compared.
+        problem: Why the stack was not scanned.
+        days: Highest severity, or `good`, for each of the last 30 days.
     """
 
     account: str
@@ -47,14 +50,14 @@ class StackRow(JsonModel):
 
 
 class Unread(JsonModel):
-    """An account or a bucket that could not be looked into: nothing is known of its stacks."""
+    """An account or bucket that could not be listed, so its stacks are unknown."""
 
     place: str
     reason: str
 
 
 class Unwatched(JsonModel):
-    """What nobody watches: a stack with a state and no report, a state bucket, or an account."""
+    """A stack, state bucket or account that no scan covers."""
 
     kind: Literal["stack", "bucket", "account"]
     account: str
@@ -63,9 +66,10 @@ class Unwatched(JsonModel):
 
 
 class Totals(JsonModel):
-    """Sums over the stacks. `by_level` counts each stack once, at its worst level; `good` has no finding.
+    """Totals over all stacks.
 
-    `unowned`: of these nobody said whose they are.
+    `by_level` counts each stack once, at its highest severity, or as `good` if it has no findings. `unowned`
+    counts the stacks without an owner.
     """
 
     stacks: int
@@ -79,7 +83,7 @@ class Totals(JsonModel):
 
 
 class FleetReport(JsonModel):
-    """All of it, the worst stack first."""
+    """The status of all stacks in a fleet, most severe first."""
 
     schema_version: Literal[1]
     tool: Tool
@@ -90,7 +94,7 @@ class FleetReport(JsonModel):
     unwatched: list[Unwatched]
 
     def json_bytes(self) -> bytes:
-        """As it is stored: rows without what they do not tell."""
+        """Serialize as indented JSON, omitting default values."""
         return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json"), indent=True) + b"\n"
 
 
@@ -99,9 +103,13 @@ LEVELS: Final = (*(level.value for level in Level), GOOD)
 
 
 def row_of(history: History, last: Document | None, *, now: datetime, owner: str = "") -> StackRow:
-    """The row of a stack that has a history of findings, and its last report where there is one.
+    """Build a stack's row from its finding history.
 
-    `owner`: where its scans did not learn whose it is.
+    Args:
+        history: The stack's finding history.
+        last_report: Its latest scan report, if still stored.
+        now: End of the trend window.
+        owner: Fallback if the history has no owner.
     """
     found = Counter(life.level for life in history.open)
     first_day = (now - timedelta(days=TREND_DAYS - 1)).date().isoformat()
@@ -124,13 +132,13 @@ def row_of(history: History, last: Document | None, *, now: datetime, owner: str
 
 
 def row_of_report(last: Document, *, now: datetime, owner: str = "") -> StackRow:
-    """The row of a stack of which only the last report is there."""
+    """Build the row of a stack that has a scan report but no finding history."""
     empty = History(stack=last.stack, region=last.region, account=last.account)
     return row_of(advanced(empty, last), last, now=now, owner=owner)
 
 
 def row_without_scan(stack: StackId, problem: str, *, owner: str = "") -> StackRow:
-    """The row of a stack that should have been scanned and was not: as bad as a scan that failed."""
+    """Build the row of a stack whose scan is missing. Like a failed scan, it has high severity."""
     return StackRow(
         account=stack.account,
         region=plain(stack.region),
@@ -149,7 +157,7 @@ def fleet_report(
     unread: Iterable[Unread] = (),
     unwatched: Iterable[Unwatched] = (),
 ) -> FleetReport:
-    """The report over all rows. Texts have to be redacted already."""
+    """Sort the rows by severity and compute the totals. All text must already be redacted."""
     stacks = sorted(rows, key=_importance)
     worst = Counter(row.level.value if row.level else GOOD for row in stacks)
     return FleetReport(
@@ -178,7 +186,7 @@ def _importance(row: StackRow) -> tuple[Any, ...]:
 
 
 def schema_text() -> str:
-    """The JSON Schema of the report, as kept beside this module."""
+    """Return the content of `fleet.schema.json`."""
     return dumps(FleetReport.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 

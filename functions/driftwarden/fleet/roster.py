@@ -1,4 +1,4 @@
-"""Which stacks a fleet has: what its state buckets hold today, held against the run before."""
+"""Discovery of a fleet's stacks, and comparison with the previous run."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from driftwarden.wording.plain_json import dumps
 _AT_ONCE: Final = 16
 
 Lister: TypeAlias = Callable[[Place], Sequence[StackRef]]
-"""The stacks that a place has a record of. Raises DriftwardenError."""
+"""Lists the stacks in a state source, or raises DriftwardenError."""
 
 
 class Member(LenientModel):
-    """A stack of a fleet, and where its record lies."""
+    """A stack in a fleet and the location of its state."""
 
     account: str
     region: str
@@ -36,37 +36,37 @@ class Member(LenientModel):
 
     @property
     def stack_id(self) -> StackId:
-        """Which stack it is."""
+        """The stack's account, region and name."""
         return StackId(account=self.account, region=self.region, name=self.stack)
 
     @property
     def place(self) -> tuple[str, str | None, str]:
-        """What tells the place apart that it was found in."""
+        """The role, bucket and prefix that identify the stack's state source."""
         return self.role_arn, self.state_bucket, self.state_prefix
 
 
 class Gap(LenientModel):
-    """An account, bucket or record of which nothing is known, and why: one line for all of its stacks."""
+    """An account, bucket or state file that discovery could not use, and the reason."""
 
     place: str
     reason: str
 
 
 class Roster(LenientModel):
-    """The stacks of a fleet as a run found them. Those of a place that could not be read stay on it."""
+    """The stacks of a fleet. Known stacks are retained while their source is unreadable."""
 
     fleet: str
     members: list[Member] = Field(default=[])
     gaps: list[Gap] = Field(default=[])
 
     def json_bytes(self) -> bytes:
-        """As it is stored."""
+        """Serialize as compact JSON, omitting default values."""
         return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json")) + b"\n"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Look:
-    """What one place holds. `was_read`: whether all of its stacks are known."""
+    """The stacks in one state source. `was_read` is false if listing failed."""
 
     members: tuple[Member, ...] = ()
     gaps: tuple[Gap, ...] = ()
@@ -75,7 +75,7 @@ class _Look:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Changes:
-    """What is different from the run before. `found` are the stacks to scan now."""
+    """A new inventory and its differences from the previous one. `discovered` lists the stacks to scan."""
 
     roster: Roster
     found: tuple[Member, ...]
@@ -85,7 +85,7 @@ class Changes:
 
     @property
     def worth_telling(self) -> bool:
-        """Whether people have to know: new stacks are simply watched."""
+        """Whether stacks were removed or new failures occurred. New stacks need no notification."""
         return bool(self.vanished or self.new_gaps)
 
 
@@ -97,7 +97,15 @@ def taken(
     *,
     safe: Callable[[str], str] = str,
 ) -> Changes:
-    """The roster of today. A place that cannot be read says nothing of its stacks; `safe` redacts why."""
+    """List all state sources concurrently and compare the result with the previous inventory.
+
+    Args:
+        fleet: Name of the fleet.
+        sources: State sources, each with a role ARN.
+        list_stacks: Lists one source. If it fails, that source's previous stacks are retained.
+        previous: Inventory of the previous run.
+        redact: Applied to error messages.
+    """
     with ThreadPoolExecutor(_AT_ONCE) as pool:
         looks = list(pool.map(partial(_look, list_stacks, safe), places))
     members: dict[StackId, Member] = {}
@@ -121,7 +129,7 @@ def taken(
 
 
 def in_turn(members: Iterable[Member]) -> Iterator[Member]:
-    """One of each account and region after the other: what runs at once shares as few quotas as can be."""
+    """Order stacks round-robin by account and region, so that concurrent scans share few API quotas."""
     shared: dict[tuple[str, str], list[Member]] = {}
     for one in members:
         shared.setdefault((one.account, one.region), []).append(one)

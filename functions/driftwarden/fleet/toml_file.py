@@ -1,4 +1,4 @@
-"""TOML files that people write: read into a model, with errors that name file, line and setting."""
+"""Loading of TOML configuration, with errors that give the file, line and key."""
 
 from __future__ import annotations
 
@@ -15,9 +15,15 @@ M = TypeVar("M", bound=BaseModel)
 
 
 def read_toml(path: Path, model: type[M], *, example: str) -> M:
-    """The file as a `model`, which gets the file's folder as context. `example`: a file with all settings.
+    """Read a TOML file and validate it against a model.
 
-    Raises ConfigurationError: per fault file, line, key and what is wrong.
+    Args:
+        path: The file to read.
+        model: Pydantic model. Its validators receive the file's directory as `context["folder"]`.
+        example: Path of an example file to mention in errors.
+
+    Raises:
+        ConfigurationError: The file is unreadable or invalid. The message has one line per problem.
     """
     try:
         text = path.read_text(encoding="utf-8")
@@ -46,15 +52,14 @@ def _reason(kind: str, message: str, context: dict[str, Any], example: str) -> s
     if kind == "extra_forbidden":
         return f"no such setting; {example} shows all of them"
     if kind == "string_pattern_mismatch":
-        return f"does not look right; expected the form {context['pattern']}"
+        return f"invalid value; expected the form {context['pattern']}"
     return message.removeprefix("Value error, ")
 
 
 def _line_of(text: str, loc: tuple[int | str, ...]) -> int:
-    """The line of the deepest part of `loc` that can be found: its key, else its table, else 1.
+    """Return the line number of the key at `loc`, or of its table, or 1.
 
-    The TOML parser keeps no positions: tables and keys are looked for where people write them, at the start
-    of a line.
+    tomllib keeps no positions, so this searches for headers and keys at the start of a line.
     """
     table, rest = str(loc[0]) if loc else "", loc[1:]
     nth = 0

@@ -1,26 +1,27 @@
-"""The approval gate's documents, rules, record and notices.
+"""The approval gate: documents, rules, audit store and notifications.
 
-The life of a request, and who may move it. A state of `run` is a state of Step Functions; no event, object or
-token moves a request: each function asks Step Functions for the execution that calls it (`witness`).
+Step Functions is the source of truth for a request. Each Lambda function verifies its calling execution (see
+`execution_verifier`), so an event, S3 object or task token alone cannot advance a request.
 
     requester: StartExecution `revert`
        | Plan (planner)
-       |-- refused, nothing to revert, nothing that a revert can undo: the answer is that execution's end
-       v Open: `revert` alone starts `run`, under the plan's id and a number
-    WaitForApproval (asks through the requester function; `remind` tells again when a quarter is left)
+       |-- invalid request, or nothing to revert: the execution ends here
+       v Open: only `revert` may start `run`, which is named `{planId}-{number}`
+    WaitForApproval (notifies approvers; `remind` notifies again when a quarter of the time is left)
        |-- approver: `decide` reject   --> Rejected
        |-- requester: `revert` cancel  --> Cancelled
-       |-- nobody in time              --> Expired
-       |-- administrator: stop         --> told by EventBridge; no function acts for it any more
-       v approver: `decide` approve: the recorder writes the decision, its digest goes with the task token
-    Execute (executor: plan, decision and digest as the execution holds them)
-       |-- somebody holds the stack's lock --> NotifyWaiting --> ExecuteOnceUnlocked, for about an hour
-       |-- no time left                    --> Execute, which goes on with what is left
+       |-- timeout                     --> Expired
+       |-- administrator: stop         --> reported through EventBridge; no further work is done
+       v approver: `decide` approve: the recorder stores the decision and sends its digest with the task token
+    Execute (executor: checks the plan and the decision against the execution's input)
+       |-- stack is locked             --> NotifyWaiting --> ExecuteOnceUnlocked, for about an hour
+       |-- Lambda is near its timeout  --> Execute, for the remaining resources
        v
-    Verify (planner reads once more) --> NotifyOutcome --> Reverted | PartiallyReverted
+    Verify (planner rescans) --> NotifyOutcome --> Reverted | PartiallyReverted
 
-With `four_eyes`, Identify stands before Execute: CloudTrail must name two people who asked and approved.
+With `four_eyes`, Identify precedes Execute and checks in CloudTrail that requester and approver are different
+people.
 
-Each kind of document is written by one role, which the bucket's policy sees to: plans and verifications by
-the planner, approvals and outcomes by the requester, decisions by the recorder, results by the executor.
+The bucket policy allows one role to write each document type: the planner writes plans and verifications, the
+requester function approvals and outcomes, the recorder decisions, and the executor results.
 """

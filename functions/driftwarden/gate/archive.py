@@ -1,6 +1,6 @@
-"""The gate's documents in the reports bucket. What must exist once only is written on condition.
+"""Storage of the approval gate's documents in the reports bucket.
 
-Encryption at rest is the bucket's own default.
+Write-once documents use conditional writes. Encryption at rest is the bucket's default.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.wording.json_model import StoredModel
 
 _TAKEN: Final = "PreconditionFailed"
-# Somebody writes the same key right now: S3 asks to try again, and then it is known who was first.
+# Returned during a concurrent write to the same key. A retry shows which writer won.
 _CONFLICT: Final = "ConditionalRequestConflict"
 _ATTEMPTS: Final = 4
 
@@ -39,51 +39,69 @@ M = TypeVar("M", bound=StoredModel)
 
 
 class Archive:
-    """The gate's part of the reports bucket. `owner` is the account that must own it.
+    """Reads and writes plans, approval requests, decisions and results in S3.
 
-    Every method raises PublishError when S3 does not do what it was asked to.
+    Every method raises PublishError if an S3 call fails.
+
+    Args:
+        clients: AWS client factory.
+        bucket: Name of the reports bucket.
+        owner: Account id to send as `ExpectedBucketOwner`.
     """
 
     def __init__(self, clients: Clients, bucket: str, *, owner: str | None = None) -> None:
         self._bucket = ReportBucket(clients, bucket, owner=owner)
 
     def location(self, key: str) -> ReportLocation:
-        """Where people find a document."""
+        """Return the location of the object at `key`, for use in links."""
         return self._bucket.location(key)
 
     def keep_plan(self, plan: PlanDocument) -> str:
-        """Store a plan and answer its key. An equal plan that is there already stays as it is."""
+        """Store a plan unless it already exists, and return its object key."""
         key = keys.plan_key(plan.plan.ref, plan.plan_id)
         self._create(key, plan)
         return key
 
     def plan(self, ref: StackRef, plan_id: str) -> PlanDocument:
-        """A stored plan. Raises UnknownPlan, and PlanMismatch when it is not what its id says."""
+        """Load a plan and verify that its content matches its id and stack.
+
+        Raises:
+            UnknownPlan: The plan does not exist or is not accessible.
+            PlanMismatch: The stored plan was modified or belongs to another stack.
+        """
         found = self._get(keys.plan_key(ref, plan_id), PlanDocument)
         if found is None:
             raise UnknownPlan(
-                f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or it may not be read."
+                f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or access was denied."
             )
         return checked(found, plan_id, ref)
 
     def ask(self, approval: Approval) -> None:
-        """Store an open question. The same one twice is one."""
+        """Store an approval request. Idempotent per task token."""
         self._create(keys.approval_key(approval.plan_id, approval.number, approval.task_token), approval)
 
     def approvals(self, plan_id: str) -> list[Approval]:
-        """The questions about a plan, the newest first. Raises UnknownPlan when there is none."""
+        """Return the approval requests for a plan, newest first.
+
+        Raises:
+            UnknownPlan: Approval was never requested for the plan.
+        """
         found = [self._get(key, Approval) for key in self._keys(keys.approval_prefix(plan_id))]
         asked = [one for one in found if one is not None]
         if not asked:
             raise UnknownPlan(
-                f"Nothing waits for a decision on plan {plan_id}. Take the id from the approval notice."
+                f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
             )
         return sorted(asked, key=lambda one: (one.number, one.requested_at), reverse=True)
 
     def decide(self, decision: Decision) -> Decision:
-        """Store the decision, and answer the one that stands: it may be another's that counts this approval.
+        """Store a run's decision unless one already exists.
 
-        Raises AlreadyDecided when one is there that does not.
+        Returns:
+            `decision`, or an existing decision that already counts it as a vote.
+
+        Raises:
+            AlreadyDecided: A different decision was stored first.
         """
         if self._create(keys.decision_key(decision.plan_id, decision.number), decision):
             return decision
@@ -93,27 +111,28 @@ class Archive:
         return standing
 
     def decision(self, plan_id: str, number: int) -> Decision | None:
-        """The decision on one run of a plan."""
+        """Return the decision for run `number` of a plan, or None if there is none."""
         return self._get(keys.decision_key(plan_id, number), Decision)
 
     def is_decided(self, plan_id: str, number: int) -> bool:
-        """Whether anything stands where the decision on a run belongs."""
+        """Return whether any object, valid or not, exists at the run's decision key."""
         return self._bucket.get(keys.decision_key(plan_id, number)) is not None
 
     def vote(self, decision: Decision) -> None:
-        """Store one approval of several. The same one twice is one."""
+        """Store one of several required approvals. Idempotent per `decide` execution."""
         self._create(keys.vote_key(decision.plan_id, decision.number, decision.execution), decision)
 
     def votes(self, plan_id: str, number: int) -> list[Decision]:
-        """The approvals that are stored about one run of a plan; what is no decision is left out."""
+        """Return the individual approvals stored for a run, skipping malformed objects."""
         found = [self._bucket.get(key) for key in self._keys(keys.vote_prefix(plan_id, number))]
         read = (_decision(one[0]) for one in found if one is not None)
         return [one for one in read if one is not None]
 
     def standing(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
-        """What stands where the decision on a run belongs, and its ETag, which is empty when nothing does.
+        """Load a run's decision without failing on malformed content.
 
-        Something that is no decision is None with an ETag.
+        Returns:
+            `(decision, etag)`; `(None, etag)` if the object is malformed; `(None, "")` if it does not exist.
         """
         key = keys.decision_key(plan_id, number)
         found = self._bucket.get(key)
@@ -122,7 +141,11 @@ class Archive:
         return _decision(found[0]), found[1]
 
     def set_right(self, decision: Decision, forged: str) -> None:
-        """Put a decision where a forged one with that ETag stands. Raises AlreadyDecided for any other."""
+        """Overwrite a forged decision, provided that it still has the given ETag.
+
+        Raises:
+            AlreadyDecided: Another writer replaced the object first.
+        """
         try:
             self._put(keys.decision_key(decision.plan_id, decision.number), decision, IfMatch=forged)
         except PublishError as error:
@@ -131,15 +154,15 @@ class Archive:
             raise already_decided(self.decision(decision.plan_id, decision.number) or decision) from error
 
     def start(self, result: ResourceResult) -> None:
-        """Note that the work on a resource begins, unless something is noted about it already."""
+        """Record that a resource's revert has started, unless it already has a result."""
         self._create(_result_key(result), result)
 
     def finish(self, result: ResourceResult) -> None:
-        """Note what became of a resource."""
+        """Store a resource's final result, overwriting any earlier one."""
         self._put(_result_key(result), result)
 
     def results(self, decision: Decision) -> dict[str, ResourceResult]:
-        """What is noted about the approved resources, by logical id."""
+        """Return the stored results of the approved resources, keyed by logical id."""
         ref, plan_id, number = decision.ref, decision.plan_id, decision.number
         found = {
             name: self._get(keys.result_key(ref, plan_id, number, name), ResourceResult)
@@ -148,33 +171,38 @@ class Archive:
         return {name: result for name, result in found.items() if result is not None}
 
     def keep_verification(self, verification: Verification) -> None:
-        """Store what reading the approved resources once more showed."""
+        """Store the result of the rescan that follows a revert."""
         key = keys.verification_key(verification.ref, verification.plan_id, verification.number)
         self._put(key, verification)
 
     def verification(self, ref: StackRef, plan_id: str, number: int) -> Verification | None:
-        """What reading the approved resources once more showed."""
+        """Return the result of a run's post-revert rescan, or None if there is none."""
         return self._get(keys.verification_key(ref, plan_id, number), Verification)
 
     def keep_outcome(self, outcome: RunOutcome, run: str) -> str:
-        """Store how the execution named `run` ended, and answer the key."""
+        """Store the outcome of the execution named `run`, and return its object key."""
         key = keys.outcome_key(outcome.ref, run)
         self._put(key, outcome)
         return key
 
     def outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
-        """How the execution named `run` ended."""
+        """Return the outcome of the execution named `run`, or None if there is none."""
         return self._get(keys.outcome_key(ref, run), RunOutcome)
 
     def find_plan(self, plan_id: str) -> PlanDocument:
-        """A stored plan of whatever stack. It takes s3:ListBucket. Raises UnknownPlan, PlanMismatch."""
+        """Search all stacks for a plan by id. Requires s3:ListBucket.
+
+        Raises:
+            UnknownPlan: No plan has this id.
+            PlanMismatch: The stored plan was modified.
+        """
         for key in self._keys("plans/"):
             if key.endswith(f"/{plan_id}.json") and (found := self._get(key, PlanDocument)):
                 return checked(found, plan_id, found.plan.ref)
         raise UnknownPlan(f"There is no plan {plan_id} in s3://{self._bucket.name}/plans/.")
 
     def _create(self, key: str, document: StoredModel) -> bool:
-        """Whether the object is new: one that is there stays as it is."""
+        """Write the object unless it exists, and return whether it was written."""
         for attempt in range(1, _ATTEMPTS + 1):
             try:
                 self._put(key, document, IfNoneMatch="*")
@@ -199,8 +227,8 @@ class Archive:
             return model.model_validate_json(found[0])
         except ValidationError:
             raise PlanMismatch(
-                f"s3://{self._bucket.name}/{key} does not hold what belongs there. Nothing is done; find out "
-                "who wrote it (the bucket keeps versions)."
+                f"s3://{self._bucket.name}/{key} is not a valid document. No action was taken. "
+                "Check the object's version history to find who wrote it."
             ) from None
 
     def _keys(self, prefix: str) -> Iterator[str]:
@@ -215,12 +243,12 @@ def _decision(body: bytes) -> Decision | None:
 
 
 def digest(decision: Decision) -> str:
-    """What travels with a decision through Step Functions, so that the one in S3 can be told from another."""
+    """Return the digest that Step Functions carries to detect tampering with the stored decision."""
     return digest_of(decision.plain())
 
 
 def final(result: ResourceResult) -> bool:
-    """Whether nothing more will be done for the resource."""
+    """Return whether the resource's revert has finished, successfully or not."""
     return result.status is not Status.STARTED
 
 

@@ -1,4 +1,4 @@
-"""What a decision names: resources, or single paths of them, as a plan shows them. Pure."""
+"""Selection of the resources and property paths in a plan that an approval applies to."""
 
 from __future__ import annotations
 
@@ -18,12 +18,15 @@ from driftwarden.wording.paths import dotted
 ALL: Final[Literal["all"]] = "all"
 Removals: TypeAlias = Sequence[Chosen] | Literal["all"]
 Offer: TypeAlias = Mapping[str, Sequence[str]]
-"""Paths by logical id."""
+"""Dotted property paths, keyed by logical id."""
 
 
 class Wanted(LenientModel):
-    """What an approver names. Without `resources` it is all that the plan pushes back; of what came up
-    undeclared, it is only what `removals` names.
+    """The part of a plan that an approver selects.
+
+    Attributes:
+        resources: Changes to revert. None selects all of them.
+        removals: Undeclared values to remove. By default, none are removed.
     """
 
     resources: list[Chosen] | None = None
@@ -31,7 +34,7 @@ class Wanted(LenientModel):
 
     @classmethod
     def said(cls, given: Mapping[str, Any]) -> Wanted | None:
-        """What an execution was started with; None where that names nothing that could be meant."""
+        """Parse the selection from a `decide` execution's input. Return None if it is invalid."""
         try:
             return cls.model_validate(given)
         except ValidationError:
@@ -39,12 +42,16 @@ class Wanted(LenientModel):
 
 
 def name_of(one: Chosen) -> str:
-    """The logical id."""
+    """Return the logical id of a selection entry."""
     return one if isinstance(one, str) else one.logical_id
 
 
 def named(texts: Iterable[str]) -> list[Chosen]:
-    """From `LOGICAL_ID` and `LOGICAL_ID:PATH`, as the command line takes them. Raises UsageError."""
+    """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` command-line arguments.
+
+    Raises:
+        UsageError: A path is malformed.
+    """
     choice = Choice.of(texts)
     return [
         ChosenPaths(logical_id=name, paths=[dotted(path) for path in paths]) if paths else name
@@ -53,9 +60,10 @@ def named(texts: Iterable[str]) -> list[Chosen]:
 
 
 def tidy(chosen: Iterable[Chosen]) -> list[Chosen]:
-    """The same, each resource once, in order; who names a resource as a whole names all of its paths.
+    """Sort entries and merge them per resource. A bare logical id overrides individual paths.
 
-    Raises UsageError for a path that cannot be read.
+    Raises:
+        UsageError: A path is malformed.
     """
     paths: dict[str, set[str]] = {}
     whole = set()
@@ -72,7 +80,7 @@ def tidy(chosen: Iterable[Chosen]) -> list[Chosen]:
 
 
 def same(one: Iterable[Chosen], other: Iterable[Chosen]) -> bool:
-    """Whether both name the same."""
+    """Return whether two selections are valid and equal after normalization."""
     try:
         return tidy(one) == tidy(other)
     except UsageError:
@@ -80,34 +88,42 @@ def same(one: Iterable[Chosen], other: Iterable[Chosen]) -> bool:
 
 
 def covers(one: Chosen, shown: str) -> bool:
-    """Whether a change is named: by its path, as the plan shows it, or by one above it."""
+    """Return whether the entry selects the path, one of its ancestors, or the whole resource."""
     if isinstance(one, str):
         return True
     return any(shown == path or shown.startswith((f"{path}.", f"{path}[")) for path in one.paths)
 
 
 def pushed_back(plan: PlanContent) -> Offer:
-    """What a decision can have pushed back."""
+    """Return the property paths that the plan can revert, keyed by logical id."""
     return {one.logical_id: [change.path for change in one.changes] for one in plan.resources}
 
 
 def removable(plan: PlanContent) -> Offer:
-    """What a decision can have removed."""
+    """Return the paths of the undeclared values that the plan can remove, keyed by logical id."""
     found = {one.logical_id: [item.path for item in one.items if not item.cannot] for one in plan.removals}
     return {name: paths for name, paths in found.items() if paths}
 
 
 def approved(plan: PlanContent, wanted: Wanted) -> tuple[list[Chosen], list[Chosen]]:
-    """What of the plan is pushed back, and what is removed. Raises NotInPlan, UsageError."""
+    """Expand an approver's selection and validate it against the plan.
+
+    Returns:
+        The normalized entries to revert, and those to remove.
+
+    Raises:
+        NotInPlan: A selected resource or path is not in the plan.
+        UsageError: The selection is empty or has a malformed path.
+    """
     offered, going = pushed_back(plan), removable(plan)
     resources = list[Chosen](sorted(offered)) if wanted.resources is None else tidy(wanted.resources)
     removals = list[Chosen](sorted(going)) if wanted.removals == ALL else tidy(wanted.removals)
     if not resources and not removals:
-        more = " What came up undeclared has to be named in removals." if going and not offered else ""
+        more = " Undeclared values must be listed in removals." if going and not offered else ""
         raise UsageError(
-            f"An approval of nothing approves nothing. Name some resources, or reject the plan.{more}"
+            f"The approval selects nothing. Select at least one resource, or reject the plan.{more}"
         )
-    _check(resources, offered, {one.logical_id for one in plan.refused}, "push back")
+    _check(resources, offered, {one.logical_id for one in plan.refused}, "revert")
     _check(removals, going, {one.logical_id for one in plan.removals}, "remove")
     return resources, removals
 
@@ -116,10 +132,10 @@ def _check(chosen: Iterable[Chosen], offered: Offer, refused: set[str], verb: st
     chosen = list(chosen)
     unknown = sorted({name_of(one) for one in chosen} - offered.keys())
     if unknown:
-        why = f"the plan refuses to {verb}" if set(unknown) <= refused else "the plan does not hold"
+        why = f"the plan cannot {verb}" if set(unknown) <= refused else "the plan does not contain"
         raise NotInPlan(
-            f"The decision names what {why}: {', '.join(unknown)}. "
-            f"It can name: {', '.join(sorted(offered)) or 'nothing'}."
+            f"The decision selects resources that {why}: {', '.join(unknown)}. "
+            f"Valid choices: {', '.join(sorted(offered)) or 'nothing'}."
         )
     for one in chosen:
         if isinstance(one, ChosenPaths):
@@ -130,19 +146,26 @@ def _check_paths(one: ChosenPaths, shown: Sequence[str], verb: str) -> None:
     for path in one.paths:
         if not any(covers(ChosenPaths(logical_id=one.logical_id, paths=[path]), each) for each in shown):
             raise NotInPlan(
-                f"The decision names {path} of {one.logical_id}, where there is nothing to {verb}. "
-                f"It can name: {', '.join(shown)}."
+                f"The decision selects {path} of {one.logical_id}, where there is nothing to {verb}. "
+                f"Valid choices: {', '.join(shown)}."
             )
 
 
 def steps_of(plan: PlanContent, chosen: Iterable[Chosen]) -> Choice | None:
-    """The same as a choice of a plan's steps; None where nothing is chosen: an empty one is everything."""
+    """Build a selector for the selected changes.
+
+    Returns:
+        None if nothing is selected, because an empty selector would match everything.
+    """
     shown = {step.logical_id: {one.path: one.at for one in step.changes} for step in plan.resources}
     return _choice(shown, chosen)
 
 
 def removals_of(plan: PlanContent, chosen: Iterable[Chosen]) -> Choice | None:
-    """The same of what came up undeclared. A name in a path may be a secret, which the plan does not show."""
+    """Build a selector for the selected removals, or return None if there are none.
+
+    Paths are looked up in the plan instead of parsed, because a displayed path may have a redacted segment.
+    """
     shown = {removal.logical_id: {item.path: item.at for item in removal.items} for removal in plan.removals}
     return _choice(shown, chosen)
 

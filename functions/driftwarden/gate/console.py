@@ -1,4 +1,4 @@
-"""Pages of the AWS console that notices link to."""
+"""Step Functions console links for notifications."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ _CONSOLES: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws
 
 
 def execution_page(execution_arn: str) -> str:
-    """An execution of a state machine."""
+    """Return the console URL of an execution."""
     return f"{_states(execution_arn)}/v2/executions/details/{execution_arn}"
 
 
 def start_page(state_machine_arn: str) -> str:
-    """A state machine, with the button that starts an execution."""
+    """Return the console URL of a state machine, where an execution can be started."""
     return f"{_states(state_machine_arn)}/statemachines/view/{state_machine_arn}"
 
 

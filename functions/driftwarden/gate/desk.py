@@ -1,4 +1,4 @@
-"""The gate as its users see it from outside: it starts executions, and reads the record."""
+"""Client that requests, approves and inspects reverts through the approval gate."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _PATIENCE: Final = 900.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Deployed:
-    """Where a deployment's gate is: a bucket's name, and ARNs of state machines."""
+    """The reports bucket name and the state machine ARNs of a deployed gate."""
 
     reports: str
     revert: str
@@ -41,7 +41,7 @@ class Deployed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OnRecord:
-    """What is on record about the latest run of a plan; `status` is the execution's, empty without one."""
+    """A plan and its latest run. If it has no run, `number` is 0 and `status` is empty."""
 
     plan: PlanDocument
     number: int
@@ -53,7 +53,7 @@ class OnRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Desk:
-    """The gate of one deployment, used with the caller's own permissions."""
+    """Calls a deployment's approval gate with the caller's own credentials."""
 
     clients: Clients
     deployed: Deployed
@@ -61,7 +61,11 @@ class Desk:
 
     @classmethod
     def find(cls, clients: Clients, deployment: str) -> Desk:
-        """The gate of the CloudFormation stack `deployment`. Raises ConfigurationError."""
+        """Create a client from the outputs of the CloudFormation stack `deployment`.
+
+        Raises:
+            ConfigurationError: DescribeStacks failed, or the stack has no approval gate.
+        """
         try:
             answer = clients.reader("cloudformation").describe_stacks(StackName=deployment)
         except (BotoCoreError, ClientError) as error:
@@ -79,13 +83,24 @@ class Desk:
         return cls(clients=clients, deployed=Deployed(**{key: told[name] for key, name in _OUTPUTS.items()}))
 
     def request(self, stack: str, region: str, reason: str) -> dict[str, Any]:
-        """Ask for a revert; answers what the planner did once that is known. Raises GateError."""
+        """Start the `revert` state machine and wait for the plan.
+
+        Returns:
+            The planner's response, including `outcome`, `planId` and resource counts.
+
+        Raises:
+            GateError: The execution could not be started or did not succeed.
+        """
         given = {"stack": stack, "region": region, "reason": reason, "requestedBy": self.caller()}
         answer: dict[str, Any] = self._run(self.deployed.revert, given)["plan"]
         return answer
 
     def cancel(self, plan_id: str, reason: str) -> dict[str, Any]:
-        """Take a request back. Raises GateError when that came too late."""
+        """Cancel a pending request and return the execution's output.
+
+        Raises:
+            GateError: The execution failed, for example because the plan was already decided.
+        """
         given = {"cancel": plan_id, "reason": reason, "requestedBy": self.caller()}
         return self._run(self.deployed.revert, given)
 
@@ -99,10 +114,21 @@ class Desk:
         removals: Removals = (),
         digest: str | None = None,
     ) -> dict[str, Any]:
-        """Decide on a plan; `digest` is its id, repeated. Raises GateError when that was not taken.
+        """Approve or reject a plan by running the `decide` state machine.
 
-        Without `resources`, an approval is for all that the plan pushes back; of what came up undeclared it
-        is only for what `removals` names.
+        Args:
+            plan_id: Id of the plan.
+            decision: `approve` or `reject`.
+            reason: Justification for the audit record.
+            resources: Changes to revert. None selects all of them.
+            removals: Undeclared values to remove, or `all`.
+            digest: The plan id again, to acknowledge warnings that the notification omitted.
+
+        Returns:
+            The execution's output. `missing` is the number of approvals still required.
+
+        Raises:
+            GateError: The decision was not accepted.
         """
         given: dict[str, Any] = {"planId": plan_id, "decision": answer, "reason": reason}
         if resources is not None:
@@ -114,7 +140,13 @@ class Desk:
         return self._run(self.deployed.decide, {**given, "decidedBy": self.caller()})
 
     def show(self, plan_id: str) -> OnRecord:
-        """What is on record about a plan. Raises UnknownPlan, PlanMismatch, PublishError."""
+        """Load a plan with the status, decision and outcome of its latest run.
+
+        Raises:
+            UnknownPlan: No plan has this id.
+            PlanMismatch: A stored document is invalid.
+            PublishError: An S3 call failed.
+        """
         archive = Archive(self.clients, self.deployed.reports)
         plan = archive.find_plan(plan_id)
         runs = self.deployed.run.replace(":stateMachine:", ":execution:")
@@ -132,18 +164,17 @@ class Desk:
         )
 
     def caller(self) -> str:
-        """Who this is: an ARN."""
+        """Return the caller's ARN from sts:GetCallerIdentity."""
         try:
             return str(self.clients.reader("sts").get_caller_identity()["Arn"])
         except (BotoCoreError, ClientError) as error:
             raise ConfigurationError(
-                f"AWS did not say whose credentials these are ({describe(error)})."
+                f"sts:GetCallerIdentity failed ({describe(error)}). Check your credentials."
             ) from error
 
     def _run(self, machine: str, given: dict[str, Any]) -> dict[str, Any]:
-        """Start an execution that ends soon, and wait for its output."""
         client = self.clients.reader("stepfunctions")
-        # Named once, so that a start whose answer was lost and which is sent again is the same execution.
+        # An explicit name makes StartExecution idempotent across retries.
         name = str(uuid.uuid4())
         try:
             started = client.start_execution(stateMachineArn=machine, name=name, input=json.dumps(given))
@@ -155,7 +186,7 @@ class Desk:
                 self.sleep(1)
         except (BotoCoreError, ClientError) as error:
             raise GateError(
-                f"{machine.rpartition(':')[2]} could not be started or followed ({describe(error)})."
+                f"{machine.rpartition(':')[2]} could not be started or polled ({describe(error)})."
             ) from error
         if found["status"] != "SUCCEEDED":
             raise GateError(f"{_cause(found)} (execution {arn})")
@@ -177,7 +208,7 @@ def _plain(one: Chosen) -> Any:
 
 
 def _cause(found: dict[str, Any]) -> str:
-    """Why an execution ended badly: a Lambda's own words where there are any."""
+    """Return the cause of a failed execution, preferring the Lambda error message."""
     cause = str(found.get("cause") or found["status"])
     try:
         told = json.loads(cause)

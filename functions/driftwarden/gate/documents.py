@@ -1,6 +1,6 @@
-"""The documents that a revert leaves in the reports bucket, schema version 1. All of them are redacted.
+"""Models of the redacted audit documents that a revert stores in the reports bucket.
 
-The JSON Schemas under `schemas/` are generated from the models; run the module to write them again.
+Run this module to regenerate the JSON Schemas in `schemas/`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ PLAN_ID: Final = r"^[0-9a-f]{64}$"
 
 
 class PlanDocument(StoredModel):
-    """`plans/{stack}/{region}/{planId}.json`."""
+    """A revert plan, stored at `plans/{stack}/{region}/{planId}.json`."""
 
     schema_version: Literal[1]
     plan_id: str = Field(pattern=PLAN_ID)
@@ -31,7 +31,7 @@ class PlanDocument(StoredModel):
 
 
 class _OfPlan(StoredModel):
-    """What belongs to one run of a plan through the gate. `number` counts the runs of the same plan."""
+    """Base class for documents about one run of a plan. `number` counts the plan's runs from 1."""
 
     schema_version: Literal[1]
     plan_id: str = Field(pattern=PLAN_ID)
@@ -41,14 +41,14 @@ class _OfPlan(StoredModel):
 
     @property
     def ref(self) -> StackRef:
-        """Which stack it is about."""
+        """The stack's name and region."""
         return StackRef(self.stack, self.region)
 
 
 class Approval(_OfPlan):
-    """`approvals/{planId}/{number}-{...}.json`: an open question, and the token that answers it.
+    """A request for approval and its task token, stored at `approvals/{planId}/{number}-{hash}.json`.
 
-    `requested_by` is what the requester said; `execution` (an ARN) leads to what CloudTrail knows.
+    `requested_by` is self-reported. Use the `execution` ARN to find the verified identity in CloudTrail.
     """
 
     task_token: str
@@ -58,33 +58,35 @@ class Approval(_OfPlan):
     requested_at: str
     expires_at: str
     hidden_warnings: int = 0
-    """Warnings of the plan that the notice had no room for."""
+    """Number of plan warnings that did not fit in the notification."""
 
 
 class ChosenPaths(StoredModel):
-    """Some changes of one resource, by their paths as the plan shows them, or by paths above those."""
+    """Selected property paths of one resource. A path includes its descendants."""
 
     logical_id: str = Field(min_length=1)
     paths: list[str] = Field(min_length=1)
 
 
 Chosen: TypeAlias = str | ChosenPaths
-"""A resource as a whole, by its logical id, or some of its changes."""
+"""A logical id, which selects the whole resource, or individual paths of a resource."""
 
 Answer: TypeAlias = Literal["approve", "reject", "cancel"]
-"""What a requester may say is `cancel`; the others are an approver's."""
+"""Approvers may `approve` or `reject`; requesters may `cancel`."""
 
 
 class Decision(_OfPlan):
-    """`decisions/{planId}/{number}.json`. `resources` are all that may be pushed back, and `removals` all
-    that came up undeclared and may be removed, named one by one.
+    """The decision on a run, stored at `decisions/{planId}/{number}.json`.
+
+    `resources` lists everything that may be reverted, and `removals` the undeclared values that may be
+    removed.
     """
 
     decision: Answer
     resources: list[Chosen]
     removals: list[Chosen] = Field(default=[])
     votes: list[str] = Field(default=[])
-    """The other executions of `decide` that approved the same, where one approval is not enough."""
+    """ARNs of the other `decide` executions that approved this selection, if several are required."""
     reason: str
     decided_by: str | None
     decided_at: str
@@ -92,18 +94,21 @@ class Decision(_OfPlan):
 
     @property
     def executions(self) -> list[str]:
-        """The executions of all who decided so, each once."""
+        """The distinct ARNs of all executions that contributed to the decision."""
         return list(dict.fromkeys((self.execution, *self.votes)))
 
     @property
     def logical_ids(self) -> list[str]:
-        """All resources that may be written, in order."""
+        """The sorted logical ids of all resources that may be modified."""
         named = (*self.resources, *self.removals)
         return sorted({one if isinstance(one, str) else one.logical_id for one in named})
 
 
 class ResourceResult(_OfPlan):
-    """`results/{stack}/{region}/{planId}/{number}/{logicalId}.json`; `remaining` still differs."""
+    """The result of reverting one resource. `remaining` lists the properties that still differ.
+
+    Stored at `results/{stack}/{region}/{planId}/{number}/{logicalId}.json`.
+    """
 
     logical_id: str
     type: str
@@ -115,7 +120,7 @@ class ResourceResult(_OfPlan):
 
 
 class Proof(StrEnum):
-    """What reading a resource once more after the revert showed."""
+    """Drift status of a resource when it is rescanned after a revert."""
 
     IN_SYNC = "inSync"
     DRIFTED = "drifted"
@@ -123,7 +128,7 @@ class Proof(StrEnum):
 
 
 class VerifiedResource(StoredModel):
-    """One approved resource after the revert."""
+    """The post-revert drift status of one approved resource."""
 
     logical_id: str
     proof: Proof
@@ -131,14 +136,14 @@ class VerifiedResource(StoredModel):
 
 
 class Verification(_OfPlan):
-    """`verifications/{stack}/{region}/{planId}/{number}.json`."""
+    """The post-revert rescan, stored at `verifications/{stack}/{region}/{planId}/{number}.json`."""
 
     verified_at: str
     resources: list[VerifiedResource]
 
 
 class Ending(StrEnum):
-    """How a run of a plan through the gate ended."""
+    """Final status of a run."""
 
     REVERTED = "reverted"
     PARTIALLY_REVERTED = "partiallyReverted"
@@ -150,9 +155,9 @@ class Ending(StrEnum):
 
 
 class RunOutcome(StoredModel):
-    """`outcomes/{stack}/{region}/...`: how it ended, and everything that is known of the way there.
+    """A run's final status, decision and results, stored under `outcomes/{stack}/{region}/`.
 
-    A run that failed before there was a plan has neither `plan_id` nor `number`.
+    `plan_id` and `number` are null if the request failed before a plan was created.
     """
 
     schema_version: Literal[1]
@@ -170,12 +175,12 @@ class RunOutcome(StoredModel):
     verification: Verification | None
     error: str | None
     requester: str | None = None
-    """Who asked, as CloudTrail knows it (an ARN), where it did by then; `requested_by` is what they typed."""
+    """The requester's ARN from CloudTrail, if already available. `requested_by` is self-reported."""
     approver: str | None = None
 
     @property
     def ref(self) -> StackRef:
-        """Which stack it is about."""
+        """The stack's name and region."""
         return StackRef(self.stack, self.region)
 
 
@@ -190,11 +195,11 @@ DOCUMENTS: Final[dict[str, type[StoredModel]]] = {
 
 
 _PUBLISHED: Final = {"Refusal": "Kind", "RunOutcome": "Outcome"}
-"""What version 1 of the schemas calls otherwise than the code."""
+"""Maps class names to the names that version 1 of the schemas uses."""
 
 
 def schema_text(name: str) -> str:
-    """The JSON Schema of one of DOCUMENTS, as kept under `schemas/`."""
+    """Return the JSON Schema text for `name`, a key of `DOCUMENT_MODELS`."""
     text = dumps(DOCUMENTS[name].model_json_schema(by_alias=True), indent=True).decode()
     for ours, published in _PUBLISHED.items():
         text = re.sub(rf'(["/]){ours}"', rf'\1{published}"', text)

@@ -1,4 +1,4 @@
-"""Carrying out what was approved: that, and nothing else, however often it is started."""
+"""Idempotent execution of the approved part of a plan."""
 
 from __future__ import annotations
 
@@ -34,27 +34,35 @@ from driftwarden.wording.moments import timestamp
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Executor:
-    """Works through one approved plan. `execution` is the ARN that results are recorded under."""
+    """Executes one approved plan. Results are recorded under the `execution` ARN."""
 
     archive: Archive
     watched: Watched
     execution: str
     clock: Callable[[], datetime]
     go_on: Callable[[], None]
-    """Called before each group of resources; it raises where no other group may be begun."""
+    """Called before each batch of resources. It raises to stop the revert."""
 
     def __call__(self, plan: PlanDocument, decision: Decision) -> list[ResourceResult]:
-        """The results of all approved resources, each stored as it comes.
+        """Revert the approved resources, storing each result as it completes.
 
-        What an earlier call finished is not touched again. Raises GateError (OutOfTime among them),
-        LockHeld, StateError, PublishError; then nothing is lost, and the call can be repeated.
+        Resources that an earlier call finished are skipped, so the call is safe to retry after any error.
+
+        Returns:
+            The results of all approved resources, sorted by logical id.
+
+        Raises:
+            GateError: The plan is not approved, the run was stopped, or the invocation is out of time.
+            LockHeld: Another process holds the stack's lock.
+            StateError: The stack's state could not be loaded.
+            PublishError: A result could not be read or stored.
         """
         if (
             decision.decision != "approve"
             or decision.plan_id != plan.plan_id
             or decision.ref != plan.plan.ref
         ):
-            raise GateError(f"Plan {plan.plan_id} was not approved; nothing is done.")
+            raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
         known = self.archive.results(decision)
         approved = [task for task in _tasks(plan.plan, decision) if not _finished(known, task.logical_id)]
         if approved:
@@ -69,8 +77,8 @@ class Executor:
         current = self.watched.plan()
         if current.account != plan.plan.account:
             raise PlanMismatch(
-                f"Plan {plan.plan_id} is for account {plan.plan.account}, and these credentials are of "
-                f"{current.account}; nothing is done."
+                f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
+                f"{current.account}. No action was taken."
             )
         record = _Recorder(self, decision)
         go = []
@@ -80,21 +88,21 @@ class Executor:
                 record(
                     task,
                     Status.FAILED,
-                    "an earlier try of this execution ended while it was at work on this resource, and it is "
-                    "neither as it was planned nor as recorded; look at it, then request a new revert",
+                    "an earlier attempt was interrupted while reverting this resource, which now matches "
+                    "neither the plan nor the baseline; inspect it, then request a new revert",
                 )
             elif why:
-                record(task, Status.CHANGED, f"not as it was approved: {why}; request a new revert")
+                record(task, Status.CHANGED, f"changed since approval: {why}; request a new revert")
             elif left is None and current.state != plan.plan.state:
                 record(task, Status.CHANGED, RECORDED_ANEW)
             elif left is None:
-                record(task, Status.REVERTED, "it is as recorded already; nothing was sent")
+                record(task, Status.REVERTED, "already matches the baseline; no update was sent")
             else:
                 go.append(left)
         self._push(current, decision, go, record)
 
     def _push(self, current: PlanContent, decision: Decision, tasks: list[Task], record: _Recorder) -> None:
-        """Write, one group after the other, so that a run that was stopped stops, and time is kept."""
+        """Revert one batch at a time, so that a stop or a deadline takes effect between batches."""
         of = {task.logical_id: task for task in tasks}
         tasks = [of[name] for name in current.order if name in of]
         for start in range(0, len(tasks), CONCURRENCY):
@@ -111,7 +119,7 @@ class Executor:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
-    """What was approved of one resource: what is pushed back of its `step`, and removed of its `removal`."""
+    """One resource's planned changes and removals, with the approved selection of each."""
 
     logical_id: str
     type: str
@@ -140,7 +148,7 @@ def _tasks(plan: PlanContent, decision: Decision) -> list[Task]:
 
 
 def _held_against(task: Task, now: PlanContent) -> tuple[Task | None, str]:
-    """What is left to do of a task by a plan that was made just now, or why nothing of it may be done."""
+    """Compare a task with a fresh plan. Return the remaining work and the conflict, if any."""
     name = task.logical_id
     step = next((one for one in now.resources if one.logical_id == name), None)
     removal = next((one for one in now.removals if one.logical_id == name), None)
@@ -158,7 +166,7 @@ def _held_against(task: Task, now: PlanContent) -> tuple[Task | None, str]:
 
 
 def _why_not(before: Planned | None, now: Planned | None, refused: Sequence[RefusedResource]) -> str:
-    """Why a part of a task may not be done; nothing where it may, or where it is done already."""
+    """Describe the conflict, or return an empty string if the step is unchanged or already done."""
     if before is None or (now is not None and unchanged(before, now)):
         return ""
     if now is None:
@@ -168,7 +176,7 @@ def _why_not(before: Planned | None, now: Planned | None, refused: Sequence[Refu
 
 @dataclass(frozen=True, slots=True)
 class _Recorder:
-    """Writes down what became of the resources of one decision."""
+    """Stores the per-resource results of one decision."""
 
     executor: Executor
     decision: Decision
@@ -177,17 +185,17 @@ class _Recorder:
         self.executor.archive.finish(self.result(task, status, reason))
 
     def started(self, task: Task) -> None:
-        """Note that a write is about to be sent, unless an earlier try has noted it."""
+        """Record that an update is about to be sent, unless an earlier attempt already did."""
         self.executor.archive.start(self.result(task, Status.STARTED, ""))
 
     def finished(self, task: Task, result: Result) -> None:
-        """Store a revert's own result."""
+        """Store the result that the reverter reported."""
         made = self.result(task, result.status, result.reason)
         remaining = [ChangeEntry.of(change) for change in result.remaining]
         self.executor.archive.finish(made.model_copy(update={"remaining": remaining}))
 
     def result(self, task: Task, status: Status, reason: str) -> ResourceResult:
-        """A result as a document."""
+        """Build a result document with a redacted reason."""
         return ResourceResult(
             schema_version=SCHEMA_VERSION,
             plan_id=self.decision.plan_id,

@@ -1,4 +1,4 @@
-"""Who started an execution, as CloudTrail recorded it: what people type about themselves proves nothing."""
+"""Four-eyes checks. Identities come from CloudTrail, because self-reported names cannot be trusted."""
 
 from __future__ import annotations
 
@@ -17,20 +17,27 @@ from driftwarden.gate.documents import Decision
 from driftwarden.gate.witness import Seen, Witness
 from driftwarden.refusals import describe
 
-# The event has the time of the call, the execution the time of its start: they are moments apart.
+# The CloudTrail event time and the execution's start time differ slightly.
 _BEFORE: Final = timedelta(seconds=30)
 _AFTER: Final = timedelta(seconds=60)
 _SSO: Final = ":role/aws-reserved/sso.amazonaws.com/"
-"""Where IAM Identity Center keeps its roles. Nobody else can make one there, or assume it, and AWS names the
-sessions after the users (IAM Identity Center User Guide, "Referencing permission sets").
+"""Role path reserved for IAM Identity Center.
+
+Only that service can create or assume these roles, and it names sessions after the user (IAM Identity Center
+User Guide, "Referencing permission sets").
 """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Identity:
-    """Who called. `person` is empty where anybody may have been behind it, and `known_as` is the ARN without
-    what callers choose themselves. `directory` is who keeps people of one name apart: the same person may
-    stand in two of them. It is empty for somebody whom the configuration vouches for.
+    """The principal that started an execution.
+
+    Attributes:
+        arn: The ARN that CloudTrail recorded.
+        person: Identifier of the individual; empty if the principal may be shared.
+        canonical_arn: The ARN without caller-chosen parts, such as the session name.
+        directory: The identity store in which `person` is unique; one person may exist in several. Empty for
+            a principal listed in `personal_identities`.
     """
 
     arn: str
@@ -39,18 +46,19 @@ class Identity:
     directory: str = ""
 
     def is_apart_from(self, other: Identity) -> bool:
-        """Whether these are known to be two people."""
+        """Return whether the two identities are known to be different people."""
         comparable = self.directory == other.directory or not (self.directory and other.directory)
         return comparable and self.person != other.person
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class People:
-    """The rules of a deployment about who may ask and approve, all of them ARN patterns.
+    """A deployment's rules for who may approve, as ARN glob patterns.
 
-    `approvers`: whose approval counts; empty: everybody whom IAM lets start `decide`. Of each of the
-    `groups`, by name, somebody has to approve. `personal`: users and roles of which each is one person's, who
-    has no other way in.
+    Attributes:
+        approvers: Allowed approvers. If empty, any principal that may start `decide` is allowed.
+        groups: Members by group name. One member of every group must approve.
+        personal_identities: Users and roles that each belong to one person who has no other identity.
     """
 
     approvers: Sequence[str] = ()
@@ -58,9 +66,14 @@ class People:
     personal: Sequence[str] = ()
 
     def behind(self, run: Seen, decision: Decision, witness: Witness) -> tuple[Identity, list[Identity]]:
-        """Who asked for a run and who approved it, once that is known to be enough people.
+        """Look up a run's requester and approvers in CloudTrail and check them against this policy.
 
-        Raises IdentityUnknown until CloudTrail has all of them, minutes later; NotAllowed.
+        Returns:
+            The requester and the list of approvers.
+
+        Raises:
+            IdentityUnknown: CloudTrail does not have all the events yet. This can take minutes.
+            NotAllowed: The identities violate the policy.
         """
         asked = witness.described(str(run.given["request"]), witness.machines.revert)
         decided = [witness.described(one, witness.machines.decide) for one in decision.executions]
@@ -72,34 +85,36 @@ class People:
         return identity_of(caller(clients, seen.arn, seen.started), self.personal)
 
     def check(self, requester: Identity, approvers: Sequence[Identity]) -> None:
-        """Raises NotAllowed where one person asked and approved, one approved twice, one who may not approve
-        did, a group that has to did not, or AWS cannot tell who it was.
+        """Enforce the four-eyes rule and the approver lists.
+
+        Raises:
+            NotAllowed: A principal is shared, two principals may be the same person, an approver is not
+                allowed, or a required group did not approve.
         """
         for one in (requester, *approvers):
             if not one.person:
                 raise NotAllowed(
-                    f"AWS cannot tell who was behind {one.arn}: anybody who may use that role, or have that "
-                    "service act, and a revert takes two people. Nothing was changed; ask and approve as "
-                    "users of IAM Identity Center or of IAM, or name the role in personal_identities."
+                    f"{one.arn} does not identify an individual, and a revert requires two people. "
+                    "Nothing was changed. Request and approve as IAM Identity Center or IAM users, "
+                    "or add the role to personal_identities."
                 )
         for number, approver in enumerate(approvers):
             if not approver.is_apart_from(requester):
                 raise NotAllowed(
-                    f"{approver.arn} approved what {requester.arn} asked for, and AWS cannot tell them to be "
-                    "two people: a revert takes two. Nothing was changed; ask again, and have somebody else "
-                    "approve."
+                    f"Approver {approver.arn} and requester {requester.arn} may be the same person, and a "
+                    "revert requires two people. Nothing was changed. Request the revert again and use a "
+                    "different approver."
                 )
             for other in approvers[:number]:
                 if not approver.is_apart_from(other):
                     raise NotAllowed(
-                        f"{other.arn} and {approver.arn} approved, and AWS cannot tell them to be two "
-                        "people: they count once. Nothing was changed; ask again, and have somebody else "
-                        "approve too."
+                        f"Approvers {other.arn} and {approver.arn} may be the same person, so they count "
+                        "once. Nothing was changed. Request the revert again and add a different approver."
                     )
             if self.approvers and not _is_any(approver.known_as, self.approvers):
                 raise NotAllowed(
-                    f"{approver.arn} is in none of the groups that may approve. Nothing was changed; ask "
-                    "again, and have one of the approvers decide."
+                    f"{approver.arn} is not an allowed approver. Nothing was changed. Request the revert "
+                    "again and use one of the configured approvers."
                 )
         self._check_groups(approvers)
 
@@ -111,17 +126,27 @@ class People:
         ]
         if missing:
             raise NotAllowed(
-                f"Nobody of {', '.join(sorted(missing))} approved, and somebody has to. Nothing was changed; "
-                "ask again, and have one of them approve too."
+                f"Required approval is missing from: {', '.join(sorted(missing))}. Nothing was changed. "
+                "Request the revert again and include an approver from each group."
             )
 
 
 def caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, Any]:
-    """The `userIdentity` that started an execution. Raises IdentityUnknown until CloudTrail has it.
+    """Find the principal that started an execution, using cloudtrail:LookupEvents.
 
-    Whoever starts a running execution once more, by the same name and input, gets the same answer and an
-    event of their own (API reference, StartExecution). The first one started it, and CloudTrail tells the
-    newest first.
+    Repeating StartExecution with the same name and input succeeds and logs another event (API reference,
+    StartExecution). CloudTrail lists the newest event first, so the last match is the original caller.
+
+    Args:
+        clients: AWS client factory.
+        execution: ARN of the execution.
+        started: Start time of the execution, which sets the search window.
+
+    Returns:
+        The event's `userIdentity` object.
+
+    Raises:
+        IdentityUnknown: The lookup failed or the event is not available yet.
     """
     who: Mapping[str, Any] | None = None
     pages = clients.reader("cloudtrail").get_paginator("lookup_events")
@@ -138,38 +163,40 @@ def caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, 
                     who = told["userIdentity"]
     except (BotoCoreError, ClientError) as error:
         raise IdentityUnknown(
-            f"CloudTrail did not say who started {execution} ({describe(error)}). Allow "
-            "cloudtrail:LookupEvents."
+            f"Failed to look up who started {execution} ({describe(error)}). Allow cloudtrail:LookupEvents."
         ) from error
     if who is None:
         raise IdentityUnknown(
-            f"CloudTrail does not know yet who started {execution}; nothing is executed until it does."
+            f"CloudTrail has no StartExecution event for {execution} yet. The revert cannot run without it."
         )
     return who
 
 
 def identity_of(told: Mapping[str, Any], personal: Sequence[str] = ()) -> Identity:
-    """An identity out of the `userIdentity` of a CloudTrail event. Raises IdentityUnknown for none.
+    """Convert a CloudTrail `userIdentity` object to a CallerIdentity.
 
-    One person can be a user and assume several roles, name each session as they like, and set a source
-    identity where the role lets them (IAM User Guide, "Monitor and control actions taken with assumed
-    roles"). So a session is a person only where IAM Identity Center opened it, or its role is vouched for.
+    One person can assume several roles and choose the session name and source identity (IAM User Guide,
+    "Monitor and control actions taken with assumed roles"). A session therefore identifies a person only if
+    IAM Identity Center created it or its role matches `personal_identities`.
+
+    Raises:
+        IdentityUnknown: The object has neither `arn` nor `invokedBy`.
     """
     arn = str(told.get("arn") or told.get("invokedBy") or "")
     if not arn:
-        raise IdentityUnknown("CloudTrail's event does not say who called; nothing is executed.")
+        raise IdentityUnknown("The CloudTrail event does not identify the caller. The revert cannot run.")
     context = told.get("sessionContext") or {}
     issuer = context.get("sessionIssuer") or {}
     match told.get("type"):
         case "IAMUser":
             return _user(arn, arn, personal)
         case "FederatedUser" if issuer.get("type") == "IAMUser":
-            # Whoever asks for such credentials gives the user a name.
+            # The caller chooses the federated user's name, so use the issuing user.
             return _user(arn, str(issuer["arn"]), personal)
         case "AssumedRole":
             return _session(arn, str(issuer.get("arn") or ""), context.get("sourceIdentity"), personal)
         case _:
-            # A service that acts for whoever told it to, or the account's root, which is nobody's own.
+            # AWS services and the root user do not identify an individual.
             return Identity(arn=arn, person="", known_as=arn)
 
 

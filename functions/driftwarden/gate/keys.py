@@ -1,4 +1,4 @@
-"""Where the documents of the gate lie in the reports bucket."""
+"""S3 keys of the approval gate's documents in the reports bucket."""
 
 from __future__ import annotations
 
@@ -9,60 +9,60 @@ from driftwarden.reports_bucket.keys import segment
 
 
 def plan_key(ref: StackRef, plan_id: str) -> str:
-    """A plan; never changed once it is there."""
+    """Return the key of a plan. Plans are immutable."""
     return f"plans/{_place(ref)}/{segment(plan_id)}.json"
 
 
 def approval_prefix(plan_id: str) -> str:
-    """Everything that was asked about a plan."""
+    """Return the key prefix of all approval requests for a plan."""
     return f"approvals/{segment(plan_id)}/"
 
 
 def approval_key(plan_id: str, number: int, task_token: str) -> str:
-    """One question. Step Functions makes a new token for each try, so each has a key of its own."""
+    """Return the key of an approval request. Each retry has a new task token and therefore a new key."""
     return f"{approval_prefix(plan_id)}{number}-{hashlib.sha256(task_token.encode()).hexdigest()[:16]}.json"
 
 
 def decision_key(plan_id: str, number: int) -> str:
-    """The answer, of which there can be only one."""
+    """Return the key of a run's single decision."""
     return f"decisions/{segment(plan_id)}/{number}.json"
 
 
 def vote_prefix(plan_id: str, number: int) -> str:
-    """The approvals of one run, where one of them is not enough."""
+    """Return the key prefix of a run's individual approvals, used when several are required."""
     return f"decisions/{segment(plan_id)}/{number}/"
 
 
 def vote_key(plan_id: str, number: int, execution: str) -> str:
-    """One approval, by the execution of `decide` that it was made with."""
+    """Return the key of the approval given by one `decide` execution."""
     return f"{vote_prefix(plan_id, number)}{hashlib.sha256(execution.encode()).hexdigest()[:32]}.json"
 
 
 def result_key(ref: StackRef, plan_id: str, number: int, logical_id: str) -> str:
-    """What became of one resource."""
+    """Return the key of one resource's revert result."""
     return f"results/{_place(ref)}/{segment(plan_id)}/{number}/{segment(logical_id)}.json"
 
 
 def verification_key(ref: StackRef, plan_id: str, number: int) -> str:
-    """What reading the approved resources once more showed."""
+    """Return the key of a run's post-revert verification."""
     return f"verifications/{_place(ref)}/{segment(plan_id)}/{number}.json"
 
 
 def outcome_key(ref: StackRef, run: str) -> str:
-    """How it ended. `run` is the name of the execution."""
+    """Return the key of the outcome of the execution named `run`."""
     return f"outcomes/{_place(ref)}/{segment(run)}.json"
 
 
 def request_name(execution: str) -> str:
-    """What the outcome of a request that became no run is kept under: no run has such a name."""
+    """Return the outcome name for a request that started no run. It cannot collide with a run name."""
     return f"request-{execution}"
 
 
 def run_name(plan_id: str, number: int) -> str:
-    """The name of the execution that takes a plan through the gate: nobody can start the same one twice."""
+    """Return a run's execution name. It is deterministic, so that a run cannot be started twice."""
     return f"{plan_id}-{number}"
 
 
 def _place(ref: StackRef) -> str:
-    """No account: the id of a plan is made of it too."""
+    """Return `{stack}/{region}`. The account is omitted because the plan id already depends on it."""
     return f"{segment(ref.name)}/{segment(ref.region)}"

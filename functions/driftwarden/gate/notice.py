@@ -1,4 +1,4 @@
-"""What people are told: a decision is wanted, a run waits, or has ended. Pure: no clients, no clock."""
+"""Builders of the approval gate's SNS notifications. They perform no I/O."""
 
 from __future__ import annotations
 
@@ -37,55 +37,55 @@ from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_json import dumps
 
 MAX_BYTES: Final = 250_000
-"""SNS takes 262,144 bytes, message attributes included."""
+"""The SNS limit is 262,144 bytes, including message attributes."""
 WAITING: Final = "waitingForLock"
-"""The kind of notice that a run goes on later; those that tell its end are named after the ending."""
+"""The `kind` of a lock-wait notification. Outcome notifications use the run status as their `kind`."""
 _FIRST: Final = 16
-"""How long a list is tried first: making a notice of all of a huge plan takes seconds."""
+"""List length to try first. Rendering a very large plan in full takes seconds."""
 _SUBJECTS: Final = {
     Ending.REVERTED: "reverted",
-    Ending.PARTIALLY_REVERTED: "not all of it could be reverted",
+    Ending.PARTIALLY_REVERTED: "partially reverted",
     Ending.REJECTED: "rejected, nothing was changed",
-    Ending.EXPIRED: "nobody decided in time, nothing was changed",
-    Ending.CANCELLED: "taken back, nothing was changed",
-    Ending.STOPPED: "somebody stopped the run",
+    Ending.EXPIRED: "expired, nothing was changed",
+    Ending.CANCELLED: "cancelled, nothing was changed",
+    Ending.STOPPED: "the run was stopped",
     Ending.FAILED: "the revert failed",
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Where:
-    """What a notice links to: the stored document, and the machines of decisions and requests (ARNs)."""
+    """Link targets of a notification: a stored document and the `decide` and `revert` state machine ARNs."""
 
     document: ReportLocation
     decide: str
     revert: str = ""
     approvals: int = 1
-    """How many people have to approve the same."""
+    """Number of approvals required."""
 
 
 class Notice(Alert):
-    """An alert that holds its JSON once, as the default of all programmes, so that there is room for more."""
+    """An alert that sends its JSON only as the default SNS message, which leaves space for more detail."""
 
     __slots__ = ()
 
     def message(self) -> str:
-        """The body for `MessageStructure=json`: readable text by mail, compact JSON to everybody else."""
+        """Return the `MessageStructure=json` body: text for email, the subject for SMS, otherwise JSON."""
         return json.dumps({"default": self.json, "email": self.text, "sms": self.subject}, ensure_ascii=False)
 
 
 def approval_notice(approval: Approval, plan: PlanDocument, where: Where) -> Alert:
-    """The notice that a decision is wanted. It does not hold the token."""
+    """Build the notification that requests approval of a plan. It never includes the task token."""
     return _asking(approval, plan, where, "approvalWanted", "to approve")
 
 
 def reminder_notice(approval: Approval, plan: PlanDocument, where: Where) -> Alert:
-    """The same once more, some time before the request expires."""
+    """Build the reminder that is sent before an approval request expires."""
     return _asking(approval, plan, where, "approvalReminder", "still to approve")
 
 
 def outcome_notice(outcome: RunOutcome, where: Where) -> Alert:
-    """The notice how it ended."""
+    """Build the notification of a run's outcome, truncated to the SNS size limit."""
     return _fullest(
         lambda limit: _made(_ended(outcome, where, limit), outcome_text, _SUBJECTS[outcome.ending]),
         max(len(outcome.results), len(outcome.verification.resources) if outcome.verification else 0),
@@ -93,7 +93,7 @@ def outcome_notice(outcome: RunOutcome, where: Where) -> Alert:
 
 
 def waiting_notice(ref: StackRef, plan_id: str, number: int, execution: str, why: str) -> Alert:
-    """The notice that an approved revert waits for somebody who is at work on the stack."""
+    """Build the notification that an approved revert is waiting for the stack lock."""
     told = {
         "schemaVersion": SCHEMA_VERSION,
         "kind": WAITING,
@@ -105,11 +105,11 @@ def waiting_notice(ref: StackRef, plan_id: str, number: int, execution: str, why
         "execution": execution,
         "watch": execution_page(execution),
     }
-    return _made(told, waiting_text, "approved, and waits for the stack's lock")
+    return _made(told, waiting_text, "approved, waiting for the stack lock")
 
 
 def refused_call(why: str, *, function: str) -> Alert:
-    """The notice that a function of the gate was called by somebody who is not its state machine."""
+    """Build the notification that a gate function rejected an invocation that it could not verify."""
     told = {
         "schemaVersion": SCHEMA_VERSION,
         "kind": "callRefused",
@@ -119,11 +119,11 @@ def refused_call(why: str, *, function: str) -> Alert:
         "function": shorten(function, NAME),
         "reason": shorten(why, 2 * PROSE),
     }
-    return _notice(told, refused_call_text, "[revert] A call of the approval gate was refused")
+    return _notice(told, refused_call_text, "[revert] The approval gate rejected an invocation")
 
 
 def hidden_warnings(notice: Alert) -> int:
-    """How many warnings of its plan a notice does not show."""
+    """Return the number of plan warnings omitted from an approval notification."""
     return int(json.loads(notice.json)["hidden"].get("warnings", 0))
 
 
@@ -137,12 +137,12 @@ def _asking(approval: Approval, plan: PlanDocument, where: Where, kind: str, wan
 
     most = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
     found = _fullest(make, most)
-    # Warnings go before everything else: only when they alone are too many, some of them are left out.
+    # Warnings have priority. They are truncated only if they exceed the limit on their own.
     return found if _fits(found) else _fullest(lambda warned: make(0, warned), len(warnings))
 
 
 def _fullest(make: Callable[[int], Alert], most: int) -> Alert:
-    """The longest notice that SNS takes, by doubling and halving; the shortest one where none fits."""
+    """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
     low, high, found = 0, min(most, _FIRST), make(0)
     while _fits(made := make(high)):
         low, found = high, made
@@ -230,12 +230,10 @@ def _question(
 
 
 def _concerned(content: PlanContent) -> int:
-    """How many resources a decision can be about."""
     return len(pushed_back(content).keys() | removable(content).keys())
 
 
 def _warnings(content: PlanContent) -> list[dict[str, str]]:
-    """All that people have to know first: what pushing back breaks, and what a removal would."""
     pushed = [(one.logical_id, text) for one in content.resources for text in one.warnings]
     removed = [
         (one.logical_id, f"if {item.path} is removed: {text}")
@@ -249,7 +247,7 @@ def _warnings(content: PlanContent) -> list[dict[str, str]]:
 
 
 def _answers(plan: PlanDocument) -> dict[str, Any]:
-    """Inputs to paste: nothing that came up undeclared is removed by those that do not say so."""
+    """Build `decide` inputs for approvers to paste. Only `approveRemovals` removes undeclared values."""
     content, going = plan.plan, sorted(removable(plan.plan))
     answer: dict[str, Any] = {"planId": plan.plan_id, "decision": "approve", "reason": "..."}
     some = [one.logical_id for one in content.resources[:1]]
@@ -264,7 +262,7 @@ def _kinds(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
 
 
 def _again(outcome: RunOutcome, where: Where) -> dict[str, Any] | None:
-    """What to start `revert` with for the rest, where values changed or not all was reverted."""
+    """Return the link and input for a new request, or None if a retry does not apply."""
     moved = any(result.status is Status.CHANGED for result in outcome.results)
     if not where.revert or not (moved or outcome.ending in (Ending.PARTIALLY_REVERTED, Ending.EXPIRED)):
         return None

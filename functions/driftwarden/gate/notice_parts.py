@@ -1,4 +1,4 @@
-"""The pieces of a notice as JSON values, short enough for SNS. Pure: no clients, no clock."""
+"""JSON fields of gate notifications, truncated to fit in an SNS message."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _LINES: Final = 10
 
 
 def resource_entry(resource: PlannedResource) -> dict[str, Any]:
-    """A resource to push back."""
+    """Build the entry for a resource that will be reverted."""
     return {
         **_head(resource),
         "physicalId": shorten(resource.physical_id, NAME),
@@ -33,12 +33,12 @@ def resource_entry(resource: PlannedResource) -> dict[str, Any]:
 
 
 def refused_entry(resource: RefusedResource) -> dict[str, Any]:
-    """A resource that is not pushed back."""
+    """Build the entry for a resource that cannot be reverted."""
     return {**_head(resource), "kind": resource.kind.value, "reason": shorten(resource.reason, PROSE)}
 
 
 def removal_entry(removal: RemovableResource) -> dict[str, Any]:
-    """What came up undeclared on a resource, and how it would go."""
+    """Build the entry that lists a resource's undeclared values and how each would be removed."""
     return {
         **_head(removal),
         "physicalId": shorten(removal.physical_id, NAME),
@@ -55,7 +55,7 @@ def removal_entry(removal: RemovableResource) -> dict[str, Any]:
 
 
 def result_entry(result: ResourceResult) -> dict[str, Any]:
-    """What became of a resource."""
+    """Build the entry for a resource's revert result."""
     return {
         **_head(result),
         "status": result.status.value,
@@ -84,15 +84,15 @@ def _more(number: int) -> dict[str, int]:
 
 
 def maybe(text: str | None) -> str | None:
-    """A short text, or none."""
+    """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
     return None if text is None else shorten(text, NAME)
 
 
 def omitted(limit: int, **totals: int) -> dict[str, int]:
-    """How many of each list are left out."""
+    """Return the number of items beyond `limit` for each list that exceeds it."""
     return {name: total - limit for name, total in totals.items() if total > limit}
 
 
 def counted(number: int, what: str) -> str:
-    """`1 resource`, `2 resources`."""
+    """Format a count with its noun, such as `1 resource` or `2 resources`."""
     return f"{number:,} {what}{'' if number == 1 else 's'}"

@@ -1,4 +1,4 @@
-"""The notices of the gate as a person reads them in a mail."""
+"""Plain-text email bodies of gate notifications."""
 
 from __future__ import annotations
 
@@ -10,80 +10,85 @@ from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.message_change import change_text
 
 _CAUSES: Final = 20
-"""A cause holds 32,768 characters (Step Functions API reference, StopExecution)."""
+"""A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
 _STAYS: Final = {
     "preserved": "tags that AWS services wrote",
-    "leftAlone": "values that AWS alone has, which no baseline explains",
-    "kept": "places whose recorded value is masked or cannot be resolved",
+    "leftAlone": "live values that are not in the baseline",
+    "kept": "properties whose recorded value is masked or cannot be resolved",
 }
 _ANSWERS: Final = {
-    "approve": "approve all that is pushed back",
+    "approve": "approve all changes",
     "approveSome": "approve some resources",
-    "approveRemovals": "the same, and remove what came up",
+    "approveRemovals": "also remove undeclared values",
     "reject": "reject it",
 }
 _ENDINGS: Final = {
-    "reverted": "everything that was approved is as recorded again, and was read once more to prove it.",
-    "partiallyReverted": "not everything that was approved could be reverted, or could be proved to be.",
+    "reverted": "all approved changes were reverted and verified by a rescan.",
+    "partiallyReverted": "some approved changes could not be reverted or verified.",
     "rejected": "the revert was rejected. Nothing was changed.",
-    "expired": "nobody decided in time. Nothing was changed.",
-    "cancelled": "the request was taken back. Nothing was changed.",
-    "stopped": "somebody stopped the run. What it had done by then is below.",
+    "expired": "the request expired without a decision. Nothing was changed.",
+    "cancelled": "the request was cancelled. Nothing was changed.",
+    "stopped": "the run was stopped. Any results so far are listed below.",
     "failed": "the revert failed.",
 }
 
 
 def approval_text(told: dict[str, Any]) -> str:
-    """Plain text, one fact a line, from the object that a programme gets."""
+    """Render an approval notification's JSON payload as plain text."""
     parts = (_request, _warnings, _changes, _came_up, _stays, _refused, _how)
     return "\n".join(line for part in parts for line in part(told))
 
 
 def outcome_text(told: dict[str, Any]) -> str:
-    """Plain text, one fact a line, from the object that a programme gets."""
+    """Render an outcome notification's JSON payload as plain text."""
     parts = (_ending, _results, _next)
     return "\n".join(line for part in parts for line in part(told))
 
 
 def cause_text(outcome: dict[str, Any], uri: str) -> str:
-    """Why an execution ends as it does, from an outcome document: resources, reasons, and its address."""
+    """Summarize an outcome for the `Cause` field of a Step Functions execution.
+
+    Args:
+        outcome: A RunOutcome in its stored JSON form.
+        uri: S3 URI of that document.
+    """
     proofs = (outcome["verification"] or {"resources": []})["resources"]
     said = [
         f"{one['logicalId']}: {one['status']}: {one['reason']}"
         for one in outcome["results"]
         if one["status"] != "reverted"
     ]
-    said += [f"{one['logicalId']}: not proved: {one['reason']}" for one in proofs if one["proof"] != "inSync"]
+    said += [f"{one['logicalId']}: unverified: {one['reason']}" for one in proofs if one["proof"] != "inSync"]
     if not proofs and outcome["results"]:
-        said.append("what was reverted could not be proved")
+        said.append("the revert could not be verified")
     if outcome["error"]:
         said.append(outcome["error"])
     shown = [shorten(text, 600) for text in said[:_CAUSES]]
     more = [f"and {len(said) - _CAUSES:,} more"] if len(said) > _CAUSES else []
     return (
-        f"{'; '.join([*shown, *more]) or 'All that was approved was reverted and proved'}. All of it: {uri}"
+        f"{'; '.join([*shown, *more]) or 'All approved changes were reverted and verified'}. Details: {uri}"
     )
 
 
 def waiting_text(told: dict[str, Any]) -> str:
-    """Plain text that an approved revert waits."""
+    """Render a lock-wait notification's JSON payload as plain text."""
     return "\n".join(
         (
-            f"The approved revert of stack {told['stack']} in {told['region']} waits: {told['reason']}",
+            f"The approved revert of stack {told['stack']} in {told['region']} is waiting: {told['reason']}",
             "",
-            "It goes on by itself within an hour once the lock is free, and is given up after that. Nobody "
-            "needs to do anything.",
+            "It resumes automatically if the lock is released within an hour, and fails otherwise. "
+            "No action is needed.",
             f"  {told['watch']}",
         )
     )
 
 
 def refused_call_text(told: dict[str, Any]) -> str:
-    """Plain text that somebody went round the state machines."""
+    """Render a rejected-invocation notification's JSON payload as plain text."""
     return "\n".join(
         (
-            f"The function {told['function'] or '(unnamed)'} of the approval gate was called with something "
-            "that Step Functions does not confirm. It did nothing.",
+            f"The approval gate function {told['function'] or '(unnamed)'} rejected input that could not be "
+            "verified against Step Functions.",
             "",
             told["reason"],
             "",
@@ -94,14 +99,14 @@ def refused_call_text(told: dict[str, Any]) -> str:
 
 
 def _request(told: dict[str, Any]) -> Iterator[str]:
-    yield f"Somebody wants to push recorded values back into stack {told['stack']} in {told['region']} " + (
+    yield f"A revert to the recorded values was requested for stack {told['stack']} in {told['region']} " + (
         f"(account {told['account'] or 'unknown'}). Nothing happens unless you approve it."
     )
     yield ""
     by = told["requestedBy"]
-    yield f"Asked by: {f'{by}, as they say' if by else 'not stated'}; CloudTrail knows who started it"
-    yield f"Reason:   {told['reason'] or '(none given)'}"
-    yield f"Decide until {told['expiresAt']}. After that the request expires and nothing is changed."
+    yield f"Requested by: {f'{by} (self-reported)' if by else 'not stated'}; verify in CloudTrail"
+    yield f"Reason: {told['reason'] or '(none given)'}"
+    yield f"Decide by {told['expiresAt']}. After that the request expires and nothing is changed."
 
 
 def _warnings(told: dict[str, Any]) -> Iterator[str]:
@@ -110,8 +115,8 @@ def _warnings(told: dict[str, Any]) -> Iterator[str]:
         yield from ("", "READ THIS FIRST")
     yield from (f"  {one['logicalId']}: WARNING: {one['warning']}" for one in told["warnings"])
     if hidden:
-        yield f"  ... and {hidden:,} more warnings, which the plan has. To approve all of it, repeat its"
-        yield '  digest: add "digest" with the id of the plan to the input.'
+        yield f"  ... and {hidden:,} more warnings. Read them in the plan. To approve the whole plan,"
+        yield '  acknowledge them by adding "digest" with the plan id to the input.'
 
 
 def _changes(told: dict[str, Any]) -> Iterator[str]:
@@ -123,7 +128,7 @@ def _changes(told: dict[str, Any]) -> Iterator[str]:
         for change in resource["changes"]:
             yield from change_text(change)
         if "changesMore" in resource:
-            yield f"    ... and {resource['changesMore']:,} more changes; the plan has them all"
+            yield f"    ... and {resource['changesMore']:,} more changes; see the plan"
         yield from (f"    WARNING: {warning}" for warning in resource["warnings"])
     yield from _hidden(told, "resources")
 
@@ -131,15 +136,15 @@ def _changes(told: dict[str, Any]) -> Iterator[str]:
 def _came_up(told: dict[str, Any]) -> Iterator[str]:
     if not told["removals"] and "removals" not in told["omitted"]:
         return
-    yield from ("", "WHAT CAME UP UNDECLARED (it stays, unless your decision names it in removals)")
+    yield from ("", "UNDECLARED VALUES (kept unless your decision lists them in removals)")
     for removal in told["removals"]:
         yield f"  {removal['logicalId']} ({removal['type']}, {removal['physicalId']})"
         for item in removal["items"]:
             yield from change_text(item)
-            way = f"cannot be removed: {item['cannot']}" if item["cannot"] else f"would go by {item['how']}"
+            way = f"cannot be removed: {item['cannot']}" if item["cannot"] else f"removable by {item['how']}"
             yield f"      {way}"
         if "changesMore" in removal:
-            yield f"    ... and {removal['changesMore']:,} more; the plan has them all"
+            yield f"    ... and {removal['changesMore']:,} more; see the plan"
     yield from _hidden(told, "removals")
 
 
@@ -151,7 +156,7 @@ def _stays(told: dict[str, Any]) -> Iterator[str]:
         if resource["stays"][name]
     ]
     if lines:
-        yield from ("", "WHAT STAYS AS IT IS", *lines)
+        yield from ("", "WHAT WILL NOT CHANGE", *lines)
 
 
 def _refused(told: dict[str, Any]) -> Iterator[str]:
@@ -167,8 +172,8 @@ def _how(told: dict[str, Any]) -> Iterator[str]:
     decide = told["decide"]
     yield from ("", "HOW TO DECIDE")
     if decide["approvals"] > 1:
-        yield f"  It takes {decide['approvals']} approvals of the same changes, by as many people."
-    yield "  1. Open the state machine that takes decisions, and choose Start execution:"
+        yield f"  {decide['approvals']} different approvers must approve the same changes."
+    yield "  1. Open the decide state machine and choose Start execution:"
     yield f"     {decide['console']}"
     yield "  2. Paste one of these as the input, with your own reason:"
     yield from (
@@ -177,10 +182,10 @@ def _how(told: dict[str, Any]) -> Iterator[str]:
         if name in decide
     )
     if "approveSome" in decide or "approveRemovals" in decide:
-        yield '     Instead of a name, {"logicalId": NAME, "paths": [PATH]} chooses single changes of it.'
-    yield "  The execution succeeds when your decision was taken, and says why when it was not."
+        yield '     To select individual changes, replace a name with {"logicalId": NAME, "paths": [PATH]}.'
+    yield "  The execution succeeds if your decision is accepted; otherwise it fails with the reason."
     yield f"  Or: driftwarden revert approve {told['planId']} --reason TEXT"
-    yield from ("", "THE WHOLE PLAN", f"  {told['plan']['uri']}", f"  {told['plan']['console']}")
+    yield from ("", "FULL PLAN", f"  {told['plan']['uri']}", f"  {told['plan']['console']}")
     yield from ("", "THE REQUEST", f"  {told['watch']}")
 
 
@@ -189,12 +194,12 @@ def _ending(told: dict[str, Any]) -> Iterator[str]:
     yield ""
     if told["error"]:
         yield from (told["error"], "")
-    yield f"Asked by: {told['requestedBy'] or 'not stated'} ({told['reason'] or 'no reason given'})"
+    yield f"Requested by: {told['requestedBy'] or 'not stated'} ({told['reason'] or 'no reason given'})"
     if told["requester"]:
         yield f"          CloudTrail: {told['requester']}"
     decision = told["decision"]
     if decision:
-        by = decision["decidedBy"] or "somebody who did not say"
+        by = decision["decidedBy"] or "an unnamed caller"
         yield f"Decision: {decision['decision']} at {decision['decidedAt']}, by {by}"
         if told["approver"]:
             yield f"          CloudTrail: {told['approver']}"
@@ -214,7 +219,7 @@ def _results(told: dict[str, Any]) -> Iterator[str]:
             yield from change_text(change)
     yield from _omitted(told, "results", "the outcome")
     if told["unproved"]:
-        yield from ("", "NOT PROVED WHEN READ ONCE MORE")
+        yield from ("", "NOT VERIFIED BY THE RESCAN")
     for one in told["unproved"]:
         yield f"  {one['logicalId']}: {one['reason']}"
     yield from _omitted(told, "unproved", "the outcome")
@@ -225,7 +230,7 @@ def _next(told: dict[str, Any]) -> Iterator[str]:
         yield from (
             "",
             "NEXT STEP",
-            "  - See to the reasons above, then request a new revert: it plans afresh.",
+            "  - Fix the problems above, then request a new revert to create a new plan.",
         )
     if told["kind"] == "expired":
         yield from ("", "NEXT STEP", "  - Request the revert again if it is still wanted.")
@@ -234,7 +239,7 @@ def _next(told: dict[str, Any]) -> Iterator[str]:
         yield f"    and start it with: {json.dumps(told['again']['input'])}"
     yield from (
         "",
-        "ON RECORD",
+        "AUDIT RECORD",
         f"  {told['outcome']['uri']}",
         f"  {told['outcome']['console']}",
         f"  {told['watch']}",
@@ -242,13 +247,12 @@ def _next(told: dict[str, Any]) -> Iterator[str]:
 
 
 def _hidden(told: dict[str, Any], name: str) -> Iterator[str]:
-    """What there was no room for, by kind."""
     kinds = told["hidden"].get(name)
     if kinds:
         named = ", ".join(f"{number:,} {kind}" for kind, number in kinds.items())
-        yield f"  ... and {told['omitted'][name]:,} more ({named}); the plan has them all."
+        yield f"  ... and {told['omitted'][name]:,} more ({named}); see the plan."
 
 
 def _omitted(told: dict[str, Any], name: str, where: str) -> Iterator[str]:
     if name in told["omitted"]:
-        yield f"  ... and {told['omitted'][name]:,} more; {where} has them all."
+        yield f"  ... and {told['omitted'][name]:,} more; see {where}."

@@ -1,4 +1,4 @@
-"""A plan and what became of it, for people and for programmes."""
+"""Text and JSON output of a plan and its latest run."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.wording.plain_text import escape_controls
 
 
 def record_object(standing: OnRecord) -> dict[str, Any]:
-    """JSON values; `run`, `decision` and `outcome` are null where there is none."""
+    """Return the record as a JSON object with `plan` and the nullable `run`, `decision` and `outcome`."""
     run = {"number": standing.number, "execution": standing.execution, "status": standing.status}
     return {
         "plan": standing.plan.plain(),
@@ -25,20 +25,20 @@ def record_object(standing: OnRecord) -> dict[str, Any]:
 
 
 def record_lines(standing: OnRecord) -> Iterator[str]:
-    """Lines for a terminal."""
+    """Yield the record as terminal lines, with control characters escaped."""
     content = standing.plan.plan
     yield f"Plan {standing.plan.plan_id}"
     yield f"  for {_line(content.stack)} in {content.region}, account {content.account},"
-    yield f"  made {standing.plan.planned_at} from {_line(content.state.key)} ({content.state.etag})"
+    yield f"  created {standing.plan.planned_at} from {_line(content.state.key)} ({content.state.etag})"
     yield ""
-    yield "To push back (live -> recorded):"
+    yield "To revert (live -> recorded):"
     for resource in content.resources:
         yield f"  {_line(resource.logical_id)} ({resource.type}, {_line(resource.physical_id)})"
         yield from (f"    {_change(change)}" for change in resource.changes)
         yield from (f"    warning: {_line(warning)}" for warning in resource.warnings)
         stays = (*resource.preserved, *resource.left_alone, *resource.kept)
         if stays:
-            yield f"    stays: {_line(', '.join(stays))}"
+            yield f"    unchanged: {_line(', '.join(stays))}"
     yield from _came_up(content)
     if content.refused:
         yield from ("", "Cannot be reverted:")
@@ -49,11 +49,11 @@ def record_lines(standing: OnRecord) -> Iterator[str]:
 
 def _came_up(content: PlanContent) -> Iterator[str]:
     if content.removals:
-        yield from ("", "Came up undeclared; it stays, unless a decision names it in removals:")
+        yield from ("", "Undeclared values (kept unless a decision lists them in removals):")
     for removal in content.removals:
         yield f"  {_line(removal.logical_id)} ({removal.type}, {_line(removal.physical_id)})"
         for item in removal.items:
-            way = f"stays: {item.cannot}" if item.cannot else f"would go by {item.how}"
+            way = f"cannot be removed: {item.cannot}" if item.cannot else f"removable by {item.how}"
             yield f"    {_line(item.path)}: {excerpt(item.from_)}; {_line(way)}"
             yield from (f"    warning: {_line(warning)}" for warning in item.warnings)
 
@@ -64,14 +64,14 @@ def _chosen(one: Chosen) -> str:
 
 def _became(standing: OnRecord) -> Iterator[str]:
     if not standing.number:
-        yield "Nobody was asked for a decision on it."
+        yield "Approval was not requested for this plan."
         return
     yield f"Run {standing.number}: {standing.status} ({standing.execution})"
     if standing.decision:
         by = standing.decision.decided_by or "not stated"
         yield f"Decision: {standing.decision.decision} at {standing.decision.decided_at} by {_line(by)}"
         yield f"  {_line(standing.decision.reason)}"
-        yield from (f"  push back {_chosen(one)}" for one in standing.decision.resources)
+        yield from (f"  revert {_chosen(one)}" for one in standing.decision.resources)
         yield from (f"  remove {_chosen(one)}" for one in standing.decision.removals)
     if standing.outcome:
         yield f"Ended: {standing.outcome.ending.value} at {standing.outcome.ended_at}"

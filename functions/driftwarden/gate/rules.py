@@ -1,4 +1,4 @@
-"""What may pass the gate. Pure: no clients, no clock."""
+"""Validation rules for plans and decisions. They perform no I/O."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ Planned: TypeAlias = PlannedResource | RemovableResource
 
 
 def plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
-    """A plan under the id that its content gives it."""
+    """Wrap a plan in a document whose id is the digest of its content."""
     return PlanDocument(
         schema_version=SCHEMA_VERSION,
         plan_id=content.id,
@@ -57,11 +57,15 @@ def plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
 
 
 def checked(found: PlanDocument, wanted: str, ref: StackRef) -> PlanDocument:
-    """The stored plan, if it is what its id says, for that stack. Raises PlanMismatch."""
+    """Return a stored plan after checking its id and stack.
+
+    Raises:
+        PlanMismatch: The content does not hash to `plan_id`, or the plan is for another stack.
+    """
     if found.plan_id != wanted or found.plan.id != wanted:
         raise PlanMismatch(
-            f"The stored plan {wanted} does not have the content that its id was made from. Nothing is done; "
-            "find out who wrote it, and request a new revert."
+            f"The content of the stored plan {wanted} does not match its id. No action was taken. "
+            "Find out who wrote it, and request a new revert."
         )
     if found.plan.ref != ref:
         raise PlanMismatch(
@@ -73,7 +77,7 @@ def checked(found: PlanDocument, wanted: str, ref: StackRef) -> PlanDocument:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answered:
-    """What somebody decided, and what of the plan it is for."""
+    """A submitted approval, rejection or cancellation, before validation against the plan."""
 
     decision: Answer
     wanted: Wanted
@@ -81,22 +85,31 @@ class Answered:
     decided_by: str | None
     execution: str
     digest: str | None = None
-    """The plan's digest, repeated by somebody who has read the warnings that the notice could not hold."""
+    """The plan id again, to acknowledge warnings that the notification omitted."""
 
 
 def is_expired(approval: Approval, now: datetime) -> bool:
-    """Whether the time to decide is over."""
+    """Return whether the approval deadline has passed."""
     return timestamp(now) >= approval.expires_at
 
 
 def decide(approval: Approval, plan: PlanDocument | None, answered: Answered, *, now: datetime) -> Decision:
-    """The decision to record; only an approval needs the plan.
+    """Validate a submitted decision and build the document to store.
 
-    Raises ApprovalExpired, NotInPlan, and UsageError for a decision that makes no sense.
+    Args:
+        approval: The pending approval request.
+        plan: The plan. Only an approval requires it.
+        request: The submitted decision.
+        now: The current time.
+
+    Raises:
+        ApprovalExpired: The deadline has passed.
+        NotInPlan: A selected resource or path is not in the plan.
+        UsageError: The selection is invalid, or omitted warnings were not acknowledged.
     """
     if is_expired(approval, now):
         raise ApprovalExpired(
-            f"The time to decide on plan {approval.plan_id} was over at {approval.expires_at}; nothing was "
+            f"The request for plan {approval.plan_id} expired at {approval.expires_at}; nothing was "
             "changed. Request the revert again."
         )
     wanted = answered.wanted
@@ -104,7 +117,7 @@ def decide(approval: Approval, plan: PlanDocument | None, answered: Answered, *,
     blind = approval.hidden_warnings if sweeping else 0
     if blind and answered.digest != approval.plan_id:
         raise UsageError(
-            f"The notice had no room for {blind} warnings of plan {approval.plan_id}. Read them in the plan, "
+            f"The notification omitted {blind} warnings of plan {approval.plan_id}. Read them in the plan, "
             f'then approve all of it with "digest": "{approval.plan_id}" in the input, or name the resources.'
         )
     resources, removals = _named(plan, answered)
@@ -125,12 +138,18 @@ def decide(approval: Approval, plan: PlanDocument | None, answered: Answered, *,
 
 
 def same_answer(standing: Decision, answered: Answered) -> bool:
-    """Whether somebody says what is on record already."""
+    """Return whether a request repeats the stored decision."""
     return standing.decision == answered.decision and _is_meant(answered.wanted, standing)
 
 
 def is_claimed(decision: Decision, given: Mapping[str, Any], *, by_approver: bool) -> bool:
-    """Whether a decision is what the execution that it names was started with (`given`)."""
+    """Return whether a stored decision agrees with the input of the execution that it refers to.
+
+    Args:
+        decision: The stored decision.
+        execution_input: Parsed input of that execution.
+        by_approver: True for a `decide` execution; False for `revert`, which may only cancel.
+    """
     if not by_approver:
         return decision.decision == "cancel" and given.get("cancel") == decision.plan_id
     wanted = Wanted.said(given)
@@ -143,13 +162,13 @@ def is_claimed(decision: Decision, given: Mapping[str, Any], *, by_approver: boo
 
 
 def _is_meant(wanted: Wanted, decision: Decision) -> bool:
-    """Whether a decision may be what somebody wants: of what is not named one by one only the plan knows."""
+    """Compare the explicitly listed entries. Checking an "all" selection would require the plan."""
     pushed = wanted.resources is None or same(wanted.resources, decision.resources)
     return pushed and (wanted.removals == ALL or same(wanted.removals, decision.removals))
 
 
 def is_pinned(decision: Decision, plan: PlanDocument, given: Mapping[str, Any]) -> bool:
-    """Whether an approval names exactly what was approved of the plan."""
+    """Return whether the decision lists exactly what the execution input selects from the plan."""
     wanted = Wanted.said(given)
     try:
         return wanted is not None and approved(plan.plan, wanted) == (decision.resources, decision.removals)
@@ -158,11 +177,11 @@ def is_pinned(decision: Decision, plan: PlanDocument, given: Mapping[str, Any]) 
 
 
 def already_decided(standing: Decision, *, delivered_now: bool = False) -> AlreadyDecided:
-    """What somebody is told who decides after `standing`."""
+    """Build the error for a decision that arrives after `existing` was stored."""
     by = f" by {standing.decided_by}" if standing.decided_by else ""
-    late = " It had not reached the run that waits for it, and was delivered now." if delivered_now else ""
+    late = " It had not reached the waiting run and has now been delivered." if delivered_now else ""
     return AlreadyDecided(
-        f"Plan {standing.plan_id} was decided on before: {standing.decision}{by} at {standing.decided_at} "
+        f"Plan {standing.plan_id} was already decided: {standing.decision}{by} at {standing.decided_at} "
         f"({standing.execution}). That decision stands.{late} For another one, request the revert again."
     )
 
@@ -170,40 +189,44 @@ def already_decided(standing: Decision, *, delivered_now: bool = False) -> Alrea
 def _named(plan: PlanDocument | None, answered: Answered) -> tuple[list[Chosen], list[Chosen]]:
     if answered.decision == "approve":
         if plan is None:
-            raise UnknownPlan("Without its plan, nothing can be approved.")
+            raise UnknownPlan("The plan is missing, so it cannot be approved.")
         return approved(plan.plan, answered.wanted)
     if answered.wanted.resources is not None or answered.wanted.removals:
         raise UsageError(
-            "A rejection is for the whole plan and names no resources. To revert some, approve those."
+            "A rejection applies to the whole plan. To revert only some resources, approve those."
         )
     return [], []
 
 
 def unchanged(before: Planned, now: Planned) -> bool:
-    """Whether a part of a plan is still exactly as somebody approved it."""
+    """Return whether a plan entry is identical to the approved one."""
     return before.plain() == now.plain()
 
 
 def what_changed(before: Planned, now: Planned) -> str:
-    """How a part of a plan differs from what was approved, in words."""
+    """Describe how a plan entry differs from the approved one."""
     if not (isinstance(before, PlannedResource) and isinstance(now, PlannedResource)):
-        return "what came up undeclared is not what it was"
+        return "its undeclared values changed"
     differs = {
         "its live values changed": before.live_digest != now.live_digest,
         "its record changed": before.physical_id != now.physical_id or _recorded(before) != _recorded(now),
     }
     found = [text for text, is_so in differs.items() if is_so]
-    return " and ".join(found) or "what a revert would do to it changed"
+    return " and ".join(found) or "its planned update changed"
 
 
 def _recorded(planned: PlannedResource) -> list[dict[str, Any]]:
-    """What the record holds, as it is stored."""
     changes: list[dict[str, Any]] = planned.plain()["changes"]
     return [{name: change[name] for name in ("path", "to") if name in change} for change in changes]
 
 
 def verified(decision: Decision, now: PlanContent) -> list[VerifiedResource]:
-    """What a plan that was made after the revert says about all that was approved."""
+    """Determine the drift status of each approved resource after a revert.
+
+    Args:
+        decision: The approval that was executed.
+        current: A plan created after the revert. Approved changes that it still lists count as drift.
+    """
     unread = {r.logical_id: r for r in now.refused if r.kind in (Refusal.NOT_COMPARED, Refusal.DELETED)}
     differs = _still(decision.resources, pushed_back(now))
     stands = _still(decision.removals, removable(now))
@@ -211,9 +234,9 @@ def verified(decision: Decision, now: PlanContent) -> list[VerifiedResource]:
     for name in decision.logical_ids:
         proof, reason = Proof.IN_SYNC, ""
         if name in differs:
-            proof, reason = Proof.DRIFTED, "it differs from its record again, or still"
+            proof, reason = Proof.DRIFTED, "it differs from the baseline after the revert"
         elif name in stands:
-            proof, reason = Proof.DRIFTED, "what came up undeclared is there again, or still"
+            proof, reason = Proof.DRIFTED, "undeclared values are present after the revert"
         elif name in unread:
             proof, reason = Proof.UNKNOWN, unread[name].reason
         found.append(VerifiedResource(logical_id=name, proof=proof, reason=reason))
@@ -221,7 +244,7 @@ def verified(decision: Decision, now: PlanContent) -> list[VerifiedResource]:
 
 
 def _still(chosen: Iterable[Chosen], planned: Offer) -> set[str]:
-    """The resources of which something that was chosen is planned once more."""
+    """Return the logical ids with a selected path that is still in the plan."""
     return {
         name_of(one) for one in chosen if any(covers(one, path) for path in planned.get(name_of(one), ()))
     }
@@ -230,7 +253,7 @@ def _still(chosen: Iterable[Chosen], planned: Offer) -> set[str]:
 def ending(
     decision: Decision, results: Sequence[ResourceResult], verification: Verification | None
 ) -> Ending:
-    """How the execution of an approved plan ended: reverted only where every approved resource is proved."""
+    """Return REVERTED if all approved resources were reverted and verified, else PARTIALLY_REVERTED."""
     done = {result.logical_id for result in results if result.status is Status.REVERTED}
     proved = {
         one.logical_id

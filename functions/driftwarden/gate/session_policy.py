@@ -1,8 +1,8 @@
-"""Session policies made from what was approved: the actions of the updates, on the resources of the updates.
+"""IAM session policies that limit a revert to the approved resources and their update actions.
 
-A session never has more than both its role and its policy allow (IAM User Guide, "Session policies"), so what
-stands here can only take away. Where the ARN of a resource does not follow from its record, the action is
-granted on all resources, and the role's own statement is what bounds it.
+A session's permissions are the intersection of its role and its policy (IAM User Guide, "Session policies"),
+so these policies can only restrict. If a resource's ARN cannot be derived from its state, the action is
+allowed on `*` and only the role limits it.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _WILD: Final = regex(r"[*?$]")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Premises:
-    """Where the resources are."""
+    """The partition, region and account used to build resource ARNs."""
 
     partition: str
     region: str
@@ -40,7 +40,7 @@ class Premises:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Session:
-    """One session: what it is for, and its policy as JSON without spaces."""
+    """A session policy, as compact JSON, and the resources that it covers."""
 
     logical_ids: tuple[str, ...]
     policy: str
@@ -49,10 +49,15 @@ class Session:
 def sessions(
     records: Sequence[Record], premises: Premises, *, extra: Iterable[str] = ()
 ) -> tuple[Session, ...]:
-    """As few sessions as hold the writes of all `records`; each record is in exactly one.
+    """Pack resources, in order, into sessions whose policies fit the STS size limit.
 
-    `extra` are the actions that the configuration adds for handlers of Cloud Control and for passing roles.
-    Raises GateError for a record whose writes no policy of that length can name.
+    Args:
+        records: Resources to update. Each is assigned to exactly one session.
+        scope: Location of the resources.
+        extra_actions: Configured actions for Cloud Control handlers, and iam:PassRole.
+
+    Raises:
+        GateError: The policy for a single resource exceeds the limit.
     """
     extra = tuple(extra)
     made: list[list[Record]] = []
@@ -70,9 +75,9 @@ def sessions(
 
 
 def grants(record: Record, premises: Premises, extra: Iterable[str] = ()) -> dict[str, tuple[str, ...]]:
-    """The writes of one record: IAM action -> ARNs, or `*`.
+    """Map each IAM action needed to update a resource to its ARNs, or to `*`.
 
-    `record.observed` may hold the live values: what is taken away is named there.
+    Pass live values in `record.observed` to also cover the resources that the revert detaches.
     """
     arns = {action: _arns(action, record, premises) for action in write_actions([record.resource_type])}
     found = {action: tuple(sorted(some)) for action, some in arns.items() if some}
@@ -102,8 +107,8 @@ def _fitting(records: Sequence[Record], premises: Premises, extra: Sequence[str]
     if len(policy) > MOST_CHARACTERS:
         names = ", ".join(record.logical_id for record in records)
         raise GateError(
-            f"The writes of {names} take {len(policy)} characters of session policy, of at most "
-            f"{MOST_CHARACTERS}; nothing is done. Shorten extra_write_actions of the stack."
+            f"The session policy for {names} has {len(policy)} characters; the limit is "
+            f"{MOST_CHARACTERS}. No action was taken. Shorten extra_write_actions of the stack."
         )
     return policy
 
@@ -126,7 +131,7 @@ def _arns(action: str, record: Record, premises: Premises) -> set[str]:
     if not found:
         found = {_filled(each, name) for each in own for name in _names(each, record)}
     if not found:
-        # A policy is put on the principals that it names, and on no others; a pattern is no resource.
+        # Never fall back to `*` for IAM actions, or for a physical id that contains a wildcard.
         pattern = _WILD.search(record.physical_id)
         return set() if pattern or action.startswith("iam:") else {EVERYTHING}
     if len(found) > _MOST_KINDS:
@@ -137,9 +142,9 @@ def _arns(action: str, record: Record, premises: Premises) -> set[str]:
 
 
 def _beside(formats: Sequence[str], own: Sequence[str]) -> set[str]:
-    """An action that needs a grant on resources of other kinds too has it on all of those.
+    """Return wildcard ARNs for the other resource kinds that an action is authorized against.
 
-    It takes effect on none of them without the grant on the resource itself.
+    They have no effect without the grant on the resource itself.
     """
     kinds = {_kind(each) for each in own}
     others = {_filled(each, ()) for each in formats if _kind(each) not in kinds}
@@ -147,7 +152,7 @@ def _beside(formats: Sequence[str], own: Sequence[str]) -> set[str]:
 
 
 def _own(formats: Sequence[str], record: Record) -> list[str]:
-    """The formats that are about the resource: by the type's name, by its other actions, by a property."""
+    """Select the resource's own ARN formats, using its type name, other actions or properties."""
     named = [each for each in formats if _is_named(each, record)]
     longest = max((len(_kind(each)) for each in named), default=0)
     by_name = [each for each in named if len(_kind(each)) == longest]
@@ -165,13 +170,13 @@ def _is_named(form: str, record: Record) -> bool:
 
 @cache
 def _kinds(resource_type: str) -> frozenset[str]:
-    """The kinds that those of a type's actions are about which take one kind only."""
+    """Return the ARN kinds of the type's write actions that support exactly one kind."""
     single = (_formats().get(action, ()) for action in write_actions([resource_type]))
     return frozenset(_kind(formats[0]) for formats in single if len(formats) == 1) - {"", EVERYTHING}
 
 
 def _names(form: str, record: Record) -> Iterator[tuple[str, ...]]:
-    """What fills the variables of a format: parts of the physical id, or what a property names."""
+    """Yield values for a format's placeholders, from a property or the physical id."""
     variables = form.count("{}")
     if not variables:
         yield ()
@@ -201,7 +206,7 @@ def _names(form: str, record: Record) -> Iterator[tuple[str, ...]]:
 
 
 def _by_property(form: str, record: Record) -> list[str]:
-    """Names in a property that is called like the kind of a format: `Roles` of a policy, `FunctionName`."""
+    """Return the names in properties named after the ARN kind, such as `Roles` or `FunctionName`."""
     kind = _plain(_kind(form))
     values = [
         value
@@ -215,7 +220,7 @@ def _by_property(form: str, record: Record) -> list[str]:
 
 
 def _filled(form: str, names: Sequence[str]) -> str:
-    """A format with names in its last variables, and anything in those before."""
+    """Fill the last placeholders with `names` and the earlier ones with `*`."""
     pieces = form.split("{}")
     variables = len(pieces) - 1
     given = [EVERYTHING] * (variables - len(names)) + [_literal(name) for name in names[-variables:]]
@@ -223,12 +228,11 @@ def _filled(form: str, names: Sequence[str]) -> str:
 
 
 def _literal(name: str) -> str:
-    """A name in a policy: what IAM would take for a wildcard or a variable is spelled out."""
+    """Escape characters that IAM treats as wildcards or policy variables."""
     return _WILD.sub(lambda match: f"${{{match[0]}}}", name)
 
 
 def _known(record: Record) -> set[str]:
-    """The ARNs under which the state records the resource itself."""
     texts = [record.physical_id, *record.attributes.values()]
     arns = {text for text in texts if isinstance(text, str) and text.startswith("arn:")}
     return {arn for arn in arns if not _WILD.search(arn)} | {arn.removesuffix(":*") for arn in arns}
@@ -248,7 +252,7 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _kind(arn: str) -> str:
-    """`role` of `arn:aws:iam::1:role/x`; empty where an ARN has nothing but a name."""
+    """Return `role` for `arn:aws:iam::1:role/x`, or an empty string if the ARN has only a name."""
     resource = arn.split(":", 5)[-1].lstrip("/")
     kind = re.split(r"[/:]", resource, maxsplit=1)
     return kind[0] if len(kind) > 1 else ""

@@ -1,4 +1,4 @@
-"""A watched stack that allows reverts, and how to look at it."""
+"""Settings, credentials and planning for a stack that allows reverts."""
 
 from __future__ import annotations
 
@@ -29,27 +29,27 @@ log = logging.getLogger(__name__)
 
 _SIDE_BY_SIDE: Final = 8
 
-# A function has fifteen minutes for everything.
+# Must fit within Lambda's 15-minute timeout.
 _PATIENCE: Final = Patience(polls=(1, 2, 3, 5, *([10.0] * 45)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """What is configured for one stack. `role_arn` is another account's role for the work at hand."""
+    """One stack's revert configuration. `role_arn` is the role to assume in another account."""
 
     state_bucket: str | None = None
     state_prefix: str = DEFAULT_PREFIX
     role_arn: str | None = None
     undeclared: Undeclared = "drift"
     writer_arn: str | None = None
-    """Role of this account that may write, one session a resource; another account's `role_arn` may, too."""
+    """Role in this account that is assumed once per resource to write. `role_arn` takes precedence."""
     extra_actions: tuple[str, ...] = ()
-    """What the configuration allows handlers of Cloud Control, and passing roles."""
+    """Additional IAM actions for Cloud Control handlers, and iam:PassRole."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Watched:
-    """One stack, with the credentials and the redaction of one invocation."""
+    """A stack that allows reverts, bound to one invocation's redactor."""
 
     ref: StackRef
     settings: Settings
@@ -59,9 +59,11 @@ class Watched:
     patience: Patience = field(default=_PATIENCE)
 
     def plan(self) -> PlanContent:
-        """What a revert would do now.
+        """Scan the stack and plan a revert of its current drift.
 
-        Raises StateError when the state cannot be used, ConfigurationError when the credentials do not work.
+        Raises:
+            StateError: The stack's state could not be loaded.
+            ConfigurationError: The credentials are not valid.
         """
         clients = self._clients()
         store = self._store(clients)
@@ -70,25 +72,25 @@ class Watched:
         return plan_stack(examined, self._others(store))
 
     def _others(self, store: StateStore) -> Iterator[StackState]:
-        """The states of the neighbours, read when there is something to hold against them."""
+        """Load the states lazily, because only a plan with changes needs them."""
 
         def state(ref: StackRef) -> StackState | None:
             try:
                 return store.load(ref)
             except StateError as error:
-                # It is a warning that may be missing, and no reason to hold up this stack's plan.
-                log.warning("the state of %s was not looked at: %s", ref.name, error)
+                # These states only add warnings, so a failure must not block the plan.
+                log.warning("Failed to load the state of %s: %s", ref.name, error)
                 return None
 
         with ThreadPoolExecutor(max_workers=_SIDE_BY_SIDE) as pool:
             yield from filter(None, pool.map(state, self.neighbours))
 
     def records_nothing(self) -> bool:
-        """Whether the state holds no resource at all, so that no plan could ever hold one."""
+        """Return whether the stack's state contains no resources."""
         return not self._store(self._clients()).load(self.ref).records
 
     def reverter(self) -> Reverter:
-        """What carries a plan out. It is the only thing here that writes."""
+        """Create the reverter that applies a plan to the stack's resources."""
         clients = self._clients()
         store = self._store(clients)
         return Reverter(
@@ -101,7 +103,7 @@ class Watched:
         )
 
     def _narrow(self, account: str) -> Callable[[Record, Properties], Clients] | None:
-        """Writes are made in a session that may update the one resource and nothing else."""
+        """Return a factory of clients that may update only one resource, or None without a role."""
         role = self.settings.role_arn or self.settings.writer_arn
         if role is None:
             return None
@@ -109,7 +111,7 @@ class Watched:
 
         def narrowed(record: Record, live: Properties) -> Clients:
             elsewhere = bool(self.settings.role_arn and through_cloud_control([record.resource_type]))
-            # What a handler calls there, only that account's role knows.
+            # Only the other account's role defines which actions its Cloud Control handlers need.
             policy = None if elsewhere else self._policy(replace(record, observed=live), premises)
             return Clients(
                 region=self.ref.region,
@@ -125,7 +127,11 @@ class Watched:
         return session.policy
 
     def check_unlocked(self) -> None:
-        """Raises LockHeld while somebody is at work on the stack: a deploy, or an earlier try of ours."""
+        """Check that the stack lock is free by acquiring and releasing it.
+
+        Raises:
+            LockHeld: A deployment or an earlier revert attempt holds the lock.
+        """
         with self._store(self._clients()).lock(self.ref, LockOperation.REVERT):
             pass
 
@@ -139,5 +145,5 @@ class Watched:
         return StateStore(clients, bucket=self.settings.state_bucket, prefix=self.settings.state_prefix)
 
     def _scan(self, store: StateStore) -> ScanSettings:
-        """As the scanner judges: what ignore rules hide is not pushed back either."""
+        """Use the scanner's settings, so that ignored drift is not reverted."""
         return ScanSettings(undeclared=self.settings.undeclared, ignore=store.ignore_rules())

@@ -1,8 +1,8 @@
-"""What Step Functions says about executions: the gate believes it, and not whoever calls a function.
+"""Verification of Lambda invocations against Step Functions.
 
-A person with `lambda:InvokeFunction` can hand a function any event. So each function takes what it acts on
-from the execution that the event names, and acts only where that execution is of the right machine, is
-running, and has come to the state that calls the function.
+A principal with `lambda:InvokeFunction` can send any event. Each function therefore reads its input from the
+execution that the event refers to, and acts only if that execution belongs to the expected state machine, is
+running, and is in the state that invokes the function.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ PROVING: Final = "Verify"
 RUNNING: Final = "RUNNING"
 STOPPED: Final = frozenset({"ABORTED", "TIMED_OUT"})
 
-# What Step Functions tells lags behind what it does (API reference, DescribeExecution).
+# Seconds. Step Functions reads are eventually consistent (API reference, DescribeExecution).
 _PAUSES: Final = (0.2, 0.5, 1.0, 2.0)
 T = TypeVar("T")
 _UNKNOWN: Final = frozenset({"ExecutionDoesNotExist", "InvalidArn"})
@@ -38,7 +38,7 @@ _UNKNOWN: Final = frozenset({"ExecutionDoesNotExist", "InvalidArn"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Machines:
-    """ARNs of the state machines: `revert` plans, `run` takes a plan to its end, `decide` takes decisions."""
+    """ARNs of the gate's state machines: `revert` plans, `run` executes, `decide` records decisions."""
 
     revert: str
     run: str
@@ -47,7 +47,7 @@ class Machines:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seen:
-    """An execution as Step Functions describes it; `cause` is why it was stopped."""
+    """The result of DescribeExecution. `cause` is set if the execution was stopped."""
 
     arn: str
     machine: str
@@ -60,7 +60,7 @@ class Seen:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entered:
-    """A state that an execution entered: when, and with what."""
+    """A state that an execution entered, with its input and entry time."""
 
     name: str
     given: dict[str, Any]
@@ -69,34 +69,38 @@ class Entered:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Witness:
-    """Asks Step Functions. Its methods raise ForgedCall for what is not so, NotAnswered when it is silent."""
+    """Checks executions with DescribeExecution and GetExecutionHistory.
+
+    Methods raise UnverifiedInvocationError if a check fails, and ServiceUnavailableError if an API call
+    fails.
+    """
 
     clients: Clients
     machines: Machines
     sleep: Callable[[float], None] = field(default=time.sleep)
 
     def running(self, execution: str, *machines: str) -> Seen:
-        """An execution of one of the machines, which must be running."""
+        """Describe an execution, which must be running and belong to one of `machines` (ARNs)."""
         seen = self.described(execution, *machines)
         if seen.status != RUNNING:
             raise ForgedCall(
-                f"{execution} is not running ({seen.status}), so nothing is done for it. Somebody called the "
-                "function directly, or stopped the execution."
+                f"{execution} is not running ({seen.status}). No action was taken. The function was "
+                "invoked directly, or the execution was stopped."
             )
         return seen
 
     def described(self, execution: str, *machines: str) -> Seen:
-        """An execution of one of the machines, whatever became of it."""
+        """Describe an execution, which must belong to one of `machines` (ARNs) and not be redriven."""
         runs = [f"{machine.replace(':stateMachine:', ':execution:')}:" for machine in machines]
         if not any(execution.startswith(run) for run in runs):
-            raise ForgedCall(f"{execution[:300]} is no execution that may ask for this; nothing is done.")
+            raise ForgedCall(f"{execution[:300]} may not invoke this step. No action was taken.")
         found = self._patiently(lambda: self._describe(execution))
         if found is None or found["stateMachineArn"] not in machines:
-            raise ForgedCall(f"Step Functions does not know {execution[:300]}; nothing is done.")
+            raise ForgedCall(f"Execution {execution[:300]} was not found. No action was taken.")
         if found.get("redriveCount"):
-            # It was over, by somebody's order or for a reason; what was said in it counts no more.
+            # A redrive must not revive a request or decision that has already ended.
             raise ForgedCall(
-                f"{execution} had ended and was redriven; nothing is done. Ask or decide again instead."
+                f"{execution} was redriven. No action was taken. Submit a new request or decision instead."
             )
         return Seen(
             arn=execution,
@@ -109,7 +113,7 @@ class Witness:
         )
 
     def state(self, execution: str, *names: str) -> Entered:
-        """The state that the execution is in, which must be one of `names`."""
+        """Return the execution's current state, which must be one of `names`."""
 
         def entered() -> Entered | None:
             found = self.last_state(execution)
@@ -118,17 +122,17 @@ class Witness:
         found = self._patiently(entered)
         if found is None:
             raise ForgedCall(
-                f"{execution} is not at {' or '.join(sorted(names))}, so nothing is done. Somebody called "
-                "the function directly."
+                f"{execution} is not in state {' or '.join(sorted(names))}. No action was taken. "
+                "The function was invoked directly."
             )
         return found
 
     def last_state(self, execution: str) -> Entered | None:
-        """The state that an execution entered last."""
+        """Return the state that the execution entered most recently, if any."""
         return next(reversed(self._entered(execution)), None)
 
     def check_opened(self, run: Seen) -> None:
-        """A run counts only when an execution of `revert` opened exactly this one."""
+        """Check that a `revert` execution started this run with exactly this name and input."""
         parent = self.described(str(run.given.get("request", "")), self.machines.revert)
         opened = [state.given for state in self._entered(parent.arn) if state.name == OPENING]
         plan = opened[-1].get("plan", {}) if opened else {}
@@ -138,8 +142,8 @@ class Witness:
             or run.given != _begins_with(opened[-1], plan, parent.arn)
         ):
             raise ForgedCall(
-                f"{run.arn} was not opened by {parent.arn}, which it names; nothing is done. Ask for a "
-                "revert by starting the state machine revert with stack, region and reason: it opens the run."
+                f"{run.arn} was not started by {parent.arn} as its input claims. No action was taken. "
+                "To request a revert, start the revert state machine with stack, region and reason."
             )
 
     def _entered(self, execution: str) -> list[Entered]:
@@ -181,7 +185,7 @@ class Witness:
 
 
 def _begins_with(asked: dict[str, Any], plan: dict[str, Any], request: str) -> dict[str, Any]:
-    """What `revert` starts a run with, and nothing besides: a run carries on whatever it was given."""
+    """Return the exact input that `revert` gives a run. Extra keys would reach every later state."""
     return {
         **{name: plan.get(name) for name in ("planId", "number", "requestedBy")},
         **{name: asked.get(name) for name in ("stack", "region", "reason")},
@@ -200,6 +204,6 @@ def _object(text: Any) -> dict[str, Any]:
 
 def _silent(execution: str, error: Exception) -> NotAnswered:
     return NotAnswered(
-        f"Step Functions did not say how {execution} stands ({describe(error)}); nothing is done until "
-        "it does. Allow states:DescribeExecution and states:GetExecutionHistory on the gate's executions."
+        f"Failed to get the status of {execution} ({describe(error)}). No action was taken. "
+        "Allow states:DescribeExecution and states:GetExecutionHistory on the gate's executions."
     )

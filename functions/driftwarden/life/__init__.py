@@ -1,1 +1,1 @@
-"""The life of findings from scan to scan: what is new, known, and over."""
+"""Tracks findings across scans and decides when to alert."""

@@ -1,6 +1,7 @@
-"""The life of findings: what is new, what is known, what is over; pure.
+"""The lifecycle of findings across scans.
 
-A finding is known by stack, region, resource and path. What was not looked at is unknown, never resolved.
+A finding is identified by account, region, stack, logical id and property path. If its resource could not be
+compared, its state becomes unknown, never resolved.
 """
 
 import hashlib
@@ -20,7 +21,7 @@ from driftwarden.wording.moments import parsed_time
 from driftwarden.wording.plain_json import dumps
 
 FLAPPING: Final = 3
-"""Changes of state within a day, from which on a finding is only told as one that flaps."""
+"""Number of state transitions within a day at which a finding counts as flapping."""
 DAY: Final = timedelta(hours=24)
 LATE_EVENTS: Final = timedelta(hours=1)
 MOST_LIVES: Final = 5_000
@@ -28,14 +29,14 @@ TREND_DAYS: Final = 30
 
 SCAN: Final = "(the scan)"
 COVERAGE: Final = "(what was compared)"
-"""What findings are on that are about no resource: a scan that failed, and one that did not see all."""
+"""Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
 
-# A masked value's mark is keyed afresh by every scan.
+# The hash after a masked value uses a new key in every scan, so digests must exclude it.
 _MASK_MARK: Final = regex(rb"\*\*\* \(#[0-9a-f]+\)")
 
 
 class State(StrEnum):
-    """Where a finding is in its life."""
+    """The lifecycle state of a finding."""
 
     NEW = "new"
     CHANGED = "changed"
@@ -52,12 +53,16 @@ OVER: Final = frozenset({State.RESOLVED, State.REVERTED, State.ACCEPTED})
 
 
 class Life(LenientModel):
-    """One finding over time. `digest` stands for its two sides; no value is kept. Times are ISO 8601, UTC.
+    """A finding tracked across scans. Timestamps are ISO 8601 in UTC.
 
-    `since`: when it last came, changed or
-    ended. `count`: scans that saw it. `switches`: when it came, went or changed
-    within the last day. `last_alerted`: when people were last told; None for never. `recalled`: only the
-    memory of an earlier scan shows it. `heard`: what other systems last took of it, by their names.
+    Attributes:
+        digest: Hash of the recorded and live values. The values themselves are not stored.
+        since: When the finding last opened, changed or closed.
+        count: Number of scans that reported it.
+        last_alerted: Time of the last alert, or None if there was none.
+        switches: Times of its state transitions in the last day.
+        recalled: True if it was detected by comparing with a snapshot.
+        heard: Fingerprint of the last delivered update, by sink name.
     """
 
     key: str
@@ -88,7 +93,7 @@ class Life(LenientModel):
 
     @property
     def entry(self) -> LifeEntry:
-        """What a report tells of it."""
+        """The history fields that are included in a scan report."""
         return LifeEntry(
             logical_id=self.logical_id,
             type=self.type,
@@ -102,11 +107,15 @@ class Life(LenientModel):
 
 
 class History(LenientModel):
-    """All findings of one stack that are open, or were of late, and the worst level of each day.
+    """The open and recently closed findings of a stack.
 
-    `updated_at`: after the last scan of whatever part; `scanned_at`: after the last one of the whole.
-    `deaf`: other systems that took nothing, and when people were told that. `owner`: whose stack it is, as
-    far as the last scan of the whole knew.
+    Attributes:
+        owner: Owner of the stack as of the last full scan.
+        updated_at: End of the last scan, full or partial.
+        scanned_at: End of the last full scan.
+        held_since: When alerts were first deferred for the running deployment.
+        days: Highest severity by `YYYY-MM-DD` date.
+        deaf: Time of the last delivery failure alert, by sink name.
     """
 
     schema_version: Literal[1] = 1
@@ -124,20 +133,20 @@ class History(LenientModel):
     deaf: dict[str, str] = Field(default={})
 
     def json_bytes(self) -> bytes:
-        """As it is stored."""
+        """Serialize to indented UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"), indent=True)
 
     @property
     def open(self) -> list[Life]:
-        """The open findings, the worst first."""
+        """The open findings, most severe first."""
         return sorted((one for one in self.lives if one.is_open), key=lambda one: one.level.rank)
 
 
 def advanced(before: History, document: Document) -> History:
-    """The history after one more scan.
+    """Return a copy of the history updated with a scan's results.
 
-    A scan that failed or did not look at a finding leaves it unknown; one of a part leaves all others as they
-    were. What is over stays for as long as there is room, the oldest goes first.
+    Findings that could not be checked become unknown. Findings outside the scope of a partial scan are
+    unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped first.
     """
     now = document.finished_at
     known = {life.key: life for life in before.lives}
@@ -166,21 +175,20 @@ def advanced(before: History, document: Document) -> History:
 
 
 def _left_to_the_whole(known: Life | None, document: Document) -> bool:
-    """A part of a stack can be the first to tell that something was not compared, and knows no more of it."""
+    """Return whether this is an open coverage finding, which a partial scan may not update."""
     return document.is_part and known is not None and known.is_open and known.logical_id == COVERAGE
 
 
 def _of_the_whole(document: Document, now: str) -> dict[str, str]:
-    """What only a scan of the whole may say; the rest of a stack is held against the state of that one."""
     if document.is_part:
         return {}
     return {"scanned_at": now} | ({"state_etag": document.state.etag} if document.state else {})
 
 
 def unattributed(history: History) -> list[str]:
-    """The resources of open findings of which nobody knows yet who made them, the worst first.
+    """List the logical ids of recent open findings without an attribution, most severe first.
 
-    Events reach CloudTrail late, so what is new is asked about again for an hour.
+    CloudTrail events can arrive late, so a finding stays eligible for an hour.
     """
     start = parsed_time(history.updated_at) - LATE_EVENTS
     asked = [
@@ -195,7 +203,7 @@ def unattributed(history: History) -> list[str]:
 
 
 def attributed(history: History, found: Mapping[str, Who]) -> History:
-    """The history with who made its open findings, as far as that is found."""
+    """Return the history with `actors` (by logical id) set on open findings that have none."""
     lives = [
         life.model_copy(update={"who": found[life.logical_id]})
         if life.is_open and life.who is None and life.logical_id in found
@@ -206,7 +214,13 @@ def attributed(history: History, found: Mapping[str, Who]) -> History:
 
 
 def reverted(history: History, proved: Collection[tuple[str, str]], now: str) -> History:
-    """The history after a revert of these logical ids and paths, each of which was read as recorded since."""
+    """Return a copy of the history with findings closed as reverted.
+
+    Args:
+        history: The stack's finding history.
+        verified: `(logical id, dotted path)` pairs confirmed to match the baseline after the revert.
+        now: ISO 8601 timestamp.
+    """
     lives = [
         life.model_copy(
             update={"state": State.REVERTED, "since": now, "switches": [*_recent(life.switches, now), now]}
@@ -247,13 +261,13 @@ def _unseen(known: Life, ends: "_Ends", now: str) -> Life:
         return known.model_copy(update={"switches": switches})
     if state in OVER:
         switches = [*switches, now]
-    # What nobody looked at may be as it was: it keeps its age.
+    # An unchecked finding may be unchanged, so it keeps its age.
     since = known.since if state is State.UNKNOWN else now
     return known.model_copy(update={"state": state, "since": since, "switches": switches})
 
 
 class _Ends:
-    """What became of findings that a scan did not see."""
+    """Determines the new state of tracked findings that the latest scan did not report."""
 
     def __init__(self, before: History, document: Document) -> None:
         report = document.report
@@ -288,7 +302,6 @@ def _unlooked(report: StackObject) -> Iterator[str]:
 
 
 def _current(document: Document) -> Iterator[Life]:
-    """The findings of a document as lives that begin now."""
     if document.error is not None:
         yield _life(document, SCAN, "", Level.HIGH, document.error.error_class)
         return
@@ -345,7 +358,7 @@ def _life(
 
 
 def _days(before: History, after: History, now: str) -> Mapping[str, str]:
-    """The worst level of each of the last days; `good` for a day with nothing open."""
+    """Return the highest severity of each recent day; `good` means no open findings."""
     today = now[:10]
     worst = next((life.level.value for life in after.open), "good")
     was = before.days.get(today, "good")
@@ -356,7 +369,6 @@ def _days(before: History, after: History, now: str) -> Mapping[str, str]:
 
 
 def _recent(moments: list[str], now: str) -> list[str]:
-    """The moments of the last day."""
     start = parsed_time(now) - DAY
     return [moment for moment in moments if parsed_time(moment) > start][-2 * FLAPPING :]
 

@@ -1,4 +1,4 @@
-"""What of a history is worth an alert: news at once, what is known by reminders, the end of it once."""
+"""Alert policy: alert when a finding opens, changes or closes, and send reminders in between."""
 
 from __future__ import annotations
 
@@ -19,16 +19,20 @@ REMINDERS: Final[Mapping[Level, timedelta]] = {
     Level.MEDIUM: timedelta(days=7),
     Level.LOW: timedelta(days=7),
 }
-"""How long people are left alone with a finding that they know of."""
+"""Time between reminders for an unchanged finding."""
 LONGEST_HOLD: Final = timedelta(hours=2)
-"""A lock that nobody gives back must not keep anybody quiet for longer."""
+"""Limits how long a stale deployment lock can suppress alerts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class News:
-    """What an alert is due for. `over`: known findings that ended; `held`: what waits for a deploy to end.
+    """Findings grouped by the reason to alert on them.
 
-    `beside`: keys of what a scan of a part of the stack left as it was, None after a scan of the whole.
+    Attributes:
+        raised: Findings whose severity increased.
+        over: Previously alerted findings that closed.
+        held: Findings deferred until the running deployment ends.
+        unscanned_keys: Keys of the findings that a partial scan left unchanged; None after a full scan.
     """
 
     new: tuple[Life, ...] = ()
@@ -42,17 +46,17 @@ class News:
 
     @property
     def due(self) -> bool:
-        """Whether anybody has to be told anything."""
+        """Whether an alert should be published."""
         return bool(self.fresh or self.over or self.reminders)
 
     @property
     def fresh(self) -> tuple[Life, ...]:
-        """All that nobody knows yet."""
+        """The new, changed, escalated and flapping findings."""
         return (*self.new, *self.changed, *self.raised, *self.flapping)
 
     @property
     def change(self) -> Changed:
-        """In one word, for filter policies."""
+        """The value of the `change` message attribute, for SNS filter policies."""
         if self.new:
             return "new"
         if self.changed or self.raised or self.flapping:
@@ -61,9 +65,13 @@ class News:
 
 
 def news(before: History, after: History, *, deploying: bool = False, part: bool = False) -> News:
-    """What changed between two histories, with `part` by a scan that left the rest of the stack alone.
+    """Compare two versions of a history and group the findings that need an alert.
 
-    While a deploy is under way only what is critical is told at once; the rest waits, two hours at the most.
+    Args:
+        before: History before the scan.
+        after: History after the scan.
+        deploying: Defer all but critical findings, for at most `MAX_DEFERRAL`.
+        is_partial: Ignore the findings that the scan left unchanged.
     """
     known = {life.key: life for life in before.lives}
     beside = frozenset(life.key for life in after.lives if part and known.get(life.key) == life)
@@ -82,7 +90,7 @@ def news(before: History, after: History, *, deploying: bool = False, part: bool
 
 
 def told(after: History, found: News) -> History:
-    """`after` once the alert is out: everything open that it told is known now, but for what is held."""
+    """Return the history with `last_alerted` set on open findings, except deferred and unscanned ones."""
     waiting = {life.key for life in found.held} | (found.beside or set())
     lives = [
         life.model_copy(update={"last_alerted": after.updated_at})
@@ -94,15 +102,15 @@ def told(after: History, found: News) -> History:
 
 
 def left(after: History, found: News) -> History:
-    """`after` where people are told later, of many stacks together (see `waiting`)."""
+    """Return the history with only the deferral time updated, leaving alerts to the fleet digest."""
     return after.model_copy(update={"held_since": _held_since(after, found)})
 
 
 def untold(after: History, found: News) -> History:
-    """`after` where no alert was due, or none got out: the end of what people knew is told another time."""
+    """Return the history to store when no alert was sent, so that the next scan retries a due alert."""
     if not found.due:
         return left(after, found)
-    # Told another time: what is over has to end once more, what is fresh was never told.
+    # Reopen closed findings so that they close again, and treat the others as never alerted.
     undone: dict[str, dict[str, object]] = {
         **{life.key: {"state": State.UNKNOWN} for life in found.over},
         **{life.key: {"last_alerted": None} for life in found.fresh},
@@ -112,7 +120,7 @@ def untold(after: History, found: News) -> History:
 
 
 def _kind(known: Life | None, life: Life, now: str) -> str:
-    """In which group of the news a finding belongs; empty for none."""
+    """Return the `AlertableChanges` field that a finding belongs in, or an empty string."""
     if life.flaps:
         return "" if known is not None and known.flaps else "flapping"
     if not life.is_open:

@@ -1,4 +1,4 @@
-"""Keeps the histories of findings in the reports bucket. A lost one means that all is new: no error."""
+"""Stores finding histories in the reports bucket. If one is lost, all findings count as new."""
 
 from __future__ import annotations
 
@@ -14,16 +14,17 @@ from driftwarden.reports_bucket.keys import history_key
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """A history and the version of the object that it was read from; None where there is none yet."""
+    """A finding history and the ETag of its S3 object, which is None if no object exists yet."""
 
     history: History
     etag: str | None = None
 
 
 def load(bucket: Reports, stack: StackId) -> Kept:
-    """The history of a stack; an empty one where there is none, or nobody can read it.
+    """Load a stack's finding history, or an empty one if it is missing or invalid.
 
-    Raises PublishError when S3 does not answer.
+    Raises:
+        PublishError: s3:GetObject failed.
     """
     empty = History(stack=stack.name, region=stack.region, account=stack.account)
     found = held(bucket, history_key(stack))
@@ -36,8 +37,12 @@ def load(bucket: Reports, stack: StackId) -> Kept:
 
 
 def save(bucket: ReportBucket, stack: StackId, history: History, etag: str | None) -> bool:
-    """Write a history where the object is still the one that was read; false when it is not.
+    """Save a history if the object still has the given ETag (or does not exist, for None).
 
-    Raises PublishError when S3 refuses for another reason.
+    Returns:
+        False if another writer changed the object first.
+
+    Raises:
+        PublishError: s3:PutObject failed for another reason.
     """
     return replaced(bucket, history_key(stack), history.json_bytes(), etag)

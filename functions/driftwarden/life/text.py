@@ -1,4 +1,4 @@
-"""Findings over time as lines for people. No markup: every name is escaped."""
+"""Formats finding history for the terminal, with control characters escaped."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from driftwarden.wording.plain_text import escape_controls
 
 
 def history_lines(history: History) -> Iterator[Line]:
-    """The open findings of a stack, the worst first, then what is over, the latest first."""
+    """Yield lines for the open findings (most severe first), then the closed ones (newest first)."""
     place = f"{escape_controls(history.stack)} ({escape_controls(history.region)})"
     if not history.updated_at:
-        yield Line(f"{place}: no history is kept, or it cannot be read", "warn")
+        yield Line(f"{place}: finding history is missing or unreadable", "warn")
         return
     yield Line(f"{place}, last scanned {escape_controls(history.scanned_at or history.updated_at)}", "title")
     ended = [life for life in history.lives if not life.is_open]
-    for heading, lives in (("OPEN", history.open), ("OVER", ended)):
+    for heading, lives in (("OPEN", history.open), ("CLOSED", ended)):
         if lives:
             yield Line(f"  {heading}")
             yield from _lives(lives)
     if not history.open:
-        yield Line("  nothing is open", "good")
+        yield Line("  no open findings", "good")
 
 
 def life_line(life: Life) -> str:
-    """`persisting since ..., first seen ..., seen 6 times, told ...`."""
-    told = f"last told {life.last_alerted}" if life.last_alerted else "told nobody yet"
-    flaps = ", comes and goes" if life.flaps else ""
+    """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
+    told = f"last alerted {life.last_alerted}" if life.last_alerted else "not alerted yet"
+    flaps = ", flapping" if life.flaps else ""
     times = f"seen {life.count:,} time{'' if life.count == 1 else 's'}"
     text = f"{life.state.value} since {life.since}, first seen {life.first_seen}, {times}, {told}{flaps}"
     return escape_controls(text)

@@ -1,4 +1,4 @@
-"""What people have not heard yet of a stack, where they are told of many stacks together; pure."""
+"""Selects the findings of a stack for the next fleet digest."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from driftwarden.wording.moments import parsed_time
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Waiting:
-    """Findings that wait to be told. `known` are due for a reminder, `over` ended."""
+    """Findings to include in a digest. `known` are due for a reminder, and `over` have closed."""
 
     new: tuple[Life, ...] = ()
     changed: tuple[Life, ...] = ()
@@ -20,14 +20,17 @@ class Waiting:
 
     @property
     def all(self) -> tuple[Life, ...]:
-        """Every one of them."""
+        """The findings of all groups."""
         return (*self.new, *self.changed, *self.known, *self.over)
 
 
 def waiting(history: History, *, started: str, now: str) -> Waiting:
-    """What is due at `now`. Of ends, those since `started` are: what ended before was told, or is old.
+    """Select the findings that are due for a digest. During a deployment, only critical ones are due.
 
-    What a deploy may explain waits for its end, unless it is critical.
+    Args:
+        history: The stack's finding history.
+        started: Start of the fleet run (ISO 8601). Findings that closed earlier are excluded.
+        now: Current time (ISO 8601).
     """
     groups: dict[str, list[Life]] = {}
     for life in history.lives:
@@ -38,7 +41,7 @@ def waiting(history: History, *, started: str, now: str) -> Waiting:
 
 
 def told_together(history: History, found: Waiting, now: str) -> History:
-    """The history once people have been told."""
+    """Return a copy of the history with `last_alerted` set to `now` on the pending findings."""
     keys = {life.key for life in found.all}
     lives = [
         life.model_copy(update={"last_alerted": now}) if life.key in keys else life for life in history.lives

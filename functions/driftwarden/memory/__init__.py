@@ -1,4 +1,4 @@
-"""What nobody recorded: live values that neither template nor capture names, as an earlier scan saw them."""
+"""Detects changes to live values that the cdkd state does not record, by comparing with a snapshot."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is remembered of one stack, as it is stored."""
+"""The stored format of a stack snapshot."""
 
 from typing import Any, Literal
 
@@ -9,10 +9,10 @@ from driftwarden.wording.plain_json import dumps
 
 
 class Remembered(LenientModel):
-    """One resource: the values that nobody recorded, as a scan at `since` (ISO 8601, UTC) found them.
+    """The unrecorded live values of one resource, captured at `since` (ISO 8601, UTC).
 
-    A secret is kept as a keyed digest, a long text as a digest. `moved` are the paths that differed when it
-    was last looked at.
+    Secrets are stored as HMACs and long values as hashes. `moved` lists the paths that differed in the last
+    scan.
     """
 
     since: str
@@ -21,10 +21,10 @@ class Remembered(LenientModel):
 
 
 class Memory(LenientModel):
-    """All resources of one stack by logical id, as they were after the deploy that wrote `state_etag`.
+    """Resource snapshots by logical id, valid for the deployment that wrote `state_etag`.
 
-    `tool` is the version that read them. `key` is the key of the digests, encrypted; empty where none was
-    needed.
+    `tool` is the Driftwarden version that captured them. `key` is the KMS-encrypted HMAC key in base64, or
+    empty if no value is secret.
     """
 
     schema_version: Literal[1] = 1
@@ -36,5 +36,5 @@ class Memory(LenientModel):
     resources: dict[str, Remembered] = Field(default={})
 
     def json_bytes(self) -> bytes:
-        """As it is stored."""
+        """Serialize to compact UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"))

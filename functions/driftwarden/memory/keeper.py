@@ -1,4 +1,4 @@
-"""Keeps the memory of one stack in the reports bucket. A lost one begins anew: no error, no finding."""
+"""Stores stack snapshots in the reports bucket. A missing snapshot is recreated without a finding."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from driftwarden.wording.moments import timestamp
 
 _KEY_BYTES: Final = 32
 _ATTEMPTS: Final = 10
-"""As many parts of one stack may write at the same time."""
+"""Allows for this many shards of one stack writing concurrently."""
 
 
 class Keeper:
-    """Recalls and remembers for one scan of one stack.
+    """Loads, compares and saves the snapshot during one scan of a stack.
 
-    `key`: the KMS key under which the key of the digests is kept; without one no secret is remembered.
+    `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
     """
 
     def __init__(self, clients: Clients, bucket: ReportBucket, key: str | None) -> None:
@@ -47,8 +47,11 @@ class Keeper:
         self.problem = ""
 
     def recalled(self, examiner: Examiner, examinations: Sequence[Examination]) -> Sequence[Finding]:
-        """The verdicts with what moved since it was remembered. Where the memory cannot be had they are as
-        they were, and `problem` says why.
+        """Compare scan results with the stored snapshot.
+
+        Returns:
+            One finding per result, including changes since the snapshot. If S3 or KMS fails, the findings are
+            unchanged and `problem` is set.
         """
         verdicts = [examination.finding for examination in examinations]
         self._looked_at = frozenset(finding.logical_id for finding in verdicts)
@@ -64,20 +67,25 @@ class Keeper:
                 now=timestamp(datetime.now(UTC)),
             )
         except PublishError as error:
-            self.problem = f"what nobody recorded was not held against its memory: {error}"
+            self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
             return verdicts
         self._after = found.memory.model_copy(update={"key": self._data_key or found.memory.key})
         return found.findings
 
     def marked(self, report: StackReport) -> StackReport:
-        """The report with what it does not cover, where the memory could not be had."""
+        """Return the report with a warning added if the snapshot could not be compared."""
         if not self.problem:
             return report
         return replace(report, memory_lost=True, warnings=(*report.warnings, self.problem))
 
     def remember(self) -> None:
-        """Write what is new. Where others were faster, as the parts of a large stack are, it is added to what
-        they wrote; what does not go with that is left to the next scan. Raises PublishError.
+        """Save the snapshot if it changed, merging with concurrent writers such as other shards.
+
+        If the stored snapshot has a different state ETag, tool version or key, the update is left to the next
+        scan.
+
+        Raises:
+            PublishError: An S3 request failed.
         """
         before, after, etag = self._before, self._after, self._found.etag
         for _ in range(_ATTEMPTS):
@@ -110,17 +118,17 @@ class Keeper:
 
     @cached_property
     def _seal(self) -> Seal | None:
-        """Made when the first secret is met: most stacks need no key."""
+        """The secret hasher, created on first use because most stacks need no KMS call."""
         kept = self._before.key if self._before else ""
         if self._kms_key is None:
             if kept:
-                raise PublishError("it holds digests of secrets, and the function has no key for them.")
+                raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
             return None
         try:
             return sealed_with(self._opened(kept) if kept else self._made())
         except AWS_FAILURES as error:
             raise PublishError(
-                f"the key of its digests cannot be had from KMS ({describe(error)}). Check that the role "
+                f"KMS did not return the snapshot's data key ({describe(error)}). Check that the role "
                 f"may use {self._kms_key}."
             ) from error
 
@@ -143,7 +151,7 @@ class Keeper:
 
     @property
     def _purpose(self) -> dict[str, str]:
-        """KMS gives the key out for this alone: not for reading objects of the bucket."""
+        """The context that limits KMS access to snapshot keys, excluding the bucket's objects."""
         stack = self._stack
         return {
             "driftwarden": "memory",
@@ -154,7 +162,6 @@ class Keeper:
 
 
 def _memory(found: Held) -> Memory | None:
-    """What was found; None where nobody can read it."""
     if found.body is None:
         return None
     try:

@@ -1,4 +1,4 @@
-"""Holds what nobody recorded against what an earlier scan remembered; pure."""
+"""Compares unrecorded live values with the snapshot from an earlier scan."""
 
 from __future__ import annotations
 
@@ -18,14 +18,12 @@ from driftwarden.version import __version__
 from driftwarden.wording.plain_json import dumps
 
 MOST_VALUES: Final = 200_000
-"""Bytes of what is remembered of one resource; of one that has more nothing is."""
+"""A resource whose values exceed this size as JSON is not captured."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recollection:
-    """The verdicts with what moved since it was remembered, in the order of the examinations, and what is
-    to be remembered from now on.
-    """
+    """Findings extended with changes since the snapshot, in input order, and the snapshot to store."""
 
     findings: tuple[Finding, ...]
     memory: Memory
@@ -41,11 +39,10 @@ def recall(
     seal: Seal,
     now: str,
 ) -> Recollection:
-    """Hold what was examined against the memory of the same deploy.
+    """Compare scan results with the snapshot and build the updated snapshot.
 
-    A memory of another deploy says nothing: everything is remembered anew. A resource that was not read
-    keeps its place. What is remembered stays as it was first seen, so that a value is told for as long as
-    it differs.
+    A snapshot from another deployment is discarded. Resources that were not read keep their entries. Values
+    stay as first captured, so a change is reported for as long as it persists.
     """
     known = memory.resources if memory and memory.state_etag == state.origin.etag else {}
     same_tool = memory is not None and memory.tool == __version__
@@ -72,7 +69,7 @@ def recall(
 
 
 def _values(examination: Examination, seal: Seal) -> dict[str, Any] | None:
-    """What nobody recorded of a resource, as it may be stored; None where it was not read, or is too big."""
+    """Return the unrecorded values with secrets hashed, or None if unread or too large."""
     record, bound, reading = examination.record, examination.bound, examination.reading
     if examination.live is None or bound is None or reading is None:
         return None
@@ -91,7 +88,7 @@ def _values(examination: Examination, seal: Seal) -> dict[str, Any] | None:
 def _moved(
     before: Remembered | None, values: Mapping[str, Any], examination: Examination, context: Context
 ) -> tuple[Change, ...]:
-    """What differs from what is remembered, less what the verdict tells already."""
+    """Return the changes since the snapshot that the finding does not already report."""
     if before is None:
         return ()
     now = _as_far_as(before.values, values)
@@ -109,7 +106,7 @@ def _moved(
 
 
 def _as_far_as(remembered: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
-    """The values without members that the memory does not know: a newer reader may tell more."""
+    """Drop keys that the snapshot lacks, because a newer reader may return more fields."""
     return {
         name: _as_far_as(remembered[name], value)
         if isinstance(value, Mapping) and isinstance(remembered[name], Mapping) and remembered[name]
@@ -136,9 +133,10 @@ def _remembered(
     *,
     same_tool: bool,
 ) -> Remembered:
-    """The memory of a resource: what it was, and what it did not name yet.
+    """Add newly seen keys to a resource's snapshot.
 
-    Another version may read a value otherwise, so that only what was told as moved is kept of an older one.
+    Another tool version may read values differently, so after an upgrade only the values already reported as
+    changed are kept.
     """
     paths = [list(change.path) for change in moved]
     if before is None:
@@ -156,7 +154,7 @@ def _remembered(
 
 
 def _joined(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
-    """Both, where the old one wins, but for maps that stood empty."""
+    """Merge recursively. Old values win, and empty old maps stay empty."""
     return {
         **{name: value for name, value in new.items() if name not in old},
         **{
@@ -169,7 +167,6 @@ def _joined(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _only(values: Mapping[str, Any], paths: Iterable[Path]) -> dict[str, Any]:
-    """The values at and below these paths."""
     wanted = tuple(paths)
     found: dict[str, Any] = {}
     for name, value in values.items():

@@ -1,4 +1,4 @@
-"""How values are kept: as they are, or as a digest where they are secret or long."""
+"""Replaces secret and long snapshot values with hashes."""
 
 from __future__ import annotations
 
@@ -13,24 +13,30 @@ from driftwarden.secrets.references import MASK
 from driftwarden.wording.plain_json import dumps, plain
 
 Seal: TypeAlias = Callable[[bytes], str | None]
-"""Makes the digest of a secret value; None where no key can be had, and the value cannot be remembered."""
+"""Hashes a secret value. Returns None if no key is available."""
 
 LONGEST: Final = 2_000
-"""Bytes of JSON; a longer value is told apart by its digest alone."""
+"""Values whose JSON exceeds this size are stored as a SHA-256 hash."""
 
 _SEALED: Final = "sealed:hmac-sha256:"
 _LONG: Final = "sha256:"
 
 
 def sealed_with(key: bytes) -> Seal:
-    """Digests under a key: equal for equal values, and nobody without the key can try values against them."""
+    """Return an HMAC-SHA256 hasher. The key prevents offline guessing of the secrets."""
     return lambda value: _SEALED + hmac.new(key, value, "sha256").hexdigest()
 
 
 def kept(value: Any, shown: Any, seal: Seal) -> Any:
-    """A value as it may be stored, given what a report may show of it; ABSENT where it must not be.
+    """Convert a live value to its snapshot form, hashing each leaf that a report would mask.
 
-    Whatever a report would mask is sealed, leaf by leaf.
+    Args:
+        value: The live value.
+        masked: The same value as a report would show it.
+        hasher: Hashes secret leaves.
+
+    Returns:
+        The value to store, or `ABSENT` for a secret that cannot be hashed.
     """
     if isinstance(value, Mapping) and isinstance(shown, Mapping) and value.keys() == shown.keys():
         members = {name: kept(item, shown[name], seal) for name, item in value.items()}
@@ -45,7 +51,7 @@ def kept(value: Any, shown: Any, seal: Seal) -> Any:
 
 
 def displayed(value: Any) -> Any:
-    """A stored value as a report may show it: nothing can be tried against what it says of a secret."""
+    """Replace the secret hashes in a stored value with the mask, for use in a report."""
     if isinstance(value, str):
         return MASK if value.startswith(_SEALED) else value
     if isinstance(value, Mapping):

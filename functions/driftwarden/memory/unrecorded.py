@@ -1,4 +1,4 @@
-"""Which live values nobody recorded; pure."""
+"""Selects the live values that the cdkd state does not record."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from driftwarden.secrets.aliases import twins
 
 
 def unrecorded(record: Record, live: Properties) -> dict[str, Any]:
-    """The live values of which neither the template nor the capture says anything, as a tree of maps.
+    """Return the live values that are in neither the template nor the observed properties.
 
-    A list is recorded as a whole. Left out is what AWS and scaling move by themselves, what other resources
-    put in, of whatever stack (targets that a service registers, subscriptions of a topic), and what stands
-    under another name of a property that is recorded.
+    Maps are filtered recursively; a list counts as one value. The result excludes aliases of recorded
+    properties, and values managed by AWS, auto scaling or other resources (such as registered targets and
+    topic subscriptions).
     """
     recorded = [record.properties, *([] if record.observed is None else [record.observed])]
     under_another_name = {

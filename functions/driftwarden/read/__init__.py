@@ -1,1 +1,1 @@
-"""Reading live resources: a type's declared calls become its CloudFormation properties."""
+"""Read live resources and convert the API responses to CloudFormation properties."""

@@ -1,4 +1,4 @@
-"""Reading one resource: by its own declaration where there is one, else through Cloud Control."""
+"""Entry points for reading one resource, with its native reader or Cloud Control."""
 
 from __future__ import annotations
 
@@ -23,23 +23,31 @@ log = logging.getLogger(__name__)
 def read_record(
     record: Record, access: Access, siblings: Mapping[str, Record], sent: Properties | None = None
 ) -> ReadResult:
-    """What AWS reports about a recorded resource. Never raises for what AWS answers, or fails to."""
+    """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`."""
     return read_into(reading_of(record, access, siblings, sent))
 
 
 def reading_of(
     record: Record, access: Access, siblings: Mapping[str, Record], sent: Properties | None = None
 ) -> Reading:
-    """A reading of the record, not begun: by its type's own declaration, else through Cloud Control.
+    """Prepare to read a resource, without calling AWS.
 
-    `sent` are the template's properties with their references resolved, where the record has any: requests
-    are made of them.
+    Args:
+        record: The resource's state.
+        access: Clients and rate limiter for the stack's region.
+        siblings: The stack's resources by logical id.
+        resolved_properties: Template properties with dynamic references resolved, used to build requests.
+            Defaults to the recorded properties.
     """
     return Reading(reader_of(record), record, access, siblings, sent)
 
 
 def read_into(reading: Reading) -> ReadResult:
-    """Does the reading; its answers stay in it. Never raises for what AWS answers, or fails to."""
+    """Read the resource and store the responses in `context`.
+
+    Returns:
+        The live properties, or why there are none. AWS errors are returned as ReadFailure, not raised.
+    """
     record = reading.record
     if not record.physical_id:
         return Unreadable(
@@ -49,10 +57,10 @@ def read_into(reading: Reading) -> ReadResult:
         return through_cloud_control(reading) if reading.spec.service == SERVICE else read_with(reading)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
         return Unreadable(
-            reason=f"the reader of {record.resource_type} does not know the shape of an answer "
+            reason=f"the reader of {record.resource_type} could not process a response "
             f"({noted(log, f'reading {record.logical_id} ({record.resource_type}) failed', error)}; "
-            f"it asked {', '.join(dict.fromkeys(reading.asked)) or 'nothing'}). "
-            "Run the scan again; if it stays, report it.",
+            f"it called {', '.join(dict.fromkeys(reading.asked)) or 'nothing'}). "
+            "Run the scan again, and report a bug if this persists.",
             operation=reading.asked[-1] if reading.asked else "",
             code="UnexpectedAnswer",
         )
@@ -67,11 +75,23 @@ def read_back(
     region: str,
     siblings: Mapping[str, Mapping[str, Any]],
 ) -> dict[str, Any] | None:
-    """The live CloudFormation properties of one resource, in the shape of `observedProperties`.
+    """Read the live CloudFormation properties of one resource.
 
-    `properties` are the template's. `siblings` are the stack's other resources by logical id, each with
-    `resourceType`, `physicalId`, `properties` and `attributes`. None when AWS reports nothing under that id;
-    raises ReadError when the resource could not be read.
+    Args:
+        resource_type: CloudFormation type, such as `AWS::SQS::Queue`.
+        physical_id: Physical id recorded by cdkd.
+        properties: Template properties.
+        logical_id: Logical id in the stack.
+        region: Region of the resource.
+        siblings: The stack's other resources by logical id, each with `resourceType`, `physicalId`,
+            `properties` and `attributes`.
+
+    Returns:
+        Properties in the shape of `observedProperties`, or None if AWS returns no such resource or it is
+        unsupported.
+
+    Raises:
+        ReadError: The read failed.
     """
     record = Record(
         logical_id=logical_id,
@@ -91,7 +111,6 @@ def read_back(
 
 
 def _told(value: Any) -> Any:
-    """The value without what AWS holds and does not tell."""
     if isinstance(value, Mapping):
         return {name: _told(inner) for name, inner in value.items() if inner is not UNKNOWN}
     return [_told(inner) for inner in value] if isinstance(value, list) else value

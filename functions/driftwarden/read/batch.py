@@ -1,6 +1,6 @@
-"""Makes the batches that types declare, and tells each reading what they say of its resource.
+"""Prefetch responses for many resources with the batch calls that their types declare.
 
-A batch that is denied, damaged or behind the times costs requests, and no verdict: see `read/hearsay.py`.
+A denied or malformed batch falls back to individual reads, as does any difference (see PrefetchCache).
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ from driftwarden.resources.together import NAMES, Batch
 log = logging.getLogger(__name__)
 
 _FEWEST: Final = 2
-"""Of one resource alone, a batch would save nothing."""
+"""A batch for one resource saves no calls."""
 
 _CALLS_PER_PAGE: Final = 4
-"""A list of everything there is may be long: one page of it is read for so many calls that it may save."""
+"""An unfiltered listing can be long, so read one page per this many calls that it could save."""
 
 Named: TypeAlias = dict[str, list[tuple[Batch, Told]]]
-"""Whom to tell, by the name that the batch knows a resource by."""
+"""The caches to fill, keyed by the resource name used in the batch response."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Fetch:
-    """One batch request, and whom it tells. `params` are filled in but for the names."""
+    """A batch request and the caches it fills. `params` still contains the NAMES placeholder."""
 
     service: str
     batch: Batch
@@ -44,11 +44,11 @@ class Fetch:
 
     @property
     def tells(self) -> Iterator[Told]:
-        """Whom it tells."""
+        """The per-resource caches that this request fills."""
         return (told for some in self.named.values() for _, told in some)
 
     def run(self) -> None:
-        """Tell what AWS answers. Never raises for what that is."""
+        """Send the request and fill the caches. Errors are logged and leave the rest unfilled."""
         left = dict(self.named)
         try:
             for number, page in enumerate(self._pages(), 1):
@@ -58,7 +58,7 @@ class Fetch:
                 if not left or number == self._most_pages:
                     break
         except (BotoCoreError, ClientError, AttributeError, LookupError, TypeError, ValueError) as error:
-            log.debug("%s:%s told nothing more: %r", self.service, self.batch.operation, error)
+            log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
 
     def _pages(self) -> Iterator[Mapping[str, Any]]:
         operation, region = self.batch.operation, self.access.region
@@ -77,13 +77,13 @@ class Fetch:
 
     @property
     def _most_pages(self) -> int:
-        """How far to read a list of everything there is; 0 for an answer about names: to its end."""
+        """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
         saved = sum(len(told) for told in self.named.values())
         return 0 if self.batch.most else max(1, saved // _CALLS_PER_PAGE)
 
 
 def fetches(readings: Iterable[tuple[Reading, Told]]) -> Iterator[Fetch]:
-    """The batch requests that save calls of these readings, each to be told."""
+    """Group reads, each paired with its cache, into batch requests."""
     found: dict[str, Fetch] = {}
     for reading, told in readings:
         for batch in reading.spec.batches:
@@ -108,7 +108,7 @@ def fetches(readings: Iterable[tuple[Reading, Told]]) -> Iterator[Fetch]:
 
 
 def _split(whole: Fetch) -> Iterator[Fetch]:
-    """Requests that name no more than the operation takes."""
+    """Split a request to fit the operation's limit on names."""
     names = list(whole.named)
     size = whole.batch.most or len(names)
     for start in range(0, len(names), size):
@@ -129,13 +129,13 @@ def _said(batch: Batch, item: Any, told: Told) -> Told:
         whole = _whole(batch, item, told)
         return whole if whole is ABSENT else answer(whole, request)
 
-    # The item itself is for those who join it.
+    # Keep the raw item for batches that join with this one.
     answers = {operation: partial(say, answer) for operation, answer in batch.answers.items()}
     return {batch.operation: lambda _: item, **answers}
 
 
 def _whole(batch: Batch, item: Any, told: Told) -> Any:
-    """The item with what others hold of it; ABSENT where they said nothing."""
+    """Merge in fields from joined batches; return ABSENT if one of them lacks the item."""
     for operation, members in batch.joined.items():
         if operation not in told:
             return ABSENT
@@ -145,7 +145,6 @@ def _whole(batch: Batch, item: Any, told: Told) -> Any:
 
 
 def _naming(names: list[str], template: Any) -> Any:
-    """The request members, with the names in their place."""
     if template is NAMES:
         return names
     if isinstance(template, Mapping):

@@ -1,4 +1,4 @@
-"""What Cloud Control's answers prove, and what they do not."""
+"""Read resources with the Cloud Control API."""
 
 from __future__ import annotations
 
@@ -12,25 +12,23 @@ from driftwarden.resources.skipped import RUN_TIME_STATE
 _NO_HANDLER: Final = frozenset(
     {"TypeNotFoundException", "UnsupportedActionException", "UnsupportedOperation"}
 )
-"""Answers by which Cloud Control says that it has no read handler for the type, or does not know it."""
 
 _NOT_AN_IDENTIFIER: Final = "ValidationException"
-"""The answer to an identifier of another form than the type's."""
 
 
 def through_cloud_control(reading: Reading) -> ReadResult:
-    """The read-back as Cloud Control's handler for the type gives it.
+    """Read a resource with Cloud Control GetResource.
 
-    A record that another way of deploying made may hold another id than Cloud Control's: there "not found"
-    proves nothing.
+    "Not found" means deleted only if Cloud Control also provisioned the resource. Otherwise the physical id
+    may not be a Cloud Control identifier.
     """
     kind, native = reading.record.resource_type, reading.record.provisioned_by == "cc-api"
     if kind in RUN_TIME_STATE:
-        return Unsupported(f"Cloud Control reads {kind} back in another shape than it was sent in")
+        return Unsupported(f"Cloud Control returns {kind} in a different shape than the template")
     result = read_with(reading)
     if not native and (result == Gone() or _is(result, _NOT_AN_IDENTIFIER)):
         return Unsupported(
-            f"Cloud Control knows no {kind} under the recorded id, which may be of another kind"
+            f"Cloud Control found no {kind}; the recorded id may not be a Cloud Control identifier"
         )
     if _is(result, *_NO_HANDLER):
         return Unsupported(f"Cloud Control has no read handler for {kind}")

@@ -1,4 +1,4 @@
-"""Runs the calls that a resource type declares and makes its CloudFormation properties of the answers."""
+"""Run a resource type's declared calls and map the responses to CloudFormation properties."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from driftwarden.resources.spec import Call, Prop, ResourceType
 
 
 def read_with(reading: Reading) -> ReadResult:
-    """Read one resource back as its type declares it. Never raises for what AWS answers.
+    """Read a resource as its type declares, storing the responses in `context`.
 
-    The reading keeps the answers, for those who have to know more than the properties.
+    AWS errors are returned as ReadFailure, not raised.
     """
     spec = reading.spec
     try:
@@ -33,8 +33,9 @@ def read_with(reading: Reading) -> ReadResult:
 
 
 def ask_again(reading: Reading) -> None:
-    """Repeat the main call alone: `main` holds its new answer. Raises what calls raise. A type with a reader
-    of its own has no such call.
+    """Send the main call again and update the `main` response. Does nothing for custom readers.
+
+    Raises the same errors as `ReadContext.call`.
     """
     if reading.spec.calls:
         reading.answers["main"] = _main(reading.spec, reading)
@@ -59,8 +60,10 @@ def _read(spec: ResourceType, reading: Reading) -> dict[str, Any]:
 
 
 def _if_declared(declared: bool, members: Any, name: str, *inner: str) -> Any:
-    """An object less the member at a path that nobody declares. A declared one that AWS lacks is None:
-    captures lack it too, and it must not look as if nothing had changed.
+    """Remove the field at a path unless the template declares it.
+
+    A declared field that AWS omits becomes None. Observed properties omit it too, so its removal would
+    otherwise go undetected.
     """
     if not isinstance(members, Mapping):
         return members
@@ -74,7 +77,7 @@ def _if_declared(declared: bool, members: Any, name: str, *inner: str) -> Any:
 
 
 def _needs_only_main(call: Call, names: Collection[str]) -> bool:
-    """Whether a sub-call's declaration shows that no other sub-call has to be answered before it."""
+    """Return whether a sub-call is independent of all other sub-calls."""
     decides = call.when or call.unless or callable(call.at)
     return not decides and _names_none(call.params, names)
 
@@ -102,7 +105,7 @@ def _main(spec: ResourceType, reading: Reading) -> Any:
     params = reading.fill(call.params)
     if params is ABSENT or spec.id_parts not in (0, len(reading.parts)):
         raise NotAddressable(
-            f"the record of {reading.record.logical_id} lacks what {spec.service}:{call.operation} needs"
+            f"the state of {reading.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"
         )
     answer = _ask(call, reading, params)
     if callable(call.at):
@@ -147,7 +150,7 @@ def _sub(call: Call, reading: Reading) -> Any:
             reading.hearsay.used = True
             return shown
     params = reading.fill(call.params)
-    # An endpoint that does not know a sub-call's operation has nothing that it could have configured.
+    # If the endpoint does not support the operation, the feature cannot be configured.
     answer = ABSENT if params is ABSENT else _ask(call, reading, params, call.absent + NOT_OFFERED)
     if answer is ABSENT:
         return ABSENT
@@ -158,7 +161,7 @@ def _sub(call: Call, reading: Reading) -> Any:
 
 
 def _shown(call: Call, reading: Reading) -> Any:
-    """What the answers before it show a part to be; UNKNOWN where they do not."""
+    """Infer a sub-call's result from earlier responses, or return UNKNOWN."""
     if call.unless and call.unless(reading):
         return ABSENT
     return reading.get(call.held, UNKNOWN) if call.held else UNKNOWN

@@ -1,7 +1,7 @@
-"""What a reading takes for AWS's answers without having asked for them itself.
+"""Cache of responses prefetched by batch calls.
 
-Batches told it, or other answers show it. That may only prove that nothing changed: once it is in doubt, the
-reading is done again, and asks for all of that.
+Prefetched or inferred data may only confirm that a resource is unchanged. On any difference, the resource is
+read again directly.
 """
 
 from __future__ import annotations
@@ -12,13 +12,14 @@ from typing import Any, TypeAlias
 from driftwarden.model import ABSENT
 
 Told: TypeAlias = dict[str, Callable[[Mapping[str, Any]], Any]]
-"""By operation, what AWS would answer to a request; ABSENT where nobody said."""
+"""Per operation, a function from request parameters to the response, or ABSENT on a miss."""
 
 
 class Hearsay:
-    """What is believed during one reading. `used`: the reading rests on it.
+    """Prefetched and direct responses for one resource.
 
-    What AWS itself answered to this reading stays true when the rest is in doubt: it is not asked twice.
+    `used` is set once the read relies on prefetched or inferred data. Direct responses survive invalidation,
+    so they are not requested twice.
     """
 
     def __init__(self, told: Told) -> None:
@@ -28,11 +29,11 @@ class Hearsay:
         self._heard: list[tuple[object, Any]] = []
 
     def doubt(self) -> None:
-        """From now on only what AWS itself answered counts."""
+        """Stop serving prefetched responses."""
         self.believed = False
 
     def said(self, operation: str, params: Mapping[str, Any]) -> Any:
-        """What others said of a request; None where nobody did."""
+        """Return the prefetched response, or None on a miss or after invalidation."""
         say = self._told.get(operation) if self.believed else None
         answer = ABSENT if say is None else say(params)
         if answer is ABSENT:
@@ -41,11 +42,11 @@ class Hearsay:
         return answer
 
     def heard(self, request: object) -> tuple[Any, ...]:
-        """AWS's own answer to the same request, once what others said is in doubt; empty without one."""
+        """Return `(response,)` for a request already sent; `()` on a miss or before invalidation."""
         if self.believed:
             return ()
         return next(((answer,) for asked, answer in self._heard if asked == request), ())
 
     def hear(self, request: object, answer: Any) -> None:
-        """AWS itself answered."""
+        """Store the response to a direct request."""
         self._heard.append((request, answer))

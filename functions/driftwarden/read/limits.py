@@ -1,8 +1,8 @@
-"""How fast and how wide each service may be read: one table of quotas, one pace per quota group.
+"""Request rate and concurrency limits per service.
 
-Staying 10 % under a quota beats being throttled and retrying: nothing is lost and the whole scan ends sooner.
-Sources: the services' quota pages (Lambda, API Gateway, IAM, EC2, SSM, CloudWatch, Route 53, CloudFront, Step
-Functions, Cloud Control), read requests per second and account.
+Staying 10% below a quota is faster than being throttled and retrying. Rates are read requests per second per
+account, from the quota pages of Lambda, API Gateway, IAM, EC2, SSM, CloudWatch, Route 53, CloudFront, Step
+Functions and Cloud Control.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ CONCURRENCY: Final = {
     "apigatewayv2": 4,
     "cloudcontrol": 4,
 }
-"""Resources of one service that are read at the same time."""
+"""Maximum concurrent reads per service and region."""
 
 
 @dataclass(frozen=True, slots=True)
 class Quota:
-    """A request quota shared by the operations of `group`: `rate` per second, `burst` at the most."""
+    """A quota shared by a group of operations: `rate` requests per second, with bursts of `burst`."""
 
     group: str
     rate: float
@@ -60,13 +60,13 @@ _PER_ACTION: Final = {
     "ec2": (20.0, 100.0),
     "stepfunctions": (20.0, 100.0),
 }
-"""Services that count every action for itself: (rate, burst)."""
+"""(rate, burst) for services with a separate quota per action."""
 
 _SAFETY: Final = 0.9
 
 
 def quota_for(service: str, operation: str) -> Quota | None:
-    """The documented quota that binds `operation`, or None where the service publishes none."""
+    """Return the operation's documented quota, or None if there is none."""
     quota = _BY_OPERATION.get((service, operation)) or _BY_SERVICE.get(service)
     if quota is None and service in _PER_ACTION:
         quota = Quota(operation, *_PER_ACTION[service])
@@ -74,11 +74,11 @@ def quota_for(service: str, operation: str) -> Quota | None:
 
 
 _NO_QUOTA: Final = Quota("", 1000.0, 1000.0)
-"""What a service without a published quota gets until it throttles: more than a scan can ask for."""
+"""Effectively unlimited until the service throttles."""
 
 
 class Limits:
-    """The paces of one scan, one for each quota group. Safe to share between threads."""
+    """One token bucket per service, quota group and region. `wait` is thread-safe."""
 
     def __init__(self) -> None:
         self._paces: dict[tuple[str, str, str], Pace] = {}
@@ -94,10 +94,14 @@ class Limits:
         *,
         rest: Callable[[float], None] | None = None,
     ) -> None:
-        """Block until one more request of `operation` keeps within its quota; `rest` is how.
+        """Block until the quota allows another request.
 
-        `throttled`: how often the operation was throttled since its client was made, by whomever of this
-        process; when that grows, the group slows down.
+        Args:
+            service: botocore service name.
+            operation: API name, such as `GetFunction`.
+            region: Region of the request.
+            throttle_count: Total throttled responses for this operation. An increase lowers the group's rate.
+            sleep: Replacement for `time.sleep`.
         """
         with self._lock:
             delay = self.delay(service, operation, region, throttled, time.monotonic())
@@ -105,7 +109,7 @@ class Limits:
             (rest or time.sleep)(delay)
 
     def delay(self, service: str, operation: str, region: str, throttled: int, now: float) -> float:
-        """Reserve one request; the seconds until it may be made. `now` as of any steady clock."""
+        """Reserve a request at monotonic time `now` and return the seconds to wait."""
         quota = quota_for(service, operation) or _NO_QUOTA
         key = service, quota.group or operation, region
         pace = self._paces.get(key)

@@ -1,7 +1,7 @@
-"""The pace of one quota group: a token bucket that halves its rate when throttled, and recovers slowly.
+"""An adaptive token bucket that halves its rate when throttled and recovers gradually.
 
-A quota belongs to an account, and others use it as well: another scan, a deployment, a console. What this
-scan may take of it shows only in being throttled.
+Quotas are shared with other scans, deployments and console users in the account. Throttling is the only
+signal of how much is left.
 """
 
 from __future__ import annotations
@@ -10,20 +10,19 @@ from collections import deque
 from typing import Final
 
 _LEAST: Final = 0.2
-"""Requests per second that are tried however often they are throttled."""
+"""Requests per second."""
 
 _RECOVERY: Final = 0.05
-"""Of the rate before it was halved, what comes back with every second: ten seconds for all of it."""
+"""Fraction of the previous rate regained per second; full recovery takes ten seconds."""
 
 _ONE_THROTTLING: Final = 1.0
-"""Seconds in which the throttling of several requests in flight tells one and the same thing."""
+"""Throttled responses within this window count as one event."""
 
 
 class Pace:
-    """A token bucket that may go into debt: a reservation answers how long its owner has to wait.
+    """A token bucket whose balance can go negative, which delays later requests.
 
-    `rate` in requests per second and `burst` in requests. All times are seconds of one steady clock. Not safe
-    to share between threads without a lock.
+    `rate` is in requests per second, `burst` in requests, and times in monotonic seconds. Not thread-safe.
     """
 
     __slots__ = ("_burst", "_full", "_rate", "_recent", "_slowed", "_step", "_then", "_tokens")
@@ -38,11 +37,11 @@ class Pace:
 
     @property
     def rate(self) -> float:
-        """Requests per second at the moment."""
+        """Current rate in requests per second."""
         return self._rate
 
     def reserve(self, now: float) -> float:
-        """Take one request; the seconds until it may be made."""
+        """Take a token and return the seconds to wait before sending the request."""
         if self._then is not None:
             passed = now - self._then
             self._rate = min(self._full, self._rate + passed * self._step)
@@ -54,7 +53,7 @@ class Pace:
         return delay
 
     def slow_down(self, now: float) -> None:
-        """A request was throttled: half of what was really asked for in the last second is the new rate."""
+        """Lower the rate to half of the request rate observed in the last second."""
         if self._slowed is not None and now - self._slowed < _ONE_THROTTLING:
             return
         self._slowed = now

@@ -1,8 +1,8 @@
-"""Runs many reads at once: one crew of threads, and for every service no more of them than it bears.
+"""Run reads concurrently, with a concurrency limit per service.
 
-A plain pool would let one slow service hold all threads; here a read starts only when its service has a free
-place, and who waits for a quota leaves his to others. The thread that called `run_all` makes all decisions:
-the others send it news, and nothing needs a lock.
+In a plain thread pool, one slow service could occupy every thread. Here a job starts only when its service
+has a free slot. Workers post events to the thread that called `run_all`, which does all scheduling, so no
+locks are needed.
 """
 
 from __future__ import annotations
@@ -23,16 +23,14 @@ THREADS: Final = 32
 """Scanning is CPU-bound in the client library beyond this many calls in flight."""
 
 _ASLEEP: Final = 96
-"""How many may wait for quotas beside them."""
+"""Additional threads that may be waiting on a rate limit."""
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Job(Generic[T]):
-    """One read. `calls`: about how many requests it makes; the longest queues start first. `after`: jobs that
-    have to be done before it starts.
-    """
+    """A unit of work. `calls` estimates its number of requests; larger jobs start first."""
 
     service: str
     region: str
@@ -42,7 +40,7 @@ class Job(Generic[T]):
 
 
 class Crew:
-    """The threads of one scan. Outside of `run_all` everything is done by the thread that asks for it."""
+    """Schedules the reads of one scan. Outside `run_all`, work runs in the calling thread."""
 
     def __init__(self) -> None:
         self._news: SimpleQueue[Callable[[], None]] = SimpleQueue()
@@ -50,7 +48,15 @@ class Crew:
         self._awake = 0
 
     def run_all(self, jobs: Sequence[Job[T]], *, done: Callable[[int], None] | None = None) -> list[T]:
-        """The results of all jobs, in their order. `done` is told after each how many are finished."""
+        """Run the jobs and their dependencies. An exception in a job propagates.
+
+        Args:
+            jobs: The jobs to run.
+            on_progress: Called after each job with the number finished.
+
+        Returns:
+            The results, in the order of `jobs`.
+        """
         results: dict[Job[T], T] = {}
         wanted = frozenset(jobs)
         first = dict.fromkeys(one for job in jobs for one in job.after)
@@ -82,7 +88,7 @@ class Crew:
         return [results[job] for job in jobs]
 
     def _hear(self) -> None:
-        """Wait for news, but not for long: while there is none, more calls may be allowed."""
+        """Process one event, or time out so that the concurrency limit is re-evaluated."""
         try:
             news = self._news.get(timeout=SPAN)
         except Empty:
@@ -90,7 +96,7 @@ class Crew:
         news()
 
     def side_by_side(self, service: str, region: str, calls: Sequence[Callable[[], T]]) -> list[Future[T]]:
-        """Make these calls of one job: in its own thread, and in others as far as the service bears it."""
+        """Run a job's calls in its own thread and in any free slots; return a future per call."""
         futures: list[Future[T]] = [Future() for _ in calls]
         left = deque(zip(calls, futures, strict=True))
 
@@ -113,7 +119,7 @@ class Crew:
         return futures
 
     def rest(self, seconds: float) -> None:
-        """Wait, while another thread works."""
+        """Sleep without counting towards the limit on active threads."""
         self._news.put(partial(self._count, -1))
         time.sleep(seconds)
         self._news.put(partial(self._count, 1))
@@ -123,7 +129,7 @@ class Crew:
 
 
 class _Queues:
-    """What may start, by service and region: where most depends on it first, in it the dearest job first."""
+    """Ready jobs per service and region, ordered by estimated number of requests."""
 
     def __init__(self, jobs: Sequence[Job[Any]]) -> None:
         self._missing = {job: len(job.after) for job in jobs}
@@ -132,7 +138,7 @@ class _Queues:
         for job in jobs:
             weight[job.service, job.region] += job.calls
             for one in job.after:
-                # The sooner it is done, the sooner all of them can start.
+                # Prioritise jobs that block others.
                 weight[one.service, one.region] += job.calls
                 self._next[one].append(job)
         self._ready: dict[tuple[str, str], deque[Job[Any]]] = {
@@ -144,7 +150,7 @@ class _Queues:
                 self._ready[job.service, job.region].append(job)
 
     def take(self, free: int) -> list[Job[Any]]:
-        """The jobs that start now, at most `free`, and no more of a service than it bears."""
+        """Dequeue up to `free` jobs within the per-service concurrency limits."""
         taken: list[Job[Any]] = []
         for place, queue in self._ready.items():
             width = CONCURRENCY.get(place[0], DEFAULT_CONCURRENCY)
@@ -154,11 +160,11 @@ class _Queues:
         return taken
 
     def put_first(self, job: Job[Any]) -> None:
-        """What helps to finish something that began goes before what did not."""
+        """Queue a job first, so that reads in progress finish before new ones start."""
         self._ready.setdefault((job.service, job.region), deque()).appendleft(job)
 
     def give_back(self, job: Job[Any]) -> None:
-        """A job is done: its place is free, and what waited for nothing else may start."""
+        """Free a finished job's slot and queue the jobs that it unblocks."""
         self._running[job.service, job.region] -= 1
         for waiting in self._next.pop(job, ()):
             self._missing[waiting] -= 1

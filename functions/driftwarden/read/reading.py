@@ -1,4 +1,4 @@
-"""One resource being read: what is known about it, and the one way to call AWS for it."""
+"""The state of one resource read, and rate-limited access to AWS."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ _PLACEHOLDER = regex(r"\{([^{}]+)\}")
 
 
 _PATIENCE: Final = 6
-"""How often a call that the client gave up, throttled each time, is begun anew at the slower pace."""
+"""Retries at a reduced rate after botocore gives up on a throttled call."""
 
 EVERY_LIST: Final = "*"
-"""Asks for all lists of a paged answer, each joined over the pages."""
+"""Value of `pages_of` that merges every top-level list across pages."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Access:
-    """Where a stack's resources live and what reads them: one request at a time, within its quota.
+    """Sends rate-limited read requests for one stack.
 
-    `unknown`: the operations that an endpoint has said not to know, by service, name and region.
+    `unsupported_operations` caches each (service, operation, region) that the endpoint rejected as unknown.
     """
 
     region: str
@@ -49,12 +49,12 @@ class Access:
     unknown: set[tuple[str, str, str]] = field(default_factory=set)
 
     def pace(self, service: str, operation: str, region: str) -> None:
-        """Wait until the service's quota has room for one more request."""
+        """Block until the quota allows another request."""
         throttled = self.clients.throttled(service, operation, region)
         self.limits.wait(service, operation, region, throttled, rest=self.crew.rest)
 
     def answer(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
-        """The parsed answer to one request. Raises what boto3 raises."""
+        """Send one request and return the parsed response. botocore errors propagate."""
         self.pace(service, operation, region)
         return getattr(self.clients.reader(service, region), xform_name(operation))(**params)
 
@@ -66,9 +66,9 @@ class Access:
         region: str,
         tokens: tuple[str, str] | None = None,
     ) -> Iterator[Mapping[str, Any]]:
-        """The pages of an answer, each asked for when it is wanted. Raises what boto3 raises.
+        """Yield response pages lazily. botocore errors propagate.
 
-        `tokens`: the members of request and answer that hold the token, where boto3 knows no paginator.
+        `tokens` names the request and response token fields of an operation that has no botocore paginator.
         """
         if tokens:
             paginator = _paginator(self.clients.reader(service, region), operation, *tokens)
@@ -77,16 +77,18 @@ class Access:
         self.pace(service, operation, region)
         for number, page in enumerate(paginator.paginate(**params)):
             if number:
-                # Nobody knows beforehand that there is one more page: it is paid for once it is there.
+                # Whether another page exists is only known after fetching it, so charge the quota afterwards.
                 self.pace(service, operation, region)
             yield page
 
 
 class Reading:
-    """The state of one read: the record, the answers so far, and `call` to ask AWS more.
+    """The state of one resource read.
 
-    `answers` holds the main answer under `main` and each sub-call's part under its `into` name, `asked` every
-    operation that was called, as `service:Operation`. `hearsay` is what it believes without having asked.
+    Attributes:
+        responses: The main call's result under `main`, and each sub-call's under its `result_key`.
+        called_operations: Every operation called so far, as `service:Operation`.
+        prefetch_cache: Responses from batch calls, if any.
     """
 
     def __init__(
@@ -113,11 +115,15 @@ class Reading:
 
     @property
     def account(self) -> str:
-        """The account of the credentials."""
+        """The caller's account id."""
         return self.access.clients.account_id
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
-        """The value at a dotted path (see resources/spec.py), or `default`."""
+        """Return the value at a dotted path, or `default`.
+
+        A path starts with `id`, `props`, `region`, `partition`, `account` or a result key. Any other path is
+        relative to the main response.
+        """
         head, _, rest = path.partition(".")
         value = self._root(head)
         if value is ABSENT and head not in self.answers:
@@ -139,7 +145,7 @@ class Reading:
         return self.answers.get(head, ABSENT)
 
     def fill(self, template: Any) -> Any:
-        """A request member: placeholders replaced by values, functions called; ABSENT if one has none."""
+        """Expand `{path}` placeholders and callables in a request; return ABSENT if any has no value."""
         if callable(template):
             return template(self)
         if isinstance(template, Mapping):
@@ -166,11 +172,23 @@ class Reading:
         pages_of: str = "",
         region: str = "",
     ) -> Any:
-        """The parsed answer of one operation that the type declares, or ABSENT on a code in `absent`.
+        """Call an operation that the resource type declares.
 
-        `pages_of`: follow all pages and answer the joined list found there (ABSENT where no page has it), or
-        with EVERY_LIST a map of all lists. Raises ResourceGone on a code in the type's `gone`, where the call
-        addresses the resource itself, ReadError on anything else that fails.
+        A not-found error from the main call ends the read and marks the resource as deleted.
+
+        Args:
+            operation: API name, such as `GetQueueAttributes`.
+            params: Request parameters.
+            absent: Error codes that mean "not configured".
+            pages_of: Path of the list to merge across all pages, or ALL_LISTS.
+            region: Overrides the stack's region.
+
+        Returns:
+            The parsed response, the merged list (a dict of lists for ALL_LISTS), or ABSENT for a code in
+            `absent`.
+
+        Raises:
+            ReadError: The call failed for any other reason.
         """
         if self.hearsay is None:
             return self._call(operation, params, absent, pages_of, region)
@@ -216,7 +234,7 @@ class Reading:
                     raise _client_error(error, service, declared, code) from error
             except BotoCoreError as error:
                 raise _no_answer(error, f"{service}:{operation}", self.record) from error
-        raise AssertionError("patience ends in an answer or an error")
+        raise AssertionError("unreachable: the last attempt returns or raises")
 
     def _ask(
         self, service: str, declared: Call, params: Mapping[str, Any], pages_of: str, region: str
@@ -263,15 +281,15 @@ def _says(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
 def _no_answer(error: BotoCoreError, operation: str, record: Record) -> ReadError:
     if isinstance(error, ParamValidationError):
         what = (
-            "was not sent, because it does not take what the state records (physical id, type or name) for "
+            "was not sent because the state has an invalid physical id, type or name for "
             f"{record.logical_id}. Deploy the stack again"
         )
     elif isinstance(error, DamagedAnswer):
-        what = f"got an answer that is not AWS's ({error.what}). Check the endpoint and the proxy"
+        what = f"returned a malformed response ({error.what}). Check the endpoint and the proxy"
     else:
         what = (
-            f"got no answer ({type(error).__name__}: {error}). Run the scan again; if it stays, check the "
-            "network and the endpoint"
+            f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
+            "check the network and the endpoint"
         )
     return ReadError(f"{operation} {what}.", operation=operation, code=type(error).__name__)
 

@@ -1,1 +1,1 @@
-"""Resolving drift: AWS's values into the state (accept), or the recorded values into AWS (revert)."""
+"""Drift remediation: write live values to the state (accept), or baseline values to AWS (revert)."""

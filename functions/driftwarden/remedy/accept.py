@@ -1,4 +1,4 @@
-"""Taking AWS's values into the recorded state, so that the next scan has nothing to report."""
+"""Accept drift by writing live values to the stack's state."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from driftwarden.wording.plain_json import plain
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Edit:
-    """One value to take over: `shown` may be printed, `value` (ABSENT: remove it) goes into the state."""
+    """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key."""
 
     path: tuple[str, ...]
     shown: Change
@@ -34,9 +34,11 @@ class Edit:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Acceptance:
-    """What is taken over for one resource; `refused` are redacted differences that stay, with the reason.
+    """The state edits for one resource.
 
-    `anew` looks at the resource again, and answers what would be taken over now.
+    Attributes:
+        replan: Reads the resource again and returns the edits that apply now.
+        refused: Redacted changes that cannot be accepted, each with the reason.
     """
 
     logical_id: str
@@ -56,7 +58,7 @@ class Acceptance:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AcceptPlan:
-    """What accepting the drift of one stack would do. `deleted` resources keep their records."""
+    """The state edits for one stack. `deleted` resources stay in the state."""
 
     ref: StackRef
     origin: StateOrigin
@@ -65,12 +67,12 @@ class AcceptPlan:
 
     @property
     def edits(self) -> int:
-        """How many values would be written."""
+        """The number of values to write."""
         return sum(len(one.edits) for one in self.acceptances)
 
 
 def plan_accept(examined: StackExamination) -> AcceptPlan:
-    """The plan for everything that drifted in one stack. Pure."""
+    """Plan the state edits for all drifted resources of a stack. Makes no AWS requests."""
     findings = {finding.logical_id: finding for finding in examined.report.findings}
     acceptances = [
         _acceptance(one, examined.examiner, findings[one.record.logical_id])
@@ -86,12 +88,20 @@ def plan_accept(examined: StackExamination) -> AcceptPlan:
 
 
 def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrigin:
-    """Write the plan's values into the state, under the stack's lock; where the record lies afterwards.
+    """Write the planned values to the state while holding the stack lock.
 
-    `redactor` is the one that knows the secrets of the scan.
+    Args:
+        store: State store of the stack.
+        plan: Result of `plan_accept`.
+        redactor: The scan's redactor, used to keep resolved secrets out of the state.
 
-    Raises LockHeld, StateConflict when the record or the values in AWS are not those that were scanned,
-    StateError.
+    Returns:
+        The location and ETag of the new state object.
+
+    Raises:
+        LockHeld: Another process holds the lock.
+        StateConflict: The state or the live values changed since the scan.
+        StateError: The state cannot be read or written.
     """
     with store.lock(plan.ref, LockOperation.ACCEPT) as lock:
         read = store.load_document(plan.ref)
@@ -139,7 +149,7 @@ def _acceptance(one: Examination, examiner: Examiner, finding: Finding) -> Accep
 def _differences(
     one: Examination, examiner: Examiner, finding: Finding
 ) -> Iterator[tuple[Change, Change, Bound]]:
-    """Each difference as it is and as it may be shown, without those that ignore rules hide."""
+    """Yield (raw change, redacted change, baseline) for each change that is not ignored."""
     if one.bound is None or one.live is None:
         return
     redactor = one.bound.redactor
@@ -151,10 +161,10 @@ def _differences(
 
 
 def _place(one: Examination, examiner: Examiner, change: Change) -> tuple[tuple[str, ...], Any]:
-    """Where in the baseline a live value belongs, and the whole value that belongs there.
+    """Return the baseline path to edit and the live value to store there.
 
-    The comparison looks into texts that hold documents, and adds what is missing above a change: the place is
-    then the nearest one above that the baseline can hold.
+    A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
+    that the baseline can store.
     """
     path: tuple[str, ...] = ()
     bag: Any = one.record.baseline
@@ -175,7 +185,6 @@ def _place(one: Examination, examiner: Examiner, change: Change) -> tuple[tuple[
 
 
 def _without_siblings(one: Examination, examiner: Examiner, change: Change) -> Any:
-    """Elements of a list that another resource of the stack owns do not become this one's."""
     if not isinstance(change.aws, list) or one.bound is None:
         return change.aws
     differ = Differ.of(one.record, one.bound.values, examiner.context)
@@ -186,7 +195,7 @@ def _without_siblings(one: Examination, examiner: Examiner, change: Change) -> A
 
 
 def _reason(bound: Bound, change: Change, one: Examination) -> str:
-    """Why a live value may not go into the state; "" when it may."""
+    """Return why a live value must not be stored in the state, or ""."""
     held = at(one.record.baseline, change.path)
     if reason := kept_out(one.record, change.path, held, change.aws, bound.redactor):
         return reason

@@ -1,6 +1,6 @@
-"""What a resource should look like after a revert: live, with the drifted parts of the baseline laid over it.
+"""Compute a resource's properties after a revert by merging drifted baseline values into the live ones.
 
-Wherever the two sides mean the same, the live spelling stays. Pure: no clients, no clock.
+Equivalent values keep their live representation. Makes no AWS requests.
 """
 
 from __future__ import annotations
@@ -33,12 +33,16 @@ _IDENTITIES: Final = ("Key", "Name", "Id", "IndexName", "Sid", "key", "name", "i
 
 @dataclass(slots=True, kw_only=True)
 class Desired:
-    """The wanted bag, whole, and what was decided on the way. It holds resolved secrets.
+    """All properties of a resource as they should be after a revert.
 
-    `drifted` are the top-level names that have to be written. `preserved` are tag keys that a service wrote,
-    `left_alone` values that AWS alone has on a baseline that was not observed, `kept` live values at places
-    that nobody can tell. `lost` are such places where AWS has nothing. `refused` says why a drifted
-    property is not written, by its top-level name: it would hold less, or other, than a secret.
+    Attributes:
+        values: The properties, including resolved secrets.
+        drifted: Names of the top-level properties to write.
+        preserved: Tag keys written by AWS services.
+        left_alone: Live-only values that are kept because there is no observed baseline.
+        kept: Paths that keep their live value because the baseline value is masked or unresolved.
+        unrecoverable: Masked or unresolved paths that have no live value either.
+        refused: Reason, by top-level name, for each property whose write would lose or corrupt a secret.
     """
 
     values: dict[str, Any] = field(default_factory=dict, repr=False)
@@ -51,7 +55,7 @@ class Desired:
 
 
 def masks_unknown(value: Any) -> Any:
-    """A bound baseline in which a recorded mask is as unknown as a masked coordinate."""
+    """Return a copy of a baseline value with each `***` replaced by UNKNOWN."""
     if value == MASK and isinstance(value, str):
         return UNKNOWN
     if isinstance(value, Mapping):
@@ -69,9 +73,9 @@ def desired_of(
     *,
     strict: bool = False,
 ) -> Desired:
-    """The wanted bag of one resource. Only `paths` are reverted; `ignored` places stay live.
+    """Build the desired properties. Only `paths` are reverted; `ignored` paths keep their live value.
 
-    `strict`: on a template alone, what only AWS has in a list goes as well.
+    With `strict`, live-only list elements are dropped even if there is no observed baseline.
     """
     overlay = _Overlay(record, bound, context, ignored, strict=strict)
     desired = overlay.desired
@@ -99,34 +103,34 @@ def desired_of(
 
 
 def _as_recorded(raw: Any, value: Any) -> Any:
-    """A document as text, where the record holds it as one."""
+    """Serialize a document to JSON if the baseline stores it as a string."""
     if not isinstance(raw, str) or not isinstance(value, Mapping | list):
         return value
     return SecretText(json.dumps(in_the_clear(value), ensure_ascii=False, separators=(",", ":")))
 
 
 def _why_not(key: str, value: Any, live: Any, lost: Iterable[Path]) -> str:
-    """Why a wanted value must not be written; "" where nothing speaks against it."""
+    """Return why a desired value must not be written, or ""."""
     gone = [dotted(path) for path in lost if path[0] == key]
     if gone:
         return (
-            f"{', '.join(gone)} is recorded only as a mask, or as a reference that nobody can resolve, and "
-            "AWS reports nothing there that could be kept; deploy the stack (where a custom resource gave "
-            "the value, force it to update first)"
+            f"{', '.join(gone)} is recorded only as a mask or an unresolvable reference, and has no live "
+            "value to keep; deploy the stack (if the value comes from a custom resource, force that "
+            "resource to update first)"
         )
     found = withheld(in_the_clear(value), live)
     return said_of(key, found) if found else ""
 
 
 def said_of(key: str, found: Placeholder) -> str:
-    """Why a property with a placeholder in it is not written, without any of its text."""
+    """Explain why a property that contains a placeholder is not written, without quoting its value."""
     place = dotted(found.path)
     where = f"{key} (at {place})" if place else key
     return f"{where} would be written with {found.kind} in it instead of the value; deploy the stack"
 
 
 class _Overlay:
-    """Lays one baseline over one live bag. `path` is always the baseline's own."""
+    """Merges a baseline into live properties. `path` arguments are paths in the baseline."""
 
     def __init__(
         self, record: Record, bound: Bound, context: Context, ignored: frozenset[Path], *, strict: bool
@@ -140,7 +144,7 @@ class _Overlay:
         self._strict = strict
 
     def wanted(self, key: str, bound: Bound) -> Any:
-        """The recorded value of a property; the template's, where the capture does not name it."""
+        """Return a property's baseline value, falling back to the template if it was not captured."""
         captured = key in bound.values
         self._observed = self._record.observed is not None and captured
         if captured or key not in self._record.properties:
@@ -148,7 +152,7 @@ class _Overlay:
         return known(self._record.properties[key])
 
     def lay(self, place: Place, state: Any, aws: Any, path: Path, *, narrow: bool = True) -> Any:
-        """The wanted value at a place. `narrow`: on a template alone, keep what only AWS has."""
+        """Return the desired value. `keep_extra` keeps live-only keys if there is no observed baseline."""
         if place.path in self._ignored:
             return aws
         if state is UNKNOWN or (isinstance(state, str) and state == MASK):
@@ -159,8 +163,8 @@ class _Overlay:
             return self._map(place, state, aws, path, narrow=narrow)
         if isinstance(state, list):
             laid = self._list(place, state, aws, path)
-            # What only AWS has stays: where nothing else differs, its order is no reason to write.
-            # Where AWS has nothing, an empty list is written like anything else that is recorded.
+            # A list that differs only in the order of preserved elements needs no write. A list that is
+            # missing in AWS is always written, even if it is empty.
             ordered = aws is not ABSENT and self.differ.same(place, masks_unknown(laid), aws)
             return aws if ordered else laid
         return _typed(place, state) if isinstance(state, str) else state
@@ -197,7 +201,7 @@ class _Overlay:
         return wanted
 
     def _as_declared(self, place: Place, aws: Any, path: Path) -> Any:
-        """What the template has where the capture lacks a member that drifted; ABSENT if it has nothing."""
+        """Use the template's value for a field that was not captured. Return ABSENT if there is none."""
         declared = self.differ.template.at(place) if self._observed else ABSENT
         if declared is ABSENT:
             return ABSENT
@@ -207,7 +211,7 @@ class _Overlay:
         return laid
 
     def _only_live_stays(self, place: Place, state: Any, *, narrow: bool) -> bool:
-        """On a template alone nobody can tell what AWS wrote; but into documents AWS writes nothing."""
+        """Without an observed baseline, AWS may have added an extra key, except in a document."""
         return narrow and not self._observed and not place.literal and not is_policy(state)
 
     def _list(self, place: Place, state: list[Any], aws: Any, path: Path) -> list[Any]:
@@ -224,7 +228,7 @@ class _Overlay:
         return [*wanted, *self._only_live(place, state, theirs)]
 
     def _partner(self, place: Place, value: Any, index: int, state: list[Any], theirs: list[Any]) -> Any:
-        """The live element that a recorded one stands for, or ABSENT."""
+        """Return the live element that corresponds to a baseline element, or ABSENT."""
         rule = place.rule
         members = rule.members if isinstance(rule, Keyed) else ()
         for name in (*members, *_IDENTITIES):
@@ -238,7 +242,7 @@ class _Overlay:
         return theirs[index]
 
     def _only_live(self, place: Place, state: list[Any], theirs: list[Any]) -> list[Any]:
-        """The live elements beyond the baseline's that have to stay: siblings', services', untold ones."""
+        """Return the extra live elements added by siblings, by AWS services, or by an unknown author."""
         rest = unexplained(self._record, self._context, place, state, theirs, self.differ.covers)
         kept = [item for item in theirs if not any(item is other for other in rest)]
         spelling = _spelling(state, theirs)
@@ -260,7 +264,7 @@ class _Overlay:
 
 
 def _typed(place: Place, text: str) -> Any:
-    """A text as the number or switch that the schema asks for: references resolve to texts only."""
+    """Convert to the schema's number or boolean type. Dynamic references always resolve to strings."""
     kinds = set(place.shape.kinds)
     if place.free or not kinds or kinds & {"string", "object", "array"}:
         return text
@@ -275,12 +279,12 @@ def _typed(place: Place, text: str) -> Any:
 
 
 def _holds_service_tags(place: Place) -> bool:
-    """A top-level tag list or map; a nested one goes back as it was recorded."""
+    """Service tags are preserved at the top level only. Nested tags are reverted in full."""
     return len(place.path) == 1 and is_tag_property(place.name)
 
 
 def _spelling(state: list[Any], theirs: list[Any]) -> str | None:
-    """The member that names the elements of a key-value list; None when it is not one."""
+    """Return the key field of a key-value list, or None for other lists."""
     for key, value in SPELLINGS:
         if theirs and all(isinstance(item, Mapping) and key in item for item in (*state, *theirs)):
             return key if all(value in item for item in theirs) else None

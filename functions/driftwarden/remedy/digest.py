@@ -1,4 +1,4 @@
-"""Digests by which a later step can tell that what it works on is what somebody approved."""
+"""Digests that detect changes between planning, approval and execution."""
 
 from __future__ import annotations
 
@@ -18,19 +18,18 @@ from driftwarden.secrets import MASK, Bound, conceal
 from driftwarden.wording.plain_json import plain
 
 _MARK: Final = regex(r"\*\*\* \(#[0-9a-f]+\)")
-"""A masked value's mark is keyed afresh by every process, so it must not count."""
+"""Each process fingerprints masked values with its own key, so digests must exclude the fingerprint."""
 
 
 def digest_of(value: Any) -> str:
-    """The SHA-256 of a JSON value, in hexadecimal; the order of map keys does not count."""
+    """Return the hex SHA-256 of a JSON value, ignoring key order."""
     return hashlib.sha256(_canonical(plain(value))).hexdigest()
 
 
 def live_digest(record: Record, bound: Bound, live: Properties, context: Context) -> str:
-    """A digest of live properties, every secret place masked before.
+    """Return a digest of the live properties, with secrets masked.
 
-    Left out is what changes without anybody's doing: what AWS alone writes, numbers that scaling moves, and
-    the order of lists, which many services do not keep.
+    Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
     rules = rules_of(record.resource_type)
     skipped = rules.read_only | rules.service_written | frozenset(moved(record, context))
@@ -57,7 +56,7 @@ def _steady(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, 
 
 
 def unmarked(value: Any) -> Any:
-    """A JSON value in which masks look alike, whatever they hide."""
+    """Return a copy of a JSON value with each `*** (#1f3a)` replaced by `***`."""
     if isinstance(value, str):
         return _MARK.sub(MASK, value)
     if isinstance(value, dict):

@@ -1,4 +1,4 @@
-"""Lists of which the difference is sent: what goes in, and what comes out."""
+"""Update list properties through APIs that add and remove individual elements."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from driftwarden.resources.spec import Items, Prop
 
 
 def change(write: Items, update: Update, path: str, prop: Prop) -> None:
-    """Put in what lacks or differs, then take out what is too much. Raises UpdateFailed."""
+    """Add missing or changed elements, then remove extra ones. Raises UpdateFailed if a request fails."""
     wrong, extra = (_sent(prop, elements) for elements in _difference(write, update, path))
     if not write.remove:
         if not wrong:
-            raise UpdateFailed(f"the record does not say what the {path} should be that only AWS has")
+            raise UpdateFailed(f"the baseline has no value to restore for the extra {path} entries")
         extra = []
     if write.add == write.remove:
         changes = {write.at: wrong, _removal(write): [_name(write, one) for one in extra]}

@@ -1,4 +1,4 @@
-"""Why a drifted resource cannot be pushed back, all of it known before the first request. Pure."""
+"""Find what blocks a revert or makes it risky, before any request is sent."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ Obstacle: TypeAlias = tuple[Refusal, str]
 
 
 def obstacles(record: Record, desired: Desired, live: Properties, context: Context) -> dict[str, Obstacle]:
-    """Why drifted properties are not pushed back, by top-level name; the others can be."""
+    """Return (refusal kind, reason) by name for each top-level property that cannot be reverted."""
     found = {
         **_no_update(record, desired),
         **_refused(record, desired, live, context),
@@ -34,7 +34,6 @@ def obstacles(record: Record, desired: Desired, live: Properties, context: Conte
 
 
 def _fixed(record: Record, desired: Desired, live: Properties) -> dict[str, Obstacle]:
-    """What only a new resource could hold."""
     return {
         pattern[0]: (
             Refusal.UPDATE_NOT_SUPPORTED,
@@ -46,7 +45,6 @@ def _fixed(record: Record, desired: Desired, live: Properties) -> dict[str, Obst
 
 
 def _no_update(record: Record, desired: Desired) -> dict[str, Obstacle]:
-    """What AWS offers no update in place for."""
     spec = reader_of(record)
     if not spec.writes:
         reason = "resources of this type cannot be updated in place"
@@ -56,7 +54,7 @@ def _no_update(record: Record, desired: Desired) -> dict[str, Obstacle]:
 
 
 def _refused(record: Record, desired: Desired, live: Properties, context: Context) -> dict[str, Obstacle]:
-    """What is not updated although AWS may offer it."""
+    """Find properties that AWS may be able to update but that are unsafe to revert."""
     found = {}
     cautions = list(_applicable(reader_of(record), lambda prop: prop.refuse, desired, live))
     for path, text in reversed(cautions):
@@ -71,7 +69,7 @@ def _refused(record: Record, desired: Desired, live: Properties, context: Contex
 def _bound_to(
     spec: ResourceType, refused: Mapping[str, Obstacle], drifted: frozenset[str]
 ) -> dict[str, Obstacle]:
-    """What can only be sent in one request with something that is refused."""
+    """Find properties that must be sent in the same request as a blocked one."""
     found: dict[str, Obstacle] = {}
     for write in spec.writes:
         if not _is_one_request(write):
@@ -84,14 +82,14 @@ def _bound_to(
 
 
 def _is_one_request(write: AnyWrite) -> bool:
-    """Whether what it sends may not be left out one by one. What functions do, nobody can tell."""
+    """Return whether a write's properties are inseparable. Custom writes are assumed to be."""
     if isinstance(write, By):
         return not write.every
     return isinstance(write, Write) and (write.style in {"whole", "put"} or write.complete is not None)
 
 
 def risks(record: Record, desired: Desired, live: Properties) -> tuple[str, ...]:
-    """What a person should know before the desired values are pushed back."""
+    """Return the warnings that the plan shows for this update."""
     cautions = _applicable(reader_of(record), _warning, desired, live)
     known = tuple(f"{path}: {text}" for path, text in cautions)
     conditional = [
@@ -103,7 +101,7 @@ def risks(record: Record, desired: Desired, live: Properties) -> tuple[str, ...]
 
 
 def losses(record: Record, desired: Desired, live: Properties) -> tuple[str, ...]:
-    """What only the live values hold and the desired ones would cost."""
+    """Return a description of each data loss that this update would cause."""
     return tuple(text for _, text in _applicable(reader_of(record), _loss, desired, live))
 
 
@@ -139,7 +137,7 @@ def _conditional(record: Record) -> tuple[SchemaPath, ...]:
 
 
 def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
-    """Whether the two bags differ at a place of the schema. Inside of lists nobody can pair the elements."""
+    """Compare at a schema path. Paths inside lists never differ, because elements cannot be paired."""
     return "*" not in pattern and dig(desired, ".".join(pattern)) != dig(live, ".".join(pattern))
 
 
@@ -151,7 +149,7 @@ def _moves(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) ->
 def _numbers(
     value: Any, pattern: SchemaPath, where: tuple[Any, ...]
 ) -> Iterator[tuple[tuple[Any, ...], Any]]:
-    """The values at a pattern, by where they stand; list elements go by their name."""
+    """Yield (location, value) for each match of a schema path. List elements are keyed by IndexName."""
     if not pattern:
         yield where, value
     elif pattern[0] == "*":

@@ -1,4 +1,4 @@
-"""In which order resources are pushed back: what others depend on goes before them, as in a deploy."""
+"""Order reverts as a deployment does: dependencies first."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ R = TypeVar("R")
 
 
 def waits_for(names: Collection[str], records: Mapping[str, Record]) -> dict[str, frozenset[str]]:
-    """For each name which of the others it depends on, also by way of resources that are not among them.
+    """Map each logical id to the others in `names` that it depends on, directly or transitively.
 
-    A record whose dependencies go in a circle says nothing about order: then nobody waits.
+    A cycle leaves the order undefined, so all dependencies are then dropped.
     """
     wanted = frozenset(names)
     found = {name: frozenset(_above(name, records) & wanted - {name}) for name in wanted}
@@ -30,7 +30,7 @@ def waits_for(names: Collection[str], records: Mapping[str, Record]) -> dict[str
 
 
 def ranked(names: Collection[str], records: Mapping[str, Record]) -> list[str]:
-    """The names, each after all that it depends on; by name where there is a choice."""
+    """Sort logical ids with dependencies first, breaking ties by name."""
     sorter = TopologicalSorter(waits_for(names, records))
     sorter.prepare()
     order: list[str] = []
@@ -42,7 +42,6 @@ def ranked(names: Collection[str], records: Mapping[str, Record]) -> list[str]:
 
 
 def _above(name: str, records: Mapping[str, Record]) -> set[str]:
-    """Everything that a resource depends on, near and far."""
     found: set[str] = set()
     pending = [name]
     while pending:
@@ -61,11 +60,10 @@ def side_by_side(
     concurrency: int,
     told: Callable[[R], None],
 ) -> list[R]:
-    """The results of `work` on all jobs, in the order in which they came.
+    """Run `work` on all jobs concurrently and return the results in completion order.
 
-    A job begins when those that it waits for have ended, however they did. `told` hears of each result in
-    the calling thread. When interrupted, `stop` is set, what has not begun is dropped, and what is under way
-    is waited for.
+    A job starts when its dependencies have finished, successfully or not. `on_result` runs in the calling
+    thread. An interrupt sets `stop`, cancels pending jobs and waits for running ones.
     """
     results: list[R] = []
     order = TopologicalSorter(waits)

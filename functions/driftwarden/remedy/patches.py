@@ -1,4 +1,4 @@
-"""Lists of patch operations, as API Gateway takes them in the place of members."""
+"""Build the `patchOperations` of API Gateway update requests."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ Operation = dict[str, str]
 
 
 def operations(pointer: str, wanted: Any, found: Any) -> Iterator[Operation]:
-    """What makes `found` like `wanted`, one operation for each part that differs.
+    """Yield the operations that change `live` into `desired`.
 
-    None is taken away; all other values are text. Lists are sets, of which new elements go in first. Single
-    entries of a map go; a whole block of which the record knows nothing stays.
+    None removes a value. Scalars are sent as strings. Lists are treated as sets, with additions first. Extra
+    map entries are removed, except nested objects that the baseline does not have.
     """
     if wanted == found:
         return
@@ -35,5 +35,5 @@ def operations(pointer: str, wanted: Any, found: Any) -> Iterator[Operation]:
 
 
 def _escaped(name: str) -> str:
-    """A name as a part of a JSON pointer (RFC 6901, section 3)."""
+    """Escape a JSON pointer token (RFC 6901, section 3)."""
     return name.replace("~", "~0").replace("/", "~1")

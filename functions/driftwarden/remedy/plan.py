@@ -1,4 +1,4 @@
-"""From a scan to the plan of a revert. Pure; every value in a plan is redacted."""
+"""Build a revert plan from a scan. Makes no AWS requests. All values in a plan are redacted."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Wanted:
-    """A step with the values that it pushes. It holds resolved secrets: for the executor, in memory only.
+    """A plan step with the values to write. Contains resolved secrets, so it is never stored.
 
-    `refusals` speak of the drifted properties of the same resource that the step leaves out, one a kind.
+    `refusals` covers the resource's drifted properties that the step excludes, grouped by kind.
     """
 
     step: PlannedResource
@@ -47,7 +47,12 @@ class Wanted:
 
 
 def plan_stack(examined: StackExamination, others: Iterable[StackState] = ()) -> PlanContent:
-    """The plan for everything that a scan of one stack found. `others`: stacks that may share resources."""
+    """Plan the revert of one stack.
+
+    Args:
+        stack_scan: The scan, including live properties.
+        others: Other stacks, used to warn about shared resources.
+    """
     examiner = examined.examiner
     findings = {finding.logical_id: finding for finding in examined.report.findings}
     decided = [
@@ -87,16 +92,14 @@ def _refusals(decided: Iterable[Wanted | RefusedResource | None]) -> Iterator[Re
 def plan_resource(
     examination: Examination, examiner: Examiner, finding: Finding
 ) -> Wanted | RefusedResource | None:
-    """What a revert would do to one resource; None where nothing drifted.
+    """Return the step or refusal for one resource, or None if it has not drifted.
 
-    `finding` is the verdict as it was reported: what ignore rules hide is left alone.
+    `finding` must have ignore rules and the selector applied. Its ignored changes are not reverted.
     """
     record, bound, live = examination.record, examination.bound, examination.live
     physical_id = examiner.resolver.redactor.redact_text(record.physical_id)
     if finding.outcome is Outcome.DELETED:
-        return _refused(
-            finding, physical_id, Refusal.DELETED, "AWS does not have it any more; deploy the stack"
-        )
+        return _refused(finding, physical_id, Refusal.DELETED, "the resource was deleted; deploy the stack")
     if finding.outcome is Outcome.NOT_COMPARED:
         return _refused(finding, physical_id, Refusal.NOT_COMPARED, finding.reason)
     if finding.outcome is not Outcome.DRIFTED or bound is None or live is None:
@@ -106,14 +109,14 @@ def plan_resource(
     try:
         return _Drifted(record, bound, live, examiner, finding, physical_id).decide()
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
-        # One value of an unknown shape must not keep the other resources from their revert.
+        # One malformed value must not block the revert of other resources.
         fault = noted(log, f"planning {record.logical_id} ({record.resource_type}) failed", error)
-        reason = f"a value has a shape that nobody can plan with ({fault}); deploy the stack again"
+        reason = f"a value has an unexpected shape ({fault}); deploy the stack again"
         return _refused(finding, physical_id, Refusal.REFUSED, reason)
 
 
 class _Drifted:
-    """Decides about one drifted resource."""
+    """Plans the revert of one drifted resource."""
 
     def __init__(
         self,
@@ -143,17 +146,17 @@ class _Drifted:
     def decide(self) -> Wanted | RefusedResource | None:
         desired, refused = self.desired, self.refused
         if not self.changes and {change.path for change in self.finding.changes} <= self.came_up:
-            return None  # It is the other part of the plan.
+            return None  # Undeclared values are planned as removals.
         if not desired.drifted and not refused:
             return self._refuse(Refusal.LEFT_ALONE, self._why_nothing())
         if not desired.drifted:
-            # One answer for the resource: the reasons of all its properties, under the gravest kind.
+            # Report one refusal with all reasons, under the kind with the highest priority.
             kinds = [kind for kind, _ in refused.values()]
             return self._refuse(min(kinds, key=_ORDER.index), _reasons(refused.values()))
         return Wanted(step=self._step(), desired=desired, refusals=tuple(self._left_out()))
 
     def _refused(self) -> dict[str, Obstacle]:
-        """What is not pushed back, by name; it stays in the wanted bag as it is live."""
+        """Reset blocked properties to their live values and return the blockers by name."""
         desired = self.desired
         found = {name: (Refusal.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
         found |= obstacles.obstacles(self.record, desired, self.live, self.context)
@@ -166,7 +169,6 @@ class _Drifted:
         return found
 
     def _left_out(self) -> Iterator[RefusedResource]:
-        """The refusals of single properties; the others go on without them."""
         for kind in _ORDER:
             names = frozenset(name for name, obstacle in self.refused.items() if obstacle[0] is kind)
             if names:
@@ -191,14 +193,14 @@ class _Drifted:
     def _why_nothing(self) -> str:
         if self.desired.left_alone:
             return (
-                "every difference is a value that AWS holds and the template does not declare, and without "
-                "an observed baseline nobody can tell who wrote it; deploy the stack to record one"
+                "only values that the template does not declare differ, and without an observed baseline "
+                "they cannot be distinguished from AWS defaults; deploy the stack to record one"
             )
         if self.desired.kept:
-            return "every difference stands where the record holds a mask or an unresolvable reference"
+            return "every drifted value is recorded as a mask or an unresolvable reference"
         return (
-            "the baseline does not hold what came up, which is no order to remove it; consent to its removal "
-            "(--remove-undeclared), put it into the template and deploy, or accept it"
+            "undeclared values are not removed by default; use --remove-undeclared, add them to the "
+            "template and deploy, or accept them"
         )
 
     def _refuse(self, kind: Refusal, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:

@@ -1,7 +1,7 @@
-"""What came up undeclared, and how each value would be removed. Pure; what is shown is redacted.
+"""Plan the removal of undeclared values. Makes no AWS requests.
 
-A baseline that does not name a value is no order to remove it. So this is a part of a plan of its own, of
-which nothing happens that nobody consented to.
+A value that is missing from the baseline may still be needed, so removals are a separate part of the plan and
+require explicit approval.
 """
 
 from __future__ import annotations
@@ -37,28 +37,28 @@ from driftwarden.wording.plain_json import plain
 log = logging.getLogger(__name__)
 
 _DELIVERY: Final = ("AWSLogDelivery", "AWSCloudTrail", "AWSConfigBucket", "AWSConsole-")
-"""How the ids of the statements begin that log delivery, CloudTrail, Config and the consoles of AWS put into
-resource policies by themselves (user guides of CloudWatch Logs, CloudTrail and Config).
+"""Sid prefixes of the statements that log delivery, CloudTrail, Config and the console add to policies.
+
+Source: the CloudWatch Logs, CloudTrail and Config user guides.
 """
 
 _TAKING: Final = ("Delete", "Detach", "Disassociate", "Remove", "Revoke")
-"""How the operations begin that take something away."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Removing:
-    """A removal with the values that stay when it is carried out. In memory only."""
+    """A planned removal with its unredacted edits. Never stored."""
 
     removal: RemovableResource
     ways: Mapping[Path, _Way] = field(repr=False)
 
     def chosen(self, consent: Choice) -> tuple[Path, ...]:
-        """What can be removed and may be."""
+        """Return the removable paths that `selector` covers."""
         name = self.removal.logical_id
         return tuple(item.at for item in self.removal.removable if consent.covers(name, item.at))
 
     def applied(self, desired: Desired, paths: Iterable[Path]) -> Desired:
-        """The wanted values without what stands at these paths."""
+        """Return a copy of `desired` without the undeclared values at `paths`."""
         values = dict(desired.values)
         tops = set()
         for path in paths:
@@ -68,7 +68,7 @@ class Removing:
 
 
 def removing_of(examination: Examination, examiner: Examiner, finding: Finding) -> Removing | None:
-    """What came up undeclared on one resource; None where nothing did, or nobody looks for it."""
+    """Plan the removals for one resource. Return None if it has no undeclared values or they are ignored."""
     record, bound, live = examination.record, examination.bound, examination.live
     known = finding.outcome not in (Outcome.DELETED, Outcome.SKIPPED, Outcome.NOT_SUPPORTED)
     if bound is None or live is None or not known or examiner.undeclared == "ignore":
@@ -76,14 +76,14 @@ def removing_of(examination: Examination, examiner: Examiner, finding: Finding) 
     try:
         return _Remover(record, bound, live, examiner, finding).removing()
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
-        # One value of an unknown shape must not keep the other resources from their revert.
+        # One malformed value must not block the revert of other resources.
         noted(log, f"planning removals of {record.logical_id} ({record.resource_type}) failed", error)
         return None
 
 
 @dataclass(frozen=True, slots=True)
 class _Way:
-    """How a value goes: single elements of a list or map are taken out, anything else as a whole."""
+    """Removes elements from a list or map, or any other value entirely."""
 
     path: Path
     gone: Any
@@ -110,7 +110,7 @@ class _Way:
 
 
 def _rest(value: Any, gone: Any) -> Any:
-    """What stays of a value; ABSENT where nothing does, an empty list of a list."""
+    """Return `value` without `removed`. If nothing remains, return [] for a list and ABSENT otherwise."""
     if isinstance(value, list) and isinstance(gone, list):
         return [item for item in value if item not in gone]
     if not (isinstance(value, Mapping) and isinstance(gone, Mapping)) or value == gone:
@@ -120,7 +120,7 @@ def _rest(value: Any, gone: Any) -> Any:
 
 
 class _Remover:
-    """Decides about the undeclared values of one resource."""
+    """Plans the removal of one resource's undeclared values."""
 
     def __init__(
         self, record: Record, bound: Bound, live: Properties, examiner: Examiner, finding: Finding
@@ -153,7 +153,7 @@ class _Remover:
         return Removing(removal=removal, ways=ways)
 
     def _undeclared(self) -> Iterator[Change]:
-        """What appeared, and what is left alone in a list that the template alone names."""
+        """Yield undeclared values, including extra elements of lists that have no observed baseline."""
         appeared = {change.path: change for change in self.found.appeared}
         yield from appeared.values()
         captured = self.record.observed or {}
@@ -209,7 +209,7 @@ class _Remover:
         if is_unset(gone):
             return "AWS services wrote these tags"
         if isinstance(change.state, list) and change.state:
-            return "it stands inside of an element that the template declares; deploy the stack"
+            return "it is nested in a list element that the template declares; deploy the stack"
         if is_policy(parsed(change.aws)) and _is_services_own(parsed(change.aws)):
             return "an AWS service wrote this policy"
         if place.create_only:
@@ -217,23 +217,22 @@ class _Remover:
         return ""
 
     def _how(self, way: _Way, trial: Desired) -> str:
-        """The requests that it takes."""
         top = str(way.path[0])
         if way.instead is not ABSENT:
             return f"set to the documented default, {plain(way.instead)!r}"
         prop = self._prop((top,))
         left = trial.values.get(top, ABSENT)
         if prop is None:
-            return "taken out of the properties by Cloud Control's update"
+            return "a Cloud Control update that removes the property"
         if prop.remove is not None and is_unset(left):
             return prop.remove.operation
         for write in prop.writes:
             if isinstance(write, Tags):
                 return write.untag
             if isinstance(write, Write) and is_unset(left) and prop.when_unset is not ABSENT:
-                return f"{write.operation} with {plain(prop.when_unset)!r}, which says: not configured"
+                return f"{write.operation} with {plain(prop.when_unset)!r} (the unset value)"
         made = [one.operation for write in prop.writes if write for one in operations_of(write)]
-        # Of a whole property nothing is left to be written anew.
+        # Removing a whole property needs only the delete operations.
         taking = [name for name in made if name.startswith(_TAKING)] if len(way.path) == 1 else []
         return " or ".join(dict.fromkeys(taking or made)) or "an update without it"
 
@@ -241,13 +240,13 @@ class _Remover:
         said = risks(self.record, trial, self.live)
         yield from said
         if not said and not is_tag_property(place.name):
-            yield f"{place.name}: whoever relies on what came up loses it"
+            yield f"{place.name}: anything that depends on this undeclared value may stop working"
 
     def _prop(self, path: Path) -> Prop | None:
         return reader_of(self.record).properties.get(str(path[0]))
 
     def _around(self, path: Path) -> Mapping[str, Any]:
-        """The live object that holds the value; an empty one where a list does."""
+        """Return the live object that contains `path`, or {} if the parent is a list."""
         found = at(self.live, path[:-1])
         return found if isinstance(found, Mapping) else {}
 
@@ -262,7 +261,6 @@ class _Remover:
 
 
 def _users_part(tags: Any) -> Any:
-    """Tags without those that AWS services write."""
     if isinstance(tags, Mapping):
         return {key: value for key, value in tags.items() if not authored_by_aws(key)}
     if isinstance(tags, list):

@@ -1,4 +1,4 @@
-"""Puts the members of a request together."""
+"""Build the parameters of update requests."""
 
 from __future__ import annotations
 
@@ -12,12 +12,13 @@ from driftwarden.resources.convert import Converter
 
 
 def together(update: Update, operation: str, params: Any, values: Mapping[str, Any]) -> dict[str, Any]:
-    """The members that name the resource, and `values` by their dotted paths.
+    """Merge `values`, keyed by dotted path, into the `params` that identify the resource.
 
-    Raises UpdateFailed where nothing names the resource.
+    Raises:
+        UpdateFailed: `params` is ABSENT because the state lacks an identifier.
     """
     if params is ABSENT:
-        raise UpdateFailed(f"the record of {update.record.logical_id} lacks what {operation} needs")
+        raise UpdateFailed(f"the state of {update.record.logical_id} lacks a parameter for {operation}")
     request = dict(params)
     for path, value in values.items():
         _put(request, path, value)
@@ -33,5 +34,5 @@ def _put(request: dict[str, Any], path: str, value: Any) -> None:
 
 
 def written(convert: Callable[[Any], Any], value: Any) -> Any:
-    """What a request has of a value, by the write half of what also reads."""
+    """Convert a property value to its request form, using a function or a two-way converter."""
     return convert.write(value) if isinstance(convert, Converter) else convert(value)

@@ -1,4 +1,4 @@
-"""Carrying out a plan: every resource is read again, written, and read once more to prove what came of it."""
+"""Execute a revert plan: read each resource again, update it, and verify the result."""
 
 from __future__ import annotations
 
@@ -59,17 +59,17 @@ from driftwarden.state import LockOperation, StackLock, StateStore
 CONCURRENCY: Final = 4
 
 RECORDED_ANEW: Final = (
-    "it is as recorded, and nothing was sent; but the state was written since the plan was made, so what it "
-    "records may not be what was planned"
+    "it matches the state and nothing was sent, but the state was written since the plan was made and "
+    "may no longer have the planned values"
 )
-"""Of a resource that does not differ any more: somebody may have accepted what was to be put back."""
+"""Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
 
 log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Result:
-    """What became of one resource. `remaining` is what still differs, redacted; `reason` is redacted too."""
+    """The redacted result for one resource. `remaining` lists the values that still differ."""
 
     logical_id: str
     resource_type: str
@@ -80,9 +80,9 @@ class Result:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Job:
-    """The work on one resource: its step, the undeclared values of which some may go, or both.
+    """The step, the removal, or both for one resource.
 
-    `only` are the paths that were chosen of the step, `consent` those of the removal.
+    `only` selects paths of the step, and `removal_selector` paths of the removal.
     """
 
     logical_id: str
@@ -115,7 +115,7 @@ def _jobs(plan: PlanContent, only: Choice | None, removals: Choice | None) -> li
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reverter:
-    """Pushes recorded values back. `concurrency`: resources that are worked on at the same time."""
+    """Executes revert plans, updating up to `concurrency` resources at a time."""
 
     store: StateStore
     clients: Clients
@@ -124,7 +124,7 @@ class Reverter:
     concurrency: int = CONCURRENCY
     patience: Patience = field(default_factory=Patience)
     narrow: Callable[[Record, Properties], Clients] | None = None
-    """The clients that write one resource, from its record and its live values; else `clients` do."""
+    """Returns clients scoped to one resource, given its state and live properties. Default: `clients`."""
 
     def revert(
         self,
@@ -135,14 +135,25 @@ class Reverter:
         sending: Callable[[str], None] = lambda logical_id: None,
         told: Callable[[Result], None] = lambda result: None,
     ) -> list[Result]:
-        """Carry out what `only` chooses of the plan under the stack's lock, one result a resource. Resources
-        are worked on side by side, each after those that it depends on.
+        """Execute a plan while holding the stack lock.
 
-        Of what came up undeclared, only what `removals` chooses is removed; without it, nothing is.
-        `sending` hears of each resource right before its first request, in a thread of its own; where it
-        raises, nothing is sent. `told` hears of each result as it comes, in the calling thread. What is not
-        as it was planned any more is left alone. Raises LockHeld, StateError; an interrupt stops after
-        the requests that are under way, and releases the lock.
+        Resources are updated concurrently, dependencies first. A resource that changed since planning is
+        skipped. An interrupt waits for in-flight requests and releases the lock.
+
+        Args:
+            plan: A plan created by this process.
+            only: The changes to revert. None reverts nothing.
+            removals: The undeclared values to remove. None removes nothing.
+            before_write: Called in a worker thread with the logical id, before the resource's first write. If
+                it raises, nothing is sent.
+            on_result: Called in the calling thread as each resource finishes.
+
+        Returns:
+            One result per selected resource, sorted by logical id.
+
+        Raises:
+            LockHeld: Another process holds the lock.
+            StateError: The state cannot be read.
         """
         jobs = _jobs(plan, only, removals)
         with self.store.lock(plan.ref, LockOperation.REVERT) as lock:
@@ -182,10 +193,10 @@ class Reverter:
 
 
 def unreadable_rows(state: StackState) -> str:
-    """Why a stack with such rows is not worked on."""
+    """Return the error message for a state that has unreadable resource entries."""
     rows = ", ".join(row.logical_id for row in state.unreadable)
     return (
-        f"The state of stack {state.ref.name} has rows that cannot be read ({rows}), so nothing of it is "
+        f"The state of stack {state.ref.name} has entries that cannot be read ({rows}), so nothing was "
         "accepted or reverted. Restore an earlier version of the state object, or deploy the stack again."
     )
 
@@ -193,14 +204,14 @@ def unreadable_rows(state: StackState) -> str:
 def _pause(stop: threading.Event) -> Callable[[float], None]:
     def pause(seconds: float) -> None:
         if stop.wait(seconds):
-            raise UpdateFailed("interrupted before it was known whether AWS has taken it")
+            raise UpdateFailed("interrupted before the update could be verified")
 
     return pause
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Work:
-    """Works on the resources of one stack, one call a resource; safe to share between threads."""
+    """Reverts the resources of one stack. Thread-safe."""
 
     examiner: Examiner
     settings: ScanSettings
@@ -213,7 +224,7 @@ class _Work:
     recorded_anew: bool
 
     def one(self, step: Job) -> Result:
-        """A fault in one resource stays with it."""
+        """Revert one resource. An error becomes a FAILED result, so other resources continue."""
         try:
             self.lock.check(self.examiner.state.ref)
             return self._redacted(self._one(step))
@@ -221,18 +232,18 @@ class _Work:
             return self._redacted(_result(step, Status.FAILED, str(error)))
         except Exception as error:
             fault = noted(log, f"reverting {step.logical_id} ({step.resource_type}) failed", error)
-            reason = f"a fault of driftwarden itself ({fault}); look at it before you repeat this"
+            reason = f"internal error ({fault}); check the resource before you retry"
             return _result(step, Status.FAILED, reason)
 
     def _one(self, job: Job) -> Result:
         record = self.examiner.state.records.get(job.logical_id)
         if record is None:
-            return _result(job, Status.CHANGED, "the state does not record it any more")
+            return _result(job, Status.CHANGED, "the resource is no longer in the state")
         found = self.examiner.look_into(record)
         finding = under_rules(found.finding, self.examiner.state, self.settings)
         if found.reading is None or found.live is None or found.bound is None:
             status = Status.CHANGED if finding.outcome is Outcome.DELETED else Status.FAILED
-            gone = "AWS does not have it any more; deploy the stack"
+            gone = "the resource was deleted; deploy the stack"
             return _result(
                 job, status, gone if status is Status.CHANGED else finding.reason or "it could not be read"
             )
@@ -252,7 +263,7 @@ class _Work:
         if not desired.drifted and self.recorded_anew:
             return _result(job, Status.CHANGED, RECORDED_ANEW)
         if not desired.drifted:
-            return _result(job, Status.REVERTED, "it is as recorded already; nothing was sent")
+            return _result(job, Status.REVERTED, "it already matches the state; nothing was sent")
         approved = {entry.at for entry in entries if job.only.covers(job.logical_id, entry.at)}
         approved |= {mask_path(path, found.record, bound) for path in removed}
         if mismatch := find_plan_mismatch(found.record, bound, live, desired.values, approved):
@@ -260,13 +271,13 @@ class _Work:
         return self._write(job, found, desired, removed)
 
     def _drifted(self, job: Job, found: Examination, finding: Finding) -> Desired | Result:
-        """The wanted values of the step: where it is still what was planned, and as far as it was chosen."""
+        """Return the desired values for the selected paths, or a result if the step no longer applies."""
         nothing = Desired(values=dict(found.live or {}))
         if job.step is None:
             return nothing
         decided = plan_resource(found, self.examiner, finding)
         if isinstance(decided, Wanted) and not decided.step.is_still(job.step):
-            return _result(job, Status.CHANGED, "it is not as it was planned any more; make a new plan")
+            return _result(job, Status.CHANGED, "the resource changed since planning; make a new plan")
         if isinstance(decided, Wanted) and job.only:
             decided = plan_resource(found, self.examiner, job.only.narrowed(finding))
         if isinstance(decided, RefusedResource):
@@ -276,14 +287,14 @@ class _Work:
     def _removing(
         self, job: Job, found: Examination, finding: Finding, desired: Desired
     ) -> tuple[Desired | Result, frozenset[Path]]:
-        """The same without the undeclared values that may go, and where those stand."""
+        """Return `desired` without the approved undeclared values, and their paths."""
         if job.removal is None or job.consent is None:
             return desired, frozenset()
         removing = removing_of(found, self.examiner, finding)
         if removing is None:
             return desired, frozenset()
         if not removing.removal.is_still(job.removal):
-            why = "what came up there is not as it was planned any more; make a new plan"
+            why = "its undeclared values changed since planning; make a new plan"
             return _result(job, Status.CHANGED, why), frozenset()
         paths = removing.chosen(job.consent)
         return removing.applied(desired, paths), frozenset(paths)
@@ -309,7 +320,7 @@ class _Work:
         except (UpdateFailed, ReadError) as error:
             problem = _said(error, update, found.bound)
         except ResourceGone:
-            problem = "AWS does not have it any more"
+            problem = "the resource was deleted"
         verifier = WriteVerifier(
             record=found.record,
             bound=found.bound,
@@ -364,11 +375,11 @@ _BECOMES: Final = {
     Refusal.REFUSED: Status.CHANGED,
     Refusal.LEFT_ALONE: Status.CHANGED,
 }
-"""What a step becomes that, looked at again, is none."""
+"""The status of a planned step that is refused at execution time."""
 
 
 def _less(result: Result, withheld: Mapping[str, str]) -> Result:
-    """The result of a step of which some properties were not sent."""
+    """Add the reasons for properties that were not sent to a result."""
     if not withheld:
         return result
     why = "; ".join(dict.fromkeys([*filter(None, [result.reason]), *withheld.values()]))
@@ -377,14 +388,14 @@ def _less(result: Result, withheld: Mapping[str, str]) -> Result:
 
 
 def _said(error: DriftwardenError, update: Update, bound: Bound) -> str:
-    """The text of a failed request, in which AWS may have repeated what was sent."""
+    """Return the error message without request values, which AWS may echo."""
     return without_values(str(error), update.desired, update.record, bound)
 
 
 def _why_unread(result: ReadResult) -> str:
     if isinstance(result, Gone):
-        return "AWS does not have it any more"
-    return str(getattr(result, "reason", "")) or "AWS did not answer"
+        return "the resource was deleted"
+    return str(getattr(result, "reason", "")) or "AWS did not respond"
 
 
 def _result(step: Job, status: Status, reason: str = "") -> Result:

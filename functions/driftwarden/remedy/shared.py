@@ -1,4 +1,4 @@
-"""Resources that two stacks record, such as the settings of API Gateway for the account. Pure."""
+"""Warn about resources that several stacks manage, such as API Gateway account settings."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from driftwarden.remedy.steps import PlannedResource
 def warned(
     steps: tuple[PlannedResource, ...], state: StackState, others: Iterable[StackState]
 ) -> tuple[PlannedResource, ...]:
-    """The steps, each warning of what another stack in the same region records otherwise."""
+    """Add a warning to each step for which another stack in the region has a different baseline."""
     if not steps:
         return steps
     theirs: defaultdict[tuple[str, str], list[tuple[str, Record]]] = defaultdict(list)
@@ -37,7 +37,7 @@ def _said(
         if differing:
             yield (
                 f"stack {name} records another value of {', '.join(differing)} for the same resource "
-                f"({other.logical_id}): that stack drifts when this one is put back"
+                f"({other.logical_id}): that stack drifts when this one is reverted"
             )
 
 

@@ -1,8 +1,6 @@
-"""The plan of a revert: what would be pushed back, what stays, and what is refused.
+"""Models of a revert plan, shared by the CLI and the approval gate.
 
-It is one thing everywhere: made from a scan, shown on a terminal, stored by the approval gate, read again and
-carried out. Every value in it is redacted. What only the process that made it needs is private to the models
-and never stored.
+All serialized values are redacted. Private attributes exist only in the process that created the plan.
 """
 
 from __future__ import annotations
@@ -21,7 +19,7 @@ from driftwarden.wording.plain_json import plain
 
 
 class Refusal(StrEnum):
-    """Why a resource is not pushed back."""
+    """Why a resource is not reverted."""
 
     DELETED = "deleted"
     NOT_COMPARED = "notCompared"
@@ -32,7 +30,7 @@ class Refusal(StrEnum):
 
 
 class Status(StrEnum):
-    """Where the work on one resource stands; all but the first are final."""
+    """The status of one resource's revert. Every status except `started` is final."""
 
     STARTED = "started"
     REVERTED = "reverted"
@@ -44,7 +42,7 @@ class Status(StrEnum):
 
 
 class ChangeEntry(StoredModel):
-    """One value: what it is now, and what it becomes. A side that is missing holds nothing."""
+    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
 
     path: str
     from_: Any = Field(default=None, alias="from")
@@ -53,7 +51,7 @@ class ChangeEntry(StoredModel):
 
     @classmethod
     def of(cls, change: Change) -> Self:
-        """From what the state holds and what AWS does: a revert goes from the second to the first."""
+        """Create an entry that goes from the live value to the baseline value."""
         sides = {"from": change.aws, "to": change.state}
         held = {name: plain(value) for name, value in sides.items() if value is not ABSENT}
         made = cls.model_validate({"path": dotted(change.path), **held})
@@ -62,22 +60,22 @@ class ChangeEntry(StoredModel):
 
     @property
     def at(self) -> Path:
-        """Where the value stands; empty once the plan was stored: `path` cannot be taken apart again."""
+        """The structured path. Empty in a plan loaded from storage."""
         return self._at
 
     @property
     def live(self) -> Any:
-        """What it is now, or ABSENT."""
+        """The live value, or ABSENT."""
         return self.from_ if "from_" in self.model_fields_set else ABSENT
 
     @property
     def recorded(self) -> Any:
-        """What it becomes, or ABSENT."""
+        """The value after the revert, or ABSENT."""
         return self.to if "to" in self.model_fields_set else ABSENT
 
 
 class StateObject(StoredModel):
-    """The object of the state bucket that the plan was made from."""
+    """The S3 state object that the plan is based on."""
 
     bucket: str
     key: str
@@ -86,19 +84,19 @@ class StateObject(StoredModel):
 
     @classmethod
     def of(cls, origin: StateOrigin) -> Self:
-        """The same without what says nothing about the content."""
+        """Copy the fields that identify the object version."""
         return cls(bucket=origin.bucket, key=origin.key, etag=origin.etag, version_id=origin.version_id)
 
 
 class _Planned(StoredModel):
-    """A resource in a plan. `type` and `physical_id` are those of its record."""
+    """A resource in a plan, identified as in the state."""
 
     logical_id: str
     type: str
     physical_id: str
 
     def is_still(self, before: Self) -> bool:
-        """Whether this process planned the same before. What became null was not missing."""
+        """Compare with an entry planned earlier by this process. Null and absent values differ."""
         return self == before and self.plain() == before.plain()
 
     @model_serializer(mode="wrap")
@@ -108,10 +106,11 @@ class _Planned(StoredModel):
 
 
 class PlannedResource(_Planned):
-    """A resource to push back, with the top-level names of the properties that are written.
+    """A resource to revert.
 
-    Preserved are tag keys that AWS services wrote, left alone are values that AWS alone has where no baseline
-    was observed, and kept are places that nobody can tell.
+    `properties` names the top-level properties to write. Three lists name values that stay unchanged:
+    `preserved` (tag keys written by AWS services), `left_alone` (live-only values, if there is no observed
+    baseline) and `kept` (paths with an unknown baseline value).
     """
 
     properties: tuple[str, ...]
@@ -123,12 +122,12 @@ class PlannedResource(_Planned):
     live_digest: str
 
     def is_still(self, before: Self) -> bool:
-        """See above. Warnings do not count: some come from other stacks, which only a whole plan looks at."""
+        """Compare without warnings, because some depend on other stacks that execution does not load."""
         return super().is_still(before.model_copy(update={"warnings": self.warnings}))
 
 
 class RefusedResource(_Planned):
-    """A resource that differs, or may differ, and is not pushed back."""
+    """A resource that has drifted, or may have, and is not reverted."""
 
     kind: Refusal
     reason: str
@@ -137,7 +136,7 @@ class RefusedResource(_Planned):
 
 
 class PlannedRemoval(StoredModel):
-    """One value that came up undeclared: how it would be removed, or why it cannot be."""
+    """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`)."""
 
     path: str
     from_: Any = Field(default=None, alias="from")
@@ -148,7 +147,7 @@ class PlannedRemoval(StoredModel):
 
     @classmethod
     def of(cls, shown: Change, at: Path, *, how: str, cannot: str, warnings: tuple[str, ...]) -> Self:
-        """`at` is where the value stands, in which a name may be a secret; `shown` is what may be told."""
+        """Create an entry from a redacted change. `path_segments` is unredacted and never serialized."""
         made = cls.model_validate(
             {
                 "path": dotted(shown.path),
@@ -163,24 +162,24 @@ class PlannedRemoval(StoredModel):
 
     @property
     def at(self) -> Path:
-        """Where the value stands; empty once the plan was stored."""
+        """The unredacted structured path. Empty in a plan loaded from storage."""
         return self._at
 
 
 class RemovableResource(_Planned):
-    """What came up undeclared on one resource; nothing of it goes that a decision does not name."""
+    """The undeclared values of one resource. Each is removed only if it is explicitly approved."""
 
     items: tuple[PlannedRemoval, ...]
     live_digest: str
 
     @property
     def removable(self) -> tuple[PlannedRemoval, ...]:
-        """What a consent can be about."""
+        """The items that can be approved for removal."""
         return tuple(item for item in self.items if not item.cannot)
 
 
 class PlanContent(StoredModel):
-    """Everything that an approval is about; the plan's id is the SHA-256 of this."""
+    """The content that an approval covers. Its SHA-256 is the plan id."""
 
     account: str
     stack: str
@@ -192,26 +191,26 @@ class PlanContent(StoredModel):
     _order: tuple[str, ...] = PrivateAttr(default=())
 
     def in_order(self, names: Iterable[str]) -> Self:
-        """The same, with all its resources, each after those that it depends on."""
+        """Set the execution order of the logical ids and return this plan."""
         self._order = tuple(names)
         return self
 
     @property
     def order(self) -> tuple[str, ...]:
-        """In which order to work on it; empty once the plan was stored."""
+        """Logical ids, dependencies first. Empty in a plan loaded from storage."""
         return self._order
 
     @property
     def ref(self) -> StackRef:
-        """Which stack the plan is for."""
+        """The stack's name and region."""
         return StackRef(self.stack, self.region)
 
     @property
     def removable(self) -> int:
-        """How many values could be removed."""
+        """The number of undeclared values that can be removed."""
         return sum(len(removal.removable) for removal in self.removals)
 
     @property
     def id(self) -> str:
-        """Equal for equal plans, and for no others."""
+        """The hex SHA-256 of the serialized plan."""
         return digest_of(self.plain())

@@ -1,4 +1,4 @@
-"""Plans and results of remedies as lines for people. No markup: every name and value is escaped."""
+"""Render remediation plans and results for the terminal, with all names and values escaped."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ _COUNTED_REFUSALS: Final = {
 
 
 def revert_plan_lines(plan: PlanContent) -> Iterator[Line]:
-    """What a revert would do, before anybody is asked."""
+    """Render the steps and refusals of a revert plan."""
     yield Line(f"{stack(plan.ref)}: --revert plan (AWS <- state), {_resources(len(plan.resources))}", "title")
     for step in plan.resources:
         yield from _step(step)
@@ -52,7 +52,7 @@ def revert_plan_lines(plan: PlanContent) -> Iterator[Line]:
 
 
 def removal_lines(plan: PlanContent, *, wanted: bool) -> Iterator[Line]:
-    """The second part of the plan: what came up undeclared, and how it would go."""
+    """Render the plan's undeclared values. `requested` is whether `--remove-undeclared` was given."""
     if not plan.removals:
         return
     number = plan.removable
@@ -70,7 +70,7 @@ def removal_lines(plan: PlanContent, *, wanted: bool) -> Iterator[Line]:
 
 
 def removed_values(plan: PlanContent) -> str:
-    """`Role.Policies, Group.SecurityGroupIngress, and 3 more`: what would go, for a question."""
+    """List removable values for a prompt: `Role.Policies, Group.SecurityGroupIngress, and 3 more`."""
     names = [
         f"{_safe(removal.logical_id)}.{_safe(item.path)}"
         for removal in plan.removals
@@ -81,7 +81,7 @@ def removed_values(plan: PlanContent) -> str:
 
 
 def accept_plan_lines(plan: AcceptPlan) -> Iterator[Line]:
-    """What an accept would do, before anybody is asked."""
+    """Render the edits, refusals and deleted resources of an accept plan."""
     drifted = [one for one in plan.acceptances if one.edits]
     yield Line(f"{stack(plan.ref)}: --accept plan (state <- AWS), {_resources(len(drifted))}", "title")
     for one in plan.acceptances:
@@ -99,7 +99,7 @@ def accept_plan_lines(plan: AcceptPlan) -> Iterator[Line]:
 
 
 def result_lines(ref: StackRef, result: Result) -> Iterator[Line]:
-    """What became of one resource."""
+    """Render one resource's result and remaining differences."""
     name = f"{_safe(ref.name)}/{_name(result.logical_id, result.resource_type)}"
     reason = f" — {_safe(result.reason)}" if result.reason else ""
     match result.status:
@@ -108,7 +108,9 @@ def result_lines(ref: StackRef, result: Result) -> Iterator[Line]:
         case Status.UPDATE_NOT_SUPPORTED:
             yield Line(f"  ⊘ {name}: could not revert{reason}. {REPLACE}", "warn")
         case Status.NOT_CONVERGED:
-            yield Line(f"  ✗ {name}: did not converge — AWS took the update, and these still differ:", "bad")
+            yield Line(
+                f"  ✗ {name}: did not converge — AWS accepted the update, but these still differ:", "bad"
+            )
         case Status.CHANGED:
             yield Line(f"  ✗ {name}: left alone{reason}", "bad")
         case _:
@@ -120,7 +122,7 @@ def result_lines(ref: StackRef, result: Result) -> Iterator[Line]:
 
 
 def summary_line(results: Iterable[Result], refusals: Iterable[RefusedResource]) -> Line:
-    """`Revert summary: 2 reverted, 1 update-not-supported`."""
+    """Render the totals: `Revert summary: 2 reverted, 1 update-not-supported`."""
     counts = Counter(_COUNTED[result.status] for result in results)
     counts.update(_COUNTED_REFUSALS[r.kind] for r in refusals if r.kind in _COUNTED_REFUSALS)
     counts.setdefault("reverted", 0)
@@ -130,7 +132,7 @@ def summary_line(results: Iterable[Result], refusals: Iterable[RefusedResource])
 
 
 def nothing_lines(report: StackReport, verb: str) -> Iterator[Line]:
-    """What to say of a stack without drift: whether that is certain. `verb`: accept or revert."""
+    """Report that there is nothing to `verb` (accept or revert), and warn if the scan was incomplete."""
     uncertain = [f for f in report.findings if f.cause is not None]
     by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     if not uncertain and not by_design:
@@ -142,13 +144,13 @@ def nothing_lines(report: StackReport, verb: str) -> Iterator[Line]:
 
 
 def uncompared_lines(report: StackReport) -> Iterator[Line]:
-    """The resources that a remedy does not touch because they were not, or not wholly, compared."""
+    """List the resources that were not fully compared."""
     uncertain = [f for f in report.findings if f.cause is not None]
     by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     if not uncertain and not by_design:
         return
     count = len(uncertain) + len(by_design)
-    yield Line(f"  {count} of {_resources(len(report.findings))} not, or not wholly, compared:", "warn")
+    yield Line(f"  {count} of {_resources(len(report.findings))} not fully compared:", "warn")
     if uncertain:
         yield Line(
             f"    {len(uncertain)} uncertain (a read failed, or a reference was not resolved):", "warn"
@@ -166,7 +168,7 @@ def uncompared_lines(report: StackReport) -> Iterator[Line]:
 
 
 def stack(ref: StackRef) -> str:
-    """`MyStack (eu-west-1)`, safe to print."""
+    """Return `MyStack (eu-west-1)` with control characters escaped."""
     return f"{_safe(ref.name)} ({_safe(ref.region)})"
 
 
@@ -178,9 +180,7 @@ def _step(step: PlannedResource) -> Iterator[Line]:
         yield Line(f"      = preserves the tag {_safe(key)}, which an AWS service wrote", "dim")
     yield from _left_alone(step.left_alone)
     if step.kept:
-        yield Line(
-            f"      = keeps as AWS has it, since the record does not tell: {_listed(step.kept)}", "dim"
-        )
+        yield Line(f"      = keeps the live value (baseline unknown): {_listed(step.kept)}", "dim")
     for warning in step.warnings:
         yield Line(f"      ! {_safe(warning)}", "warn")
 

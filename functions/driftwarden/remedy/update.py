@@ -1,4 +1,4 @@
-"""One resource being pushed back: what is wanted, what is there, and the one way to write to AWS."""
+"""The context of one resource update. Every write to a live resource goes through it."""
 
 from __future__ import annotations
 
@@ -52,15 +52,17 @@ BUSY: Final = frozenset(
         "UpdateInProgressException",
     }
 )
-"""Error codes by which services say: nothing was done, try again later. No other failure is repeated."""
+"""Error codes that guarantee the request had no effect. Other errors are unsafe to retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Patience:
-    """How long a revert waits, in seconds.
+    """Delay schedules of a revert, in seconds.
 
-    `retries`: pauses before a busy service is asked again. `polls`: pauses between looks at a resource that
-    is changing. `settling`: pauses before looks at a written one; some services answer old values at first.
+    Attributes:
+        retry_delays: Before each retry of a throttled or conflicting request.
+        poll_delays: Between reads of a resource that is being updated.
+        verify_delays: Before each read after the write. Some services are eventually consistent.
     """
 
     retries: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
@@ -69,10 +71,13 @@ class Patience:
 
 
 class Update:
-    """The state of one update. `desired` and `live` are whole property bags, `drifted` the top-level names.
+    """The values and API access for updating one resource.
 
-    `desired` holds resolved secrets in the clear: it goes into requests and nowhere else. A property that
-    carries a placeholder of a secret is not wanted any more: `withheld` has it, and why.
+    Attributes:
+        desired: All desired properties. Contains plaintext secrets: use it only in requests.
+        live: All live properties.
+        drifted: Names of the top-level properties to write.
+        withheld: Reason, by name, for each property skipped because it contains a mask or reference.
     """
 
     def __init__(
@@ -105,40 +110,40 @@ class Update:
 
     @property
     def account(self) -> str:
-        """The account of the credentials."""
+        """The caller's AWS account id."""
         return self.reading.account
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
-        """The value at a dotted path of the answers that were read just before (see resources/spec.py)."""
+        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
         return self.reading.get(path, default)
 
     def wanted(self, path: str) -> Any:
-        """The desired value at a dotted path, or ABSENT."""
+        """Return the desired value at a dotted path, or ABSENT."""
         return dig(self.desired, path)
 
     def unset(self, path: str) -> bool:
-        """Whether the baseline says that there should be nothing at a dotted path."""
+        """Return whether the baseline leaves a dotted path unconfigured."""
         return is_unset(self.wanted(path))
 
     def differs(self, path: str) -> bool:
-        """Whether a property, or the part of it at a dotted path, drifted."""
+        """Return whether the property or nested field at a dotted path drifted."""
         top = path.partition(".")[0]
         return top in self.drifted and (top == path or self.wanted(path) != dig(self.live, path))
 
     def entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
-        """Of a list of structures told apart by `key`: desired ones that lack or differ, and live extras."""
+        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
         desired, live = (_keyed(dig(bag, path), key) for bag in (self.desired, self.live))
         wrong = [entry for name, entry in desired.items() if live.get(name) != entry]
         return wrong, [entry for name, entry in live.items() if name not in desired]
 
     def tag_changes(self, of: str = "Tags") -> tuple[dict[str, str], list[str]]:
-        """Tags to set, and keys to remove. Keys that AWS writes itself are in neither."""
+        """Return the tags to set and the keys to remove, excluding tags written by AWS."""
         desired, live = (user_tags(bag.get(of)) for bag in (self.desired, self.live))
         wrong = {key: value for key, value in desired.items() if live.get(key) != value}
         return wrong, sorted(live.keys() - desired.keys())
 
     def fill(self, template: Any, **more: Any) -> Any:
-        """A request member with its placeholders replaced; `more` are placeholders of the moment."""
+        """Replace the placeholders in a request template. Keyword arguments define additional ones."""
         reading = self.reading
         if more:
             reading = copy.copy(reading)
@@ -146,16 +151,21 @@ class Update:
         return reading.fill(template)
 
     def ask(self, operation: str, params: Mapping[str, Any], *, absent: tuple[str, ...] = ()) -> Any:
-        """A read that the type declares, in `calls` or `more`: the parsed answer, or ABSENT on a code."""
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
         return self.reading.call(operation, params, absent=absent)
 
     def call(
         self, operation: str, params: Mapping[str, Any], *, done: tuple[str, ...] = (), region: str = ""
     ) -> Any:
-        """Make one writing request that the type declares; the parsed answer, or ABSENT on a code in `done`.
+        """Call a declared write operation, retrying only on retryable error codes.
 
-        Repeated only while the service says that it is busy. Raises UpdateFailed; UpdateWithheld, before
-        anything is sent, for a request with a mask or a reference in it that AWS does not hold there.
+        Returns:
+            The response, or ABSENT on a listed error code that means the change is already applied.
+
+        Raises:
+            UpdateWithheld: The request contains a mask or reference that is not in the live value. Nothing
+                was sent.
+            UpdateFailed: The request failed.
         """
         service, action = self._declared[operation]
         found = smuggled(params, (self.live, *self.reading.answers.values()))
@@ -182,18 +192,18 @@ class Update:
                 self._pause(pause)
             except ParamValidationError as error:
                 raise UpdateFailed(
-                    f"{service}:{operation} was not sent, because it does not take what would be written",
+                    f"{service}:{operation} was not sent, because parameter validation failed",
                     operation=f"{service}:{operation}",
                 ) from error
             except BotoCoreError as error:
                 raise UpdateFailed(
-                    f"{service}:{operation} got no answer ({type(error).__name__}), so it may or may not "
+                    f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
                     "have taken effect",
                     operation=f"{service}:{operation}",
                 ) from error
 
     def wait(self, ready: Callable[[Update], bool]) -> None:
-        """Repeat the type's main call until `ready` is true of its answer. Raises UpdateFailed at the end."""
+        """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
 
         def look() -> bool:
             ask_again(self.reading)
@@ -202,18 +212,18 @@ class Update:
         self.poll(look)
 
     def poll(self, look: Callable[[], bool]) -> None:
-        """Call `look` until it answers true. Raises UpdateFailed when it never does."""
+        """Call a function until it returns true, raising UpdateFailed on timeout."""
         for pause in self._patience.polls:
             if look():
                 return
             self._pause(pause)
-        raise UpdateFailed(f"{self.id} was still being updated when the wait for it ended")
+        raise UpdateFailed(f"{self.id} was still being updated when the wait timed out")
 
 
 def _withheld(
     desired: Properties, live: Properties, drifted: frozenset[str], reading: Reading
 ) -> dict[str, str]:
-    """Why properties are not written, by name: the last look at them before requests are made of them."""
+    """Return the reason, by name, for each drifted property that contains a mask or reference."""
     alternates = rules_of(reading.record.resource_type).alternates
     reasons: dict[str, str] = {}
     for name in sorted(drifted & desired.keys()):
@@ -225,12 +235,12 @@ def _withheld(
 
 
 def is_unset(value: Any) -> bool:
-    """Whether a value says that nothing is configured."""
+    """Return whether a value is absent, null or empty."""
     return value is ABSENT or value is None or value in ("", [], {})
 
 
 def user_tags(value: Any) -> dict[str, str]:
-    """The tags of a list or map, without the keys that AWS writes itself."""
+    """Convert a tag list or map to a dict, excluding tags written by AWS."""
     pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
     return {key: text for key, text in pairs.items() if not authored_by_aws(key)}
 
@@ -241,7 +251,7 @@ def _keyed(value: Any, key: str) -> dict[Any, Any]:
 
 
 def _operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
-    """Operation -> (service, IAM action), for everything that the type's writes may call."""
+    """Map each write operation of a type to (service, IAM action)."""
     found: dict[str, tuple[str, str]] = {}
     for write in spec.writes:
         for one in operations_of(write):
@@ -251,7 +261,7 @@ def _operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
 
 
 def operations_of(write: AnyWrite) -> tuple[Write, ...]:
-    """The writing operations of one declaration, as plain Writes."""
+    """Return one `Write` for each API operation that a write declaration may call."""
     if isinstance(write, By):
         return tuple(Write(call) if isinstance(call, str) else call for call in write.calls)
     if isinstance(write, Write):
@@ -266,11 +276,11 @@ def operations_of(write: AnyWrite) -> tuple[Write, ...]:
 
 
 def _taken(answer: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
-    """The answer, unless it says without an error that only some of the entries were taken."""
+    """Return the response, or raise if it reports a partial failure in `FailedEntryCount`."""
     if answer.get("FailedEntryCount"):
         first: Mapping[str, Any] = next(iter(answer.get("FailedEntries", ())), {})
         said = " ".join(text for text in first.values() if isinstance(text, str))
-        raise UpdateFailed(f"{operation} did not take all entries: {said}", operation=operation)
+        raise UpdateFailed(f"{operation} rejected some entries: {said}", operation=operation)
     return answer
 
 

@@ -1,4 +1,4 @@
-"""Runs the writes that a resource type declares, and tells beforehand what they cannot do."""
+"""Execute the writes that a resource type declares, and determine which properties they support."""
 
 from __future__ import annotations
 
@@ -19,9 +19,12 @@ Member = tuple[str, Callable[[Any], Any]]
 
 
 def push(update: Update) -> None:
-    """Make the type's writes, in order. Raises UpdateFailed; what was written before stays written.
+    """Execute the type's writes in declaration order.
 
-    A write that would carry a placeholder of a secret is noted in `update.withheld`, and the others go on.
+    A write that contains a mask or reference is skipped and recorded in `update.withheld`.
+
+    Raises:
+        UpdateFailed: A write failed. Earlier writes are not rolled back.
     """
     for write in update.spec.writes:
         with _noted(update, *_paths(update, write)):
@@ -58,7 +61,7 @@ def _noted(update: Update, *paths: str) -> Iterator[None]:
 
 
 def unwritable(spec: ResourceType, top: str, desired: Mapping[str, Any]) -> str:
-    """Why the recorded value of a top-level property cannot be pushed back; "" when it can."""
+    """Return why the top-level property `top` cannot be set to its desired value, or ""."""
     if any(isinstance(write, By) and write.every for write in spec.writes):
         return ""
     parts = [prop for path, prop in spec.properties.items() if path.partition(".")[0] == top]
@@ -70,17 +73,17 @@ def unwritable(spec: ResourceType, top: str, desired: Mapping[str, Any]) -> str:
 
 
 def written_by(spec: ResourceType, write: AnyWrite) -> dict[str, Prop]:
-    """The properties that a write sends, by dotted path."""
+    """Return the properties that a write sends, by dotted path."""
     return {path: prop for path, prop in spec.properties.items() if write in prop.writes}
 
 
 def removed_by(spec: ResourceType, write: AnyWrite) -> list[str]:
-    """The dotted paths of the properties that a delete call unsets."""
+    """Return the dotted paths of the properties that a delete call unsets."""
     return [path for path, prop in spec.properties.items() if prop.remove is write]
 
 
 def members(spec: ResourceType, write: Write) -> dict[str, Member]:
-    """Property path -> (request member, converter). Raises LookupError where no converter is known."""
+    """Map property paths to (request field, serializer). Raises LookupError if a serializer is missing."""
     if write.style == "bare":
         return {}
     above = "/" if write.style == "changes" else f"{write.under}." if write.under else ""
@@ -91,14 +94,14 @@ def members(spec: ResourceType, write: Write) -> dict[str, Member]:
 
 
 def write_half(spec: ResourceType, path: str) -> Callable[[Any], Any]:
-    """How a request spells a property. Raises LookupError where its reader has one way only."""
+    """Return a property's serializer. Raises LookupError if it only declares a read conversion."""
     prop = spec.properties[path]
     convert = prop.send or prop.convert
     if isinstance(convert, Converter):
         return convert.write
     if prop.send or (convert is as_is and not prop.read):
         return convert
-    raise LookupError(f"{spec.name}: nothing tells how to write {path}; say it with `send`")
+    raise LookupError(f"{spec.name}: {path} has no serializer; set `serialize`")
 
 
 def _can_unset(prop: Prop) -> bool:
@@ -152,7 +155,7 @@ def _write(write: Write, update: Update) -> None:
 
 
 def _values(write: Write, update: Update) -> Iterator[tuple[str, tuple[str, Any]]]:
-    """What of the write's own has to be sent: request member and value, by property path."""
+    """Yield (property path, (request field, value)) for each value that the write must send."""
     targets = members(update.spec, write)
     whole = write.style in {"whole", "put"} and any(update.differs(path) for path in targets)
     for path, (member, convert) in targets.items():
@@ -166,7 +169,7 @@ def _values(write: Write, update: Update) -> Iterator[tuple[str, tuple[str, Any]
 
 
 def _made(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
-    """What a request has of a value; ABSENT where it says nothing of it."""
+    """Return the request form of a value, or ABSENT to omit it."""
     if is_unset(value):
         value = ABSENT if write.style == "put" else prop.when_unset
     return value if value is ABSENT or value is None else convert(value)
@@ -175,7 +178,6 @@ def _made(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -
 def _changes(
     write: Write, update: Update, values: Mapping[str, tuple[str, Any]]
 ) -> Iterator[patches.Operation]:
-    """Patch operations for what of the wanted values is otherwise now."""
     for path, (pointer, wanted) in values.items():
         convert = write_half(update.spec, path)
         found = _made(write, update.spec.properties[path], convert, dig(update.live, path))
@@ -188,7 +190,7 @@ def _send_one(write: Write, update: Update, member: str, value: Any) -> None:
 
 
 def places_value(params: Any) -> bool:
-    """Whether request members say themselves, at any depth, where the value goes."""
+    """Return whether a request template contains `{value}` at any depth."""
     if isinstance(params, Mapping):
         return any(map(places_value, params.values()))
     return any(map(places_value, params)) if isinstance(params, list) else params == "{value}"

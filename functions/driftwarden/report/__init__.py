@@ -1,1 +1,1 @@
-"""What a scan found, as a document, as text, as a page and in the formats of other tools."""
+"""Scan report models and output formats."""

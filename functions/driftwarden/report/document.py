@@ -1,6 +1,6 @@
-"""The report that a scan leaves in S3, schema version 1, and how it is made.
+"""Models and builders for the scan report stored in S3.
 
-`report.schema.json` beside this module is generated from the models; run the module to write it again.
+Run this module to regenerate `report.schema.json` from the models.
 """
 
 from collections import Counter
@@ -25,7 +25,7 @@ SCHEMA_VERSION: Final = 1
 
 
 class ChangeEntry(JsonModel):
-    """One difference; a side that is missing holds nothing."""
+    """A changed property. `stateValue` or `awsValue` is omitted if the property is absent on that side."""
 
     path: str
     state_value: Any = None
@@ -33,20 +33,20 @@ class ChangeEntry(JsonModel):
 
 
 class IgnoredChangeEntry(ChangeEntry):
-    """A difference that an ignore rule hides."""
+    """A change suppressed by an ignore rule."""
 
     reason: str
 
 
 class ResourceEntry(JsonModel):
-    """A resource by name and type."""
+    """A resource's logical id and type."""
 
     logical_id: str
     type: str
 
 
 class CleanEntry(ResourceEntry):
-    """A resource whose every compared property matched."""
+    """A resource whose compared properties all match the baseline."""
 
     references_unresolved: bool
 
@@ -58,27 +58,27 @@ class DriftedEntry(CleanEntry):
 
 
 class NotComparedEntry(CleanEntry):
-    """A resource that was not, or not wholly, compared."""
+    """A resource that was not fully compared."""
 
     cause: Cause
 
 
 class MaskedEntry(ResourceEntry):
-    """Positions whose value is deliberately unknown; neither side is shown."""
+    """Property paths that cannot be compared because their recorded values are masked (NoEcho)."""
 
     paths: list[str]
 
 
 class AppearedEntry(ResourceEntry):
-    """Values that the template never declared, captured empty by the deploy, and that nothing explains."""
+    """Properties that the template does not declare, that were empty at deployment and are now set."""
 
     changes: list[ChangeEntry]
 
 
 class SeverityEntry(ResourceEntry):
-    """How bad one change is (`path`), or that the resource is gone, by which rule and controls.
+    """The severity of a change, or of a deletion if `path` is omitted, with its rule and controls.
 
-    `may_hide` instead of a level: nobody looked, and a change could amount to that.
+    An uncompared resource has `mayHide` instead of `level`: the highest severity its drift could have.
     """
 
     path: str | None = None
@@ -90,39 +90,42 @@ class SeverityEntry(ResourceEntry):
 
 
 class UnansweredEntry(JsonModel):
-    """A declared value that no read answers, and why."""
+    """A declared property that AWS does not return, with the reason."""
 
     path: str
     reason: str
 
 
 class PartlyComparedEntry(ResourceEntry):
-    """A resource of which some declared values cannot be compared by anybody."""
+    """A resource with declared properties that AWS does not return."""
 
     paths: list[UnansweredEntry]
 
 
 class RecalledPath(JsonModel):
-    """A path whose value nobody recorded, and when it was remembered."""
+    """The path of an unrecorded property and the time of its snapshot."""
 
     path: str
     since: str
 
 
 class RecalledEntry(ResourceEntry):
-    """Which of a resource's changes only the memory of an earlier scan shows."""
+    """The changes to a resource that were detected by comparing with a snapshot."""
 
     paths: list[RecalledPath]
 
 
 class IgnoredEntry(ResourceEntry):
-    """Differences that ignore rules hide."""
+    """The changes to a resource that ignore rules suppress."""
 
     changes: list[IgnoredChangeEntry]
 
 
 class StackObject(JsonModel):
-    """All verdicts on one stack, as `driftwarden drift --json` prints them, with `account` over several."""
+    """The results for one stack, as printed by `driftwarden drift --json`.
+
+    `account` is set only in multi-account scans.
+    """
 
     stack: str
     region: str
@@ -143,14 +146,14 @@ class StackObject(JsonModel):
 
 
 class Tool(JsonModel):
-    """Who wrote the report."""
+    """The name and version of the tool that generated the report."""
 
     name: Literal["driftwarden"]
     version: str
 
 
 class StateObject(JsonModel):
-    """Which object of the state bucket was compared."""
+    """The S3 state object used as the baseline."""
 
     bucket: str
     key: str
@@ -160,7 +163,7 @@ class StateObject(JsonModel):
 
 
 class Summary(JsonModel):
-    """How many resources met which fate. `checked`: wholly compared, or known to be gone."""
+    """Resource counts by outcome. `checked` counts fully compared and deleted resources."""
 
     resources: int
     checked: int
@@ -173,21 +176,21 @@ class Summary(JsonModel):
 
 
 class Failure(JsonModel):
-    """What stopped a scan; the message is redacted."""
+    """The exception that stopped a scan, with a redacted message."""
 
     error_class: str = Field(alias="class")
     message: str
 
 
 class Reason(JsonModel):
-    """Why one resource was not, or not wholly, compared, in words; redacted."""
+    """A redacted explanation of why a resource was not fully compared."""
 
     logical_id: str
     reason: str
 
 
 class Who(JsonModel):
-    """Who made a difference, by CloudTrail, and how sure that is: see attribution/events.py."""
+    """The principal and CloudTrail event that most likely caused a change."""
 
     person: str
     role: str = ""
@@ -199,13 +202,13 @@ class Who(JsonModel):
 
     @property
     def sentence(self) -> str:
-        """`alice (role Admin): PutRolePolicy at ..., console [exact]`."""
+        """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
         role = f" (role {self.role})" if self.role else ""
         return f"{self.person}{role}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
 
 
 class LifeEntry(ResourceEntry):
-    """Where a finding is in its life: `state` since when, first seen when, and by how many scans."""
+    """A finding's lifecycle state, timestamps and the number of scans that reported it."""
 
     path: str = ""
     state: str
@@ -216,9 +219,9 @@ class LifeEntry(ResourceEntry):
 
 
 class Document(JsonModel):
-    """One scan of one stack. `report` is missing, and `error` is there, when the scan crashed.
+    """The report of one scan of a stack. A failed scan has `error` instead of `report`.
 
-    `looked_at`: all that a scan of a part of the stack was to look at; empty for a scan of the whole.
+    `lookedAt` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
     """
 
     schema_version: Literal[1]
@@ -241,41 +244,41 @@ class Document(JsonModel):
     lives: list[LifeEntry] = Field(default=[])
 
     def json_bytes(self) -> bytes:
-        """The document as it is stored: indented, for people open it in a browser."""
+        """Serialize to indented UTF-8 JSON, omitting unset fields."""
         return dumps(self.model_dump(by_alias=True, exclude_unset=True), indent=True)
 
     @property
     def level(self) -> Level | None:
-        """The worst that was found; a scan that failed has none."""
+        """The highest severity, or None if there are no findings or the scan failed."""
         return next((level for level, number in self.levels.items() if number), None)
 
     @property
     def levels(self) -> dict[Level, int]:
-        """How many findings have which level, the worst level first."""
+        """Finding counts by severity, most severe first."""
         entries = self.report.severities if self.report else []
         found = Counter(entry.level for entry in entries)
         return {level: found[level] for level in Level}
 
     @property
     def stack_id(self) -> StackId:
-        """Which stack the document is about."""
+        """The account, region and name of the scanned stack."""
         return StackId(account=self.account, region=self.region, name=self.stack)
 
     @property
     def is_part(self) -> bool:
-        """Whether the scan knows nothing of the rest of the stack."""
+        """Whether the scan was limited to selected resources."""
         return bool(self.looked_at)
 
     def covers(self, logical_id: str) -> bool:
-        """Whether the scan was to look at a resource."""
+        """Return whether a resource is in the scope of the scan."""
         return not self.looked_at or logical_id in self.looked_at
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScanId:
-    """What is known of a scan before its outcome. `started` is in UTC.
+    """The id, account, start time (UTC) and scope of a scan.
 
-    `looked_at`: logical ids of the part of a stack that it looks at; empty for the whole.
+    `scanned_resources` lists the logical ids of a partial scan, and is empty for a full scan.
     """
 
     scan_id: str
@@ -285,7 +288,14 @@ class ScanId:
 
 
 def completed(report: StackReport, *, scan: ScanId, finished: datetime, redactor: Redactor) -> Document:
-    """The document of a scan that came to its end, without the secrets that `redactor` knows."""
+    """Build the stored report for a completed scan.
+
+    Args:
+        report: The comparison results, which may still contain secrets.
+        scan: Metadata of the scan.
+        finished: End time in UTC.
+        redactor: Removes the secrets that were resolved during the scan.
+    """
     report = redactor.redact_report(report)
     return Document.model_validate(
         {
@@ -304,7 +314,7 @@ def completed(report: StackReport, *, scan: ScanId, finished: datetime, redactor
 def crashed(
     ref: StackRef, error: BaseException, *, scan: ScanId, finished: datetime, redactor: Redactor
 ) -> Document:
-    """The document of a scan that `error` stopped: it holds no verdicts, so nothing in it can look clean."""
+    """Build the stored report for a failed scan: the redacted error, exit status 1 and no results."""
     return Document.model_validate(
         {
             **_head(scan, ref, finished),
@@ -316,7 +326,7 @@ def crashed(
 
 
 def summarize(report: StackReport | None) -> Summary:
-    """The counts of `report`; all zero without one."""
+    """Count the resources by outcome. All counts are zero if `report` is None."""
     findings = report.findings if report else ()
     counts = Counter(finding.outcome for finding in findings)
     compared = (Outcome.DRIFTED, Outcome.DELETED, Outcome.CLEAN)
@@ -335,7 +345,7 @@ def summarize(report: StackReport | None) -> Summary:
 
 
 def schema_text() -> str:
-    """The JSON Schema of the report, as kept beside this module."""
+    """Return the contents of `report.schema.json`."""
     return dumps(Document.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 

@@ -1,4 +1,4 @@
-"""Documents on parts of one stack as the one document on all of it. Pure."""
+"""Merges shard reports into one report for the stack."""
 
 from __future__ import annotations
 
@@ -14,7 +14,14 @@ from driftwarden.wording.moments import timestamp
 def merged(
     parts: Sequence[Document], *, scan: ScanId, finished: datetime, warnings: Iterable[str]
 ) -> Document:
-    """What a scan of the whole would have written, with other `warnings`: those of a part are about parts."""
+    """Combine shard reports into the report that a full scan would produce.
+
+    Args:
+        parts: The shard reports; at least one.
+        scan: Metadata of the coordinating scan.
+        finished: End time in UTC.
+        warnings: Replaces the warnings of the shards, some of which apply only to a partial scan.
+    """
     first = parts[0]
     found: dict[str, Any] = {"exit_status": joint_status(*(part.exit_status for part in parts))}
     if first.state:
@@ -45,7 +52,6 @@ def _summed(summaries: Sequence[Summary]) -> Summary:
 
 
 def _joined(reports: Sequence[StackObject], warnings: list[str]) -> StackObject:
-    """All groups that any part has, each in order of logical id."""
     groups: dict[str, Any] = {
         name: sorted(_entries(reports, name), key=lambda entry: entry.logical_id)
         for name in StackObject.model_fields

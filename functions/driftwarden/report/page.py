@@ -1,6 +1,6 @@
-"""Pages of one file: style and script inside, allowed by their hashes, and nothing from anywhere else.
+"""Renders self-contained HTML pages with Jinja2.
 
-Jinja2 escapes every value; its templates are files of this package.
+The Content Security Policy allows only the inline style and script, by hash.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _TEMPLATES: Final = Path(__file__).with_name("templates")
 
 
 def rendered(template: str, **values: Any) -> bytes:
-    """A page as UTF-8. Values are texts, never markup."""
+    """Render a file from `templates/` as UTF-8, HTML-escaping all `values`."""
     style, script = _file("style.css"), _file("page.js")
     page = _environment().get_template(template)
     return page.render(
@@ -28,7 +28,7 @@ def rendered(template: str, **values: Any) -> bytes:
             f"default-src 'none'; style-src '{_hash(style)}'; script-src '{_hash(script)}'; "
             "base-uri 'none'; form-action 'none'"
         ),
-        # Files of this package, not anybody's text.
+        # Safe to leave unescaped: these are packaged assets, not user input.
         style=Markup(style),  # noqa: S704
         script=Markup(script),  # noqa: S704
         version=__version__,

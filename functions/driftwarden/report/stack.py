@@ -1,4 +1,4 @@
-"""The JSON object of one stack."""
+"""Serializes a stack's results for `drift --json`."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from driftwarden.wording.plain_json import plain
 
 
 def stack_object(report: StackReport) -> dict[str, Any]:
-    """The object that `--json` prints for one stack: plain JSON values only.
+    """Build the JSON object that `--json` prints for one stack.
 
-    `masked`, `partlyCompared`, `appeared`, `recalled`, `ignored`, `severities` and `warnings` are left out
-    when empty, so is the side of a change that holds nothing. `severities` judges all that was found, the
-    worst first.
+    Returns:
+        A dict in the shape of `StackObject`. `masked`, `partlyCompared`, `appeared`, `recalled`, `ignored`,
+        `severities` and `warnings` are omitted when empty.
     """
     groups: dict[str, list[dict[str, Any]]] = {
         "drifted": [
@@ -112,9 +112,7 @@ def _optional_groups(report: StackReport) -> dict[str, Any]:
 
 
 def _severities(report: StackReport) -> list[dict[str, Any]]:
-    """One entry for each judged change (with its path), each deleted resource, and each not wholly compared
-    one (with `mayHide` in place of a level).
-    """
+    """List changes and deletions by severity, then uncompared resources by potential severity."""
     entries = [
         {**_head(finding), **_judgement(path, severity)}
         for finding in report.findings
@@ -143,7 +141,6 @@ def _judgement(path: Path, severity: Severity) -> dict[str, Any]:
 
 
 def _reasons(report: StackReport) -> Iterable[str]:
-    """What to do about each resource that was not, or not wholly, compared."""
     return (
         f"{finding.logical_id} ({finding.resource_type}): {finding.reason}"
         for finding in report.findings
@@ -156,7 +153,7 @@ def _changes(changes: Iterable[Change]) -> list[dict[str, Any]]:
 
 
 def plain_change(change: Change) -> dict[str, Any]:
-    """One difference; a side that holds nothing is left out."""
+    """Convert a change to `{path, stateValue, awsValue}`, omitting an absent side."""
     entry = {"path": plain(dotted(change.path))}
     if change.state is not ABSENT:
         entry["stateValue"] = plain(change.state)

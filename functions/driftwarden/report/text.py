@@ -1,7 +1,4 @@
-"""The human report of one stack, as lines of styled text; the caller decides about colours.
-
-Nothing here is markup: every name and value is escaped text.
-"""
+"""Formats a stack's results as styled terminal lines, with control characters escaped."""
 
 from __future__ import annotations
 
@@ -19,14 +16,16 @@ SIGNS: Final[Mapping[Level, Style]] = {
     Level.MEDIUM: "warn",
     Level.LOW: "dim",
 }
-"""How a line of each level looks."""
 
 
 def report_lines(report: StackReport, width: int = 0) -> Iterator[Line]:
-    """The whole report of one stack: findings first, the worst before all, then what was not compared, then
-    the summary line.
+    """Yield the findings by severity, then the coverage gaps, then a summary line.
 
-    A stack of which there is nothing to tell has the summary line alone. `width`: see `change_lines`.
+    A stack with nothing to report produces only the summary line.
+
+    Args:
+        report: The redacted results.
+        width: Terminal width in characters; 0 disables wrapping.
     """
     told = [
         *_findings(report, width),
@@ -57,7 +56,6 @@ def _name(finding: Finding) -> str:
 
 
 def _found(report: StackReport, width: int) -> Iterator[Line]:
-    """What differs, is gone or came up: the worst first, under the name of its level."""
     told = [f for f in report.findings if f.changes or f.appeared or f.outcome is Outcome.DELETED]
     level = None
     for finding in sorted(told, key=lambda f: f.level.rank if f.level else len(Level)):
@@ -81,7 +79,7 @@ def _finding(finding: Finding, width: int) -> Iterator[Line]:
         yield from change_lines(dotted(change.path), change.state, change.aws, width)
         note = "not declared by the template" if id(change) in undeclared else ""
         if since := remembered.get(change.path):
-            note = f"recorded nowhere, and not what it was on {since}"
+            note = f"changed since the snapshot of {since}"
         yield from _why(change.severity, note)
 
 
@@ -109,7 +107,7 @@ def _ignored(report: StackReport) -> Iterator[Line]:
 def _masked(report: StackReport) -> Iterator[Line]:
     found = [f for f in report.findings if f.masked]
     if found:
-        yield Line(f"  {_count(found, 'resource')} with NoEcho values, which nobody can compare:", "dim")
+        yield Line(f"  {_count(found, 'resource')} with NoEcho values, which cannot be compared:", "dim")
     for finding in found:
         paths = ", ".join(_safe(dotted(p)) for p in finding.masked)
         yield Line(f"    {_name(finding)}: {paths}", "dim")
@@ -118,7 +116,7 @@ def _masked(report: StackReport) -> Iterator[Line]:
 def _unanswered(report: StackReport) -> Iterator[Line]:
     found = [f for f in report.findings if f.unanswered]
     if found:
-        heading = f"  {_count(found, 'resource')} with declared values that no read answers:"
+        heading = f"  {_count(found, 'resource')} with declared values that AWS does not return:"
         yield Line(heading, "warn")
     for finding in found:
         for each in finding.unanswered:
@@ -143,13 +141,13 @@ def _incomplete(report: StackReport) -> Iterator[Line]:
         reason = f": {_safe(finding.reason)}" if finding.reason else ""
         yield Line(f"    ! {_name(finding)} [{cause}]{reason}", "warn")
         if finding.may_hide is not None:
-            yield Line(f"        a change nobody looked for could be up to {finding.may_hide.value}", "dim")
+            yield Line(f"        potential severity of undetected drift: {finding.may_hide.value}", "dim")
 
 
 def _unsupported(report: StackReport) -> Iterator[Line]:
     found = _of(report, Outcome.NOT_SUPPORTED)
     if found:
-        yield Line(f"  {_count(found, 'resource')} with drift unknown (nothing reads the type back):", "dim")
+        yield Line(f"  {_count(found, 'resource')} with drift unknown (unsupported resource type):", "dim")
     for finding in found:
         yield Line(f"    ? {_name(finding)}", "dim")
 
@@ -163,7 +161,7 @@ def _partly(finding: Finding) -> bool:
 
 
 def _summary(report: StackReport) -> Line:
-    """A tick only where everything was compared and nothing differs."""
+    """Format the summary line, with a check mark only for a complete, clean scan."""
     drifted, deleted = _of(report, Outcome.DRIFTED), _of(report, Outcome.DELETED)
     coverage = _coverage(report)
     if drifted or deleted:
@@ -185,7 +183,7 @@ def _stack(report: StackReport) -> str:
 
 
 def _coverage(report: StackReport) -> str:
-    """`5 resources checked`, or `1 of 3 resources fully checked (2 only partially compared)`."""
+    """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
     partly = [f for f in report.findings if f.cause is not None or f.unanswered]
     unsupported, skipped = _of(report, Outcome.NOT_SUPPORTED), _of(report, Outcome.SKIPPED)
     attempted = len(report.findings) - len(unsupported) - len(skipped)

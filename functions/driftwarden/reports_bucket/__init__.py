@@ -1,1 +1,1 @@
-"""What lies in the reports bucket, and under which keys."""
+"""Report storage in S3 or a local directory."""

@@ -1,6 +1,6 @@
-"""The bucket that reports go to. Encryption at rest is its own default.
+"""Reads and writes the reports bucket, relying on its default encryption.
 
-All calls are retried: writing a report twice changes nothing.
+Requests are retried, because writing a report is idempotent.
 """
 
 from __future__ import annotations
@@ -24,17 +24,20 @@ AWS_FAILURES: Final = (BotoCoreError, ClientError)
 
 
 class Reports(Protocol):
-    """Where reports can be read: the bucket, or a folder with its layout."""
+    """Read access to the reports bucket or to a directory with the same layout."""
 
     def stacks(self, kind: str) -> dict[StackId, datetime]:
-        """The stacks that have a document of a kind (`HISTORIES`, `LATEST`), and when it was written."""
+        """Return the last-modified time of each stack's object under `HISTORIES` or `LATEST`."""
 
     def get(self, key: str) -> tuple[bytes, str] | None:
-        """What lies under a key, and which version of it; None where nothing does, or nobody may read it."""
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
 
 
 class ReportBucket:
-    """The bucket that reports go to. `owner` is the account that must own it."""
+    """The S3 reports bucket. `owner` is sent as `ExpectedBucketOwner`.
+
+    Methods raise `PublishError` when an S3 request fails.
+    """
 
     def __init__(self, clients: Clients, name: str, *, owner: str | None = None) -> None:
         self.name = name
@@ -43,7 +46,7 @@ class ReportBucket:
         self.where = {"Bucket": name} | ({"ExpectedBucketOwner": owner} if owner else {})
 
     def store(self, document: Document, page: bytes | None = None) -> ReportLocation:
-        """Write the report, and at the same time `page` as HTML beside it. Raises PublishError."""
+        """Upload the JSON report and the optional HTML page concurrently; return the report's location."""
         key = report_key(document.stack_id, document.finished_at, document.scan_id)
         with ThreadPoolExecutor(1) as aside:
             other = aside.submit(self.put, html_key(key), page, "text/html; charset=utf-8") if page else None
@@ -53,15 +56,15 @@ class ReportBucket:
         return self.location(key)
 
     def location(self, key: str) -> ReportLocation:
-        """Where people find an object."""
+        """Return the location of an object, for use in links."""
         return ReportLocation(bucket=self.name, key=key, region=self.region)
 
     def store_latest(self, document: Document) -> None:
-        """Write the report as the stack's latest. Raises PublishError."""
+        """Overwrite the stack's report under `latest/`."""
         self.put(latest_key(document.stack_id), document.json_bytes())
 
     def stacks(self, kind: str) -> dict[StackId, datetime]:
-        """See `Reports`. Raises PublishError."""
+        """Return the last-modified time of each stack's object under `prefix`."""
         return {
             stack: entry["LastModified"]
             for entry in self.entries(kind)
@@ -69,7 +72,7 @@ class ReportBucket:
         }
 
     def entries(self, prefix: str) -> Iterator[dict[str, Any]]:
-        """What S3 lists under a prefix, page by page. Raises PublishError."""
+        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix."""
         try:
             for page in self.client.get_paginator("list_objects_v2").paginate(**self.where, Prefix=prefix):
                 yield from page.get("Contents", [])
@@ -77,7 +80,7 @@ class ReportBucket:
             raise self.failure("ListObjectsV2", prefix, error) from error
 
     def get(self, key: str) -> tuple[bytes, str] | None:
-        """See `Reports`. Raises PublishError when S3 does not answer."""
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
         try:
             answer = self.client.get_object(**self.where, Key=key)
             return answer["Body"].read(), answer["ETag"]
@@ -87,14 +90,14 @@ class ReportBucket:
             raise self.failure("GetObject", key, error) from error
 
     def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: str) -> None:
-        """Write an object, whatever was there, or on S3's `condition`. Raises PublishError."""
+        """Call s3:PutObject, with `IfMatch` or `IfNoneMatch` as an optional `condition`."""
         try:
             self.client.put_object(**self.where, Key=key, Body=body, ContentType=content_type, **condition)
         except AWS_FAILURES as error:
             raise self.failure("PutObject", key, error) from error
 
     def failure(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
-        """What to raise when S3 refused an operation on a key."""
+        """Wrap an S3 error in a `PublishError` that names the object and what to check."""
         return PublishError(
             f"{operation} on s3://{self.name}/{key} failed ({describe(error)}). Check that the bucket exists "
             f"in {self.region} and belongs to the expected account, and that the role may use it and its key."

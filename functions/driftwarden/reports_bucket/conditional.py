@@ -1,4 +1,4 @@
-"""Objects of the reports bucket that several scans may want to replace: whoever read an old one loses."""
+"""Optimistic locking for objects in the reports bucket, using S3 conditional requests."""
 
 from __future__ import annotations
 
@@ -10,22 +10,30 @@ from driftwarden.reports_bucket.bucket import AWS_FAILURES, ReportBucket, Report
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """What lies under a key, and which version of it; None where nothing does, or nobody can read it."""
+    """An object's body and ETag. Both are None if it is missing or access is denied."""
 
     body: bytes | None = None
     etag: str | None = None
 
 
 def held(reports: Reports, key: str) -> Held:
-    """What lies under a key. Raises PublishError when S3 does not answer."""
+    """Read an object with its ETag.
+
+    Raises:
+        PublishError: s3:GetObject failed.
+    """
     found = reports.get(key)
     return Held(*found) if found else Held()
 
 
 def replaced(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> bool:
-    """Write JSON where the object is still the one that was read (none, without `etag`); false where not.
+    """Write a JSON object if it still has the given ETag (or does not exist, for None).
 
-    Raises PublishError when S3 refuses for another reason.
+    Returns:
+        False if the precondition failed.
+
+    Raises:
+        PublishError: s3:PutObject failed for another reason.
     """
     condition = {"IfMatch": etag} if etag else {"IfNoneMatch": "*"}
     try:
@@ -38,9 +46,13 @@ def replaced(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> b
 
 
 def removed(bucket: ReportBucket, key: str, etag: str | None) -> bool:
-    """Delete the object where it is still the one that was read (any, without `etag`); false where not.
+    """Delete an object if it still has the given ETag (or unconditionally, for None).
 
-    Raises PublishError when S3 refuses for another reason.
+    Returns:
+        False if the precondition failed or S3 reported the object as missing.
+
+    Raises:
+        PublishError: s3:DeleteObject failed for another reason.
     """
     try:
         bucket.client.delete_object(**bucket.where, Key=key, **({"IfMatch": etag} if etag else {}))

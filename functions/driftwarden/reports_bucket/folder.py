@@ -1,4 +1,4 @@
-"""Reports on this machine, in a folder with the layout of the reports bucket."""
+"""Stores reports in a local directory with the layout of the reports bucket."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from driftwarden.reports_bucket.keys import latest_key, stack_of
 
 
 class ReportFolder:
-    """The newest report of each stack that was scanned from here."""
+    """A local directory that holds the latest report of each stack."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def store_latest(self, document: Document) -> None:
-        """Write the report as the stack's latest: whole, or not at all. Raises OSError."""
+        """Atomically replace the stack's latest report. Raises `OSError` if the write fails."""
         target = self._path / latest_key(document.stack_id)
         target.parent.mkdir(parents=True, exist_ok=True)
         unfinished = target.with_suffix(".part")
@@ -25,7 +25,7 @@ class ReportFolder:
         unfinished.replace(target)
 
     def stacks(self, kind: str) -> dict[StackId, datetime]:
-        """See `Reports`."""
+        """Return the modification time of each stack's file under `prefix`."""
         return {
             stack: datetime.fromtimestamp(path.stat().st_mtime, UTC)
             for path in (self._path / kind).rglob("*.json")
@@ -33,6 +33,6 @@ class ReportFolder:
         }
 
     def get(self, key: str) -> tuple[bytes, str] | None:
-        """See `Reports`; a file has no version."""
+        """Return a file's contents and an empty ETag, or None if it does not exist."""
         path = self._path / key
         return (path.read_bytes(), "") if path.is_file() else None

@@ -1,4 +1,4 @@
-"""Where things lie in the reports bucket. No stack name or scan id can leave its own prefix."""
+"""Object keys in the reports bucket. Names are encoded so that they cannot escape their prefix."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _PLACE: Final = 3
 
 
 def report_key(stack: StackId, finished_at: str, scan_id: str) -> str:
-    """`reports/{account}/{region}/{stack}/{yyyy}/{mm}/{dd}/{utcTimestamp}-{scanId}.json`.
+    """Return `reports/{account}/{region}/{stack}/{yyyy}/{mm}/{dd}/{utcTimestamp}-{scanId}.json`.
 
     `finished_at` is `2025-01-31T08:15:00Z`; the key's timestamp is `20250131T081500Z`.
     """
@@ -28,32 +28,32 @@ def report_key(stack: StackId, finished_at: str, scan_id: str) -> str:
 
 
 def html_key(report_key: str) -> str:
-    """The page that shows a report."""
+    """Return the key of the HTML version of a JSON report."""
     return f"{PAGES}{report_key.removeprefix(REPORTS).removesuffix('.json')}.html"
 
 
 def latest_key(stack: StackId) -> str:
-    """The newest report of a stack."""
+    """Return the key of a stack's latest report."""
     return f"{LATEST}{place(stack)}.json"
 
 
 def history_key(stack: StackId) -> str:
-    """The findings of a stack over time."""
+    """Return the key of a stack's finding history."""
     return f"{HISTORIES}{place(stack)}.json"
 
 
 def memory_key(stack: StackId) -> str:
-    """The live values of a stack that nobody recorded."""
+    """Return the key of a stack's snapshot of unrecorded values."""
     return f"memory/{place(stack)}.json"
 
 
 def names_key(stack: StackId) -> str:
-    """How events may call the resources of a stack."""
+    """Return the key of the index that maps CloudTrail events to a stack's resources."""
     return f"names/{place(stack)}.json"
 
 
 def stack_of(key: str, kind: str) -> StackId | None:
-    """The stack whose document of a kind (`HISTORIES`, `LATEST`) lies at a key; None where none does."""
+    """Parse `{prefix}{account}/{region}/{stack}.json`, or return None if the key has another form."""
     parts = key.removeprefix(kind).removesuffix(".json").split("/")
     if not key.startswith(kind) or not key.endswith(".json") or len(parts) != _PLACE:
         return None
@@ -61,35 +61,32 @@ def stack_of(key: str, kind: str) -> StackId | None:
 
 
 def fleet_key(fleet: str, name: str) -> str:
-    """A document on a whole fleet: `roster.json`, `latest.json`, `latest.html`."""
+    """Return the key of a fleet-wide object: `roster.json`, `latest.json` or `latest.html`."""
     return f"{FLEETS}{segment(fleet)}/{name}"
 
 
 def run_key(fleet: str, run: str, name: str) -> str:
-    """What one run over a fleet leaves."""
+    """Return the key of an object that belongs to one fleet run."""
     return f"{RUNS}{segment(fleet)}/{segment(run)}/{name}"
 
 
 def running_key(stack: StackId) -> str:
-    """The marker that is there while a stack is being scanned."""
+    """Return the key of the lease that is held while a stack is scanned."""
     return f"running/{place(stack)}.json"
 
 
 def account_key(role_arn: str) -> str:
-    """That people know of a role of another account that does not open."""
+    """Return the key of the marker that records an alert about an inaccessible cross-account role."""
     _, _, _, _, account, role = role_arn.split(":", 5)
     return f"{ACCOUNTS}{account}/{segment(role)}.json"
 
 
 def place(stack: StackId) -> str:
-    """`{account}/{region}/{stack}`, as in every key that belongs to one stack.
-
-    The account is AWS's own word, and no text of anybody else's.
-    """
+    """Return `{account}/{region}/{stack}`. The account id comes from AWS and needs no encoding."""
     return f"{stack.account}/{segment(stack.region)}/{segment(stack.name)}"
 
 
 def segment(name: str) -> str:
-    """One path segment: anything but letters, digits and `~_-.` is percent-encoded, and so are lone dots."""
+    """Percent-encode a key segment. Letters, digits and `~_-.` are kept, unless the name is only dots."""
     encoded = quote(name, safe="~", errors="replace")
     return encoded.replace(".", "%2E") if not encoded.strip(".") else encoded

@@ -1,4 +1,4 @@
-"""The newest report of each stack, wherever reports lie."""
+"""Loads the latest report of each stack."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _READS_AT_ONCE: Final = 16
 
 
 def last_report(reports: Reports, stack: StackId) -> Document | None:
-    """The newest report of a stack; None where there is none, or none that this version understands."""
+    """Load a stack's latest report, or return None if it is missing or fails validation."""
     found = reports.get(latest_key(stack))
     if found is None:
         return None
@@ -30,7 +30,7 @@ def last_report(reports: Reports, stack: StackId) -> Document | None:
 
 
 def scanned_since(reports: Reports, moment: datetime) -> Iterator[StackId]:
-    """The stacks that a scan has looked at since. One that failed has looked at nothing."""
+    """Yield the stacks whose latest scan completed without an error at or after `since`."""
     recent = [stack for stack, written in reports.stacks(LATEST).items() if written >= moment]
     for stack, last in zip(recent, last_reports(reports, recent), strict=True):
         if last is not None and last.error is None:
@@ -38,6 +38,6 @@ def scanned_since(reports: Reports, moment: datetime) -> Iterator[StackId]:
 
 
 def last_reports(reports: Reports, stacks: Iterable[StackId]) -> Iterator[Document | None]:
-    """The same for many stacks, in their order."""
+    """Load the latest reports concurrently, yielding a report or None per stack in input order."""
     with ThreadPoolExecutor(_READS_AT_ONCE) as pool:
         yield from pool.map(partial(last_report, reports), stacks)

@@ -1,4 +1,4 @@
-"""Where a stored report is found."""
+"""S3 URIs and console links for stored reports."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _CONSOLES: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportLocation:
-    """An object of the reports bucket. `region` is the bucket's."""
+    """The bucket, key and bucket region of a stored report."""
 
     bucket: str
     key: str
@@ -21,17 +21,17 @@ class ReportLocation:
 
     @property
     def uri(self) -> str:
-        """`s3://bucket/key`."""
+        """The S3 URI of the JSON report."""
         return f"s3://{self.bucket}/{self.key}"
 
     @property
     def page_uri(self) -> str:
-        """The same for the page that shows it."""
+        """The S3 URI of the HTML report."""
         return f"s3://{self.bucket}/{html_key(self.key)}"
 
     @property
     def console_url(self) -> str:
-        """The object's page in the S3 console of the region's partition."""
+        """The report's URL in the S3 console of the region's partition."""
         host = next((host for start, host in _CONSOLES.items() if self.region.startswith(start)), None)
         host = host or f"{self.region}.console.aws.amazon.com"
         return (

@@ -1,4 +1,4 @@
-"""One scan of a stack at a time: a marker in the reports bucket, written on condition, says who is at it."""
+"""A lease that prevents concurrent scans of a stack, based on S3 conditional writes."""
 
 from __future__ import annotations
 
@@ -22,17 +22,14 @@ _ATTEMPTS: Final = 3
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mine:
-    """This scan may go on. `etag` names the marker it holds."""
+    """A lease held by this scan. `etag` is needed to release it."""
 
     etag: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Theirs:
-    """Another scan of the same stack is running, at the latest until `expires` (ISO 8601).
-
-    `part`: it looks at a part of the stack alone.
-    """
+    """A lease held by another scan until `expires` (ISO 8601) at the latest."""
 
     scan_id: str
     expires: str
@@ -48,11 +45,24 @@ def claim(
     expires: datetime,
     part: bool = False,
 ) -> Mine | Theirs:
-    """Set the marker of `stack` until `expires`, after which the caller must not be running any more.
+    """Try to acquire the scan lease for a stack.
 
-    A marker is taken over when it has expired, when nobody can read it, or when an earlier try of the same
-    scan left it. A scan of a part of the stack keeps no scan of the whole waiting. Raises PublishError when
-    S3 refuses.
+    An existing lease is taken over if it is expired, malformed or left by an earlier attempt of the same
+    scan. A full scan also takes over from a partial scan.
+
+    Args:
+        bucket: The reports bucket.
+        stack: The stack to scan.
+        scan_id: Id of this scan.
+        now: Current time in UTC.
+        expires: Time in UTC by which the caller will have stopped.
+        is_partial: Whether this scan covers only selected resources.
+
+    Returns:
+        The acquired lease, or the details of its current holder.
+
+    Raises:
+        PublishError: An S3 request failed.
     """
     marker: dict[str, Any] = {
         "scanId": scan_id,
@@ -76,14 +86,18 @@ def claim(
                 return Mine(etag=etag)
     except AWS_FAILURES as error:
         raise PublishError(
-            f"The marker s3://{bucket.name}/{running_key(stack)}, which keeps scans of one stack apart, "
-            f"could not be set ({describe(error)}). Allow s3:GetObject, s3:PutObject, s3:DeleteObject on it."
+            f"Could not acquire the scan lease s3://{bucket.name}/{running_key(stack)} "
+            f"({describe(error)}). Allow s3:GetObject, s3:PutObject, s3:DeleteObject on it."
         ) from error
     return theirs
 
 
 def release(bucket: ReportBucket, stack: StackId, mine: Mine) -> None:
-    """Take the marker away unless somebody else holds it by now. Raises PublishError."""
+    """Delete the lease unless another scan has taken it over.
+
+    Raises:
+        PublishError: s3:DeleteObject failed.
+    """
     try:
         bucket.client.delete_object(**bucket.where, Key=running_key(stack), IfMatch=mine.etag)
     except ClientError as error:
@@ -94,7 +108,7 @@ def release(bucket: ReportBucket, stack: StackId, mine: Mine) -> None:
 
 
 def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: str) -> str | None:
-    """The marker's ETag, or None when the condition did not hold."""
+    """Write the lease and return its ETag, or None if the precondition failed."""
     try:
         answer = bucket.client.put_object(
             **bucket.where, Key=running_key(stack), Body=body, ContentType="application/json", **condition
@@ -107,7 +121,7 @@ def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: str) ->
 
 
 def _held(bucket: ReportBucket, stack: StackId) -> tuple[Theirs, str] | None:
-    """Who holds the marker, and its ETag; None when it went away meanwhile."""
+    """Return the holder and the ETag, or None if the lease has been released."""
     try:
         answer = bucket.client.get_object(**bucket.where, Key=running_key(stack))
     except ClientError as error:
@@ -129,6 +143,6 @@ def _holder(body: bytes) -> Theirs:
 
 def _not_released(bucket: ReportBucket, stack: StackId, detail: str) -> PublishError:
     return PublishError(
-        f"The marker s3://{bucket.name}/{running_key(stack)} could not be taken away ({detail}). Scans of "
+        f"Could not release the scan lease s3://{bucket.name}/{running_key(stack)} ({detail}). Scans of "
         "this stack are skipped until it expires; allow the role s3:DeleteObject and s3:GetObject on it."
     )

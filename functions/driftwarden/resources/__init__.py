@@ -1,1 +1,1 @@
-"""Everything known about resource types, one module per AWS service."""
+"""Resource type declarations, one module per AWS service."""

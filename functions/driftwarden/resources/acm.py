@@ -33,12 +33,12 @@ CERTIFICATE = ResourceType(
         "DomainValidationOptions": Prop(
             each(pick("DomainName", "ValidationDomain")),
             kind=Kind.AT_LEAST,
-            evidence="AWS answers one for every name on the certificate",
+            evidence="AWS returns an entry for every name on the certificate",
         ),
-        "Id": Prop(unread="another name for the ARN, by which the certificate is asked for"),
+        "Id": Prop(unread="it is an alias of the ARN that identifies the certificate"),
         "KeyAlgorithm": Prop(),
         "SubjectAlternativeNames": Prop(
-            kind=Kind.AT_LEAST, evidence="CertificateDetail reference: the first name is among them"
+            kind=Kind.AT_LEAST, evidence="CertificateDetail reference: includes the primary domain name"
         ),
         "SubjectAlternativeNames.*": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
         "Tags": Prop(tag_list, at="tags"),

@@ -1,7 +1,6 @@
-"""IAM actions behind API operations (AWS Service Authorization Reference).
+"""Mapping of API operations to IAM actions (AWS Service Authorization Reference).
 
-Nearly all are `prefix:Operation`; the prefixes that differ from boto3's service names, and the operations
-whose action has another name, are listed here once.
+Most actions are `service:Operation`. This module lists the exceptions.
 """
 
 from __future__ import annotations
@@ -48,11 +47,19 @@ _HTTP_NAMED: Final = frozenset({"apigateway", "apigatewayv2"})
 """API Gateway names its actions after the HTTP method; every read is a GET."""
 
 _HTTP_METHODS: Final = {"Update": "PATCH", "Put": "PUT", "Delete": "DELETE"}
-"""By the verb in front of an operation's name."""
+"""HTTP method by the operation name's leading verb."""
 
 
 def action_for(service: str, operation: str) -> str:
-    """The IAM action that allows an `operation` (API name, `GetQueueAttributes`) of boto3's `service`."""
+    """Return the IAM action that authorizes an operation.
+
+    Args:
+        service: boto3 service name, such as `s3`.
+        operation: API operation name, such as `HeadBucket`.
+
+    Returns:
+        The action, such as `s3:ListBucket`.
+    """
     if service in _HTTP_NAMED:
         methods = (method for verb, method in _HTTP_METHODS.items() if operation.startswith(verb))
         return f"apigateway:{next(methods, 'GET')}"

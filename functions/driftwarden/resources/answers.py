@@ -1,4 +1,4 @@
-"""What services answer: finding a part of it, and the two ways in which it can say that there is nothing."""
+"""Path lookup in API responses, and errors for missing resources."""
 
 from __future__ import annotations
 
@@ -10,38 +10,38 @@ from driftwarden.model import ABSENT
 
 
 class ResourceGone(Exception):
-    """AWS says that the resource does not exist."""
+    """AWS reported that the resource does not exist."""
 
 
 class NotAddressable(Exception):
-    """The record lacks what the main call needs to name the resource."""
+    """The state entry lacks an identifier that the main call needs."""
 
 
 class EmptyAnswer(ReadError):
-    """AWS answered without error, and without the resource."""
+    """A successful response does not contain the resource."""
 
     def __init__(self, operation: str, lacks: str) -> None:
         super().__init__(
-            f"{operation} answered without {lacks}. Run the scan again.",
+            f"{operation} returned a response without {lacks}. Run the scan again.",
             operation=operation,
             code="UnexpectedAnswer",
         )
 
 
 class NotFoundBeside(EmptyAnswer):
-    """A call beside the main one does not find what the main one found: that proves nothing."""
+    """A secondary call did not find a resource that the main call found. This does not prove deletion."""
 
     def __init__(self, operation: str, code: str) -> None:
         ReadError.__init__(
             self,
-            f"{operation} does not find ({code}) what another call just found. Run the scan again.",
+            f"{operation} returned {code} for a resource that another call just found. Run the scan again.",
             operation=operation,
             code=code,
         )
 
 
 class PhysicalId(str):
-    """A physical id whose parts can be asked for by position."""
+    """A physical id whose composite parts can be indexed in a path (`id.0`)."""
 
     __slots__ = ("parts",)
     parts: list[str]
@@ -53,7 +53,15 @@ class PhysicalId(str):
 
 
 def dig(value: Any, path: str) -> Any:
-    """The value at a dotted path below `value`, or ABSENT. Null counts as absent, as in service models."""
+    """Look up a nested value.
+
+    Args:
+        value: Nested mappings and lists.
+        path: Dotted keys and indexes, such as `Vpcs.0.VpcId`. An empty path selects `value`.
+
+    Returns:
+        The value at the path, or ABSENT if it is missing or None.
+    """
     for segment in path.split(".") if path else ():
         if isinstance(value, PhysicalId):
             value = value.parts

@@ -12,7 +12,12 @@ from driftwarden.resources.spec import Prop, ResourceType
 
 
 def scaled_by(dimension: str, owns: Callable[[Record, str], bool]) -> Bands:
-    """Bands of the scalable targets with this dimension whose resource id names the record."""
+    """Declare that scalable targets in the stack scale a number.
+
+    Args:
+        dimension: The `ScalableDimension`, such as `ecs:service:DesiredCount`.
+        owns: Returns whether a target's `ResourceId` refers to the resource.
+    """
 
     def bands(record: Record, stack: Stack) -> Iterator[tuple[Any, Any]]:
         for target in stack.of_type("AWS::ApplicationAutoScaling::ScalableTarget"):
@@ -27,7 +32,7 @@ def scaled_by(dimension: str, owns: Callable[[Record, str], bool]) -> Bands:
 
 
 def is_named(kind: str, name: str) -> Callable[[Record, str], bool]:
-    """`{kind}/{name}`, with the name that this property holds."""
+    """Build a matcher for resource ids `{kind}/{identifier}`. `name` is the resource's name property."""
 
     def owns(record: Record, resource: str) -> bool:
         prefix, _, rest = resource.partition("/")

@@ -18,7 +18,7 @@ _GONE = ("NotFoundException",)
 
 
 def _stated(_: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """What UpdateGraphqlApi does not get, it resets; an empty block it does not take."""
+    """Omit empty values: UpdateGraphqlApi rejects empty objects and resets omitted fields."""
     return {name: value for name, value in request.items() if value not in ({}, [], "")}
 
 
@@ -51,7 +51,7 @@ GRAPHQL_API = ResourceType(
     properties={
         "AdditionalAuthenticationProviders": Prop(capitalised(), write=_API),
         "ApiType": Prop(),
-        "AuthenticationType": Prop(write=_API, warn="callers have to sign in otherwise than now"),
+        "AuthenticationType": Prop(write=_API, warn="callers must use a different authentication type"),
         "EnhancedMetricsConfig": Prop(capitalised(), write=_API),
         "EnvironmentVariables": Prop(at="variables", write=_VARIABLES, unset={}),
         "IntrospectionConfig": Prop(write=_API),
@@ -73,7 +73,7 @@ GRAPHQL_API = ResourceType(
 
 
 def _dynamodb(config: Mapping[str, Any]) -> Any:
-    """CloudFormation has the times to live as text."""
+    """Convert the configuration, with TTLs as strings as in CloudFormation."""
     times = inside(BaseTableTTL=str, DeltaSyncTableTTL=str)
     return inside(DeltaSyncConfig=times)(capitalised()(config))
 
@@ -106,7 +106,6 @@ DATA_SOURCE = ResourceType(
 
 
 def _unless_pipeline(reading: Reading) -> Any:
-    """A pipeline resolver has functions in the place of a data source."""
     return ABSENT if _is_pipeline(reading) else reading.get("main.dataSourceName", "") or ABSENT
 
 
@@ -171,12 +170,12 @@ RESOLVER = ResourceType(
 
 
 def _introspected(answer: Mapping[str, Any], _: Reading) -> Any:
-    """The schema comes as a stream; an API that has none answers an empty one."""
+    """Read the schema stream, which is empty if the API has no schema."""
     return answer["schema"].read().decode() or ABSENT
 
 
 def _definition(reading: Reading) -> Any:
-    """The schema in the usual layout, or the template's text where that is laid out the same."""
+    """Return the formatted live schema, or the template's text if only the formatting differs."""
     live, declared = reading.get("main"), reading.get("props.Definition")
     if not isinstance(declared, str):
         return _laid_out(live)
@@ -193,7 +192,7 @@ def _laid_out(definition: str) -> str:
 
 
 def _create_schema(update: Update) -> None:
-    """AppSync takes a schema in the background, and keeps the one it has where it finds a fault."""
+    """Upload the schema and wait. AppSync validates it asynchronously and keeps the old one on failure."""
     definition = str(update.desired["Definition"]).encode()
     update.call("StartSchemaCreation", {"apiId": update.id, "definition": definition})
     latest: dict[str, Any] = {}
@@ -204,7 +203,7 @@ def _create_schema(update: Update) -> None:
 
     update.poll(ended)
     if latest.get("status") == "FAILED":
-        raise UpdateFailed(f"AppSync refuses the schema: {latest.get('details', 'it does not say why')}")
+        raise UpdateFailed(f"AppSync rejected the schema: {latest.get('details', 'no details given')}")
 
 
 _SCHEMA = By(_create_schema, ("StartSchemaCreation",), unsets=False)
@@ -221,10 +220,10 @@ GRAPHQL_SCHEMA = ResourceType(
             read=_definition,
             kind=Kind.GRAPHQL,
             write=_SCHEMA,
-            warn="types and fields that the record lacks are deleted, and their resolvers no longer run",
+            warn="types and fields not in the baseline are deleted, and their resolvers no longer run",
             evidence=DEPLOY_TOOL,
         ),
-        "DefinitionS3Location": Prop(unread="it names where the deploy took the definition from"),
+        "DefinitionS3Location": Prop(unread="it is only used during deployment"),
     },
     writes=(_SCHEMA,),
 )

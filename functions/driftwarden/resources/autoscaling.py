@@ -45,7 +45,7 @@ def _notifications(configurations: list[Mapping[str, Any]]) -> list[dict[str, An
 
 
 def _only_notification(configurations: list[Mapping[str, Any]]) -> Any:
-    """The older form has room for one topic."""
+    """Convert to the legacy property, which holds only one topic."""
     found = _notifications(configurations)
     return found[0] if len(found) == 1 else ABSENT
 
@@ -72,7 +72,6 @@ _TEMPLATES: Final = ("LaunchTemplate", "MixedInstancesPolicy")
 
 
 def _keep_capacity(update: Update) -> None:
-    """A capacity that is sent terminates what scaling has started since."""
     if update.differs("DesiredCapacity") and _is_scaled(update):
         raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
 
@@ -84,21 +83,23 @@ def _is_scaled(update: Update) -> bool:
 
 
 def _one_of_each(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """Subnets name zones already. A group has a launch template or a mixed instances policy, and giving it
-    one takes the other away."""
+    """Drop mutually exclusive fields.
+
+    Subnets imply Availability Zones. A launch template and a mixed instances policy replace each other.
+    """
     if update.desired.get("VPCZoneIdentifier"):
         request.pop("AvailabilityZones", None)
     drifted = {name: request.pop(name) for name in _TEMPLATES if name in request}
     named = [name for name in drifted if not update.unset(name)]
     declared = [name for name in named if name in update.record.properties] or named
     if drifted and not declared:
-        raise UpdateFailed("the record names nothing that its instances could be launched from")
+        raise UpdateFailed("the baseline has no launch template or mixed instances policy")
     request |= {name: _one_name(drifted[name]) for name in declared[:1]}
     return request if len(request) > 1 else {}
 
 
 def _one_name(value: Any) -> Any:
-    """A launch template goes by its id or by its name, never by both."""
+    """Keep only the id of a launch template; the API rejects id and name together."""
     if isinstance(value, Mapping):
         both = {"LaunchTemplateId", "LaunchTemplateName"} <= value.keys()
         kept = (k for k in value if not (both and k == "LaunchTemplateName"))
@@ -107,19 +108,17 @@ def _one_name(value: Any) -> Any:
 
 
 def _passed_on(tags: Any) -> dict[str, bool]:
-    """By key, whether new instances get a tag, where that is said."""
     named = [tag for tag in listed(tags) if isinstance(tag, Mapping) and "PropagateAtLaunch" in tag]
     return {str(tag.get("Key")): tag["PropagateAtLaunch"] in (True, "true") for tag in named}
 
 
 def _turned(held: Any, declared: Any) -> dict[str, bool]:
-    """By key, what holds now of tags that the template passes on otherwise."""
     wanted = _passed_on(declared)
     return {key: on for key, on in _passed_on(held).items() if wanted.get(key, on) != on}
 
 
 def _tags(reading: Reading) -> Any:
-    """Captures lack whether new instances get a tag: beside them it is read of those that are declared."""
+    """Read tags. cdkd does not capture PropagateAtLaunch, so with a capture add it only where declared."""
     held = reading.get("main.Tags")
     if held is ABSENT:
         return ABSENT
@@ -131,7 +130,7 @@ def _tags(reading: Reading) -> Any:
 
 
 def _tag(update: Update) -> None:
-    """Auto Scaling keeps with each tag whether new instances get it; the property does not say."""
+    """Update tags, taking the required PropagateAtLaunch from the template or the live tag."""
     wrong, extra = update.tag_changes()
     group = {"ResourceId": update.id, "ResourceType": "auto-scaling-group"}
     if extra:
@@ -156,7 +155,7 @@ _ATTACHED: Final = {
 
 
 def _attach(update: Update) -> None:
-    """Attaches before it detaches, so that traffic always has somewhere to go."""
+    """Attach before detaching, so that traffic is not interrupted."""
     for verb, ours, theirs in (
         ("Attach", update.desired, update.live),
         ("Detach", update.live, update.desired),
@@ -168,7 +167,7 @@ def _attach(update: Update) -> None:
 
 
 def _collect(update: Update) -> None:
-    """Metrics are switched one by one; an entry without any stands for all of them."""
+    """Enable and disable metrics. An entry without `Metrics` means all metrics."""
     wanted, live = (_metrics_of(bag.get("MetricsCollection")) for bag in (update.desired, update.live))
     group = {"AutoScalingGroupName": update.id}
     for granularity in sorted({granularity for granularity, _ in wanted - live}):
@@ -206,7 +205,7 @@ _ATTACH = By(
 )
 _COLLECT = By(_collect, ("EnableMetricsCollection", "DisableMetricsCollection"))
 _HOOKS = Items("PutLifecycleHook", "DeleteLifecycleHook", _NAMED, key="LifecycleHookName")
-# A put replaces the kinds of one topic.
+# A put replaces the notification types of one topic.
 _NOTIFICATIONS = Items(
     "PutNotificationConfiguration", "DeleteNotificationConfiguration", _NAMED, key="TopicARN"
 )
@@ -221,7 +220,7 @@ def _lifecycle_hooks(record: Record, stack: Stack) -> Iterator[Any]:
 
 
 def _between_bounds(record: Record, stack: Stack) -> Iterator[tuple[Any, Any]]:
-    """A group's capacity between its own bounds, where something of the stack scales it."""
+    """Yield (MinSize, MaxSize) if another resource in the stack scales the group."""
     scalers = stack.of_type("AWS::AutoScaling::ScalingPolicy", "AWS::AutoScaling::ScheduledAction")
     scaled = any(
         refers(other.properties.get("AutoScalingGroupName"), record, "AutoScalingGroupName")
@@ -292,7 +291,7 @@ AUTO_SCALING_GROUP = ResourceType(
         "DeletionProtection": Prop(
             empty="none",
             write=_GROUP,
-            warn=Caution("the protection against deletion is switched off", becomes("none")),
+            warn=Caution("deletion protection is disabled", becomes("none")),
         ),
         "DesiredCapacity": Prop(
             write=_GROUP,
@@ -349,7 +348,7 @@ AUTO_SCALING_GROUP = ResourceType(
         "TargetGroupARNs": Prop(
             empty=[],
             write=_ATTACH,
-            warn=Caution("instances leave the target groups that the record does not list", loses),
+            warn=Caution("instances are detached from target groups not in the baseline", loses),
         ),
         "TerminationPolicies": Prop(empty=[], write=_GROUP, unset=["Default"]),
         "TrafficSources": Prop(_traffic_sources, at="traffic", empty=[], write=_ATTACH),

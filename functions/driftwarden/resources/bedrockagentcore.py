@@ -15,7 +15,7 @@ _GONE = ("ResourceNotFoundException",)
 
 
 def _protocol(configuration: Mapping[str, Any]) -> Any:
-    """CloudFormation takes the protocol alone as well as the block around it."""
+    """Unwrap a lone `serverProtocol`; CloudFormation accepts both forms."""
     if set(configuration) == {"serverProtocol"}:
         return configuration["serverProtocol"]
     return capitalised()(configuration)
@@ -92,7 +92,7 @@ EVALUATOR = ResourceType(
 
 
 def _unknown(reading: Reading) -> dict[str, Any]:
-    """CloudFormation has no type of this name, so there are no properties that an answer could be held to."""
+    """Return no properties, because CloudFormation has no schema for this type."""
     return {}
 
 

@@ -10,7 +10,7 @@ BUDGET = ResourceType(
     name="AWS::Budgets::Budget",
     properties={
         "Budget.BudgetLimit": Prop(
-            rewritten="a budget that adjusts itself sets it anew each period",
+            rewritten="an auto-adjusting budget resets it each period",
             evidence="AutoAdjustData reference",
         ),
         "Budget.FilterExpression.And": Prop(kind=Kind.SET, evidence="Expression reference"),
@@ -18,7 +18,7 @@ BUDGET = ResourceType(
         "Budget.TimePeriod.End": Prop(kind=Kind.INSTANT, evidence="TimePeriod reference"),
         "Budget.TimePeriod.Start": Prop(kind=Kind.INSTANT, evidence="TimePeriod reference"),
         "NotificationsWithSubscribers": Prop(
-            unread="other operations answer it, which the read handler does not call",
+            unread="the Cloud Control read handler does not return it",
             held=True,
             kind=Kind.SET,
             evidence=UNANSWERED,

@@ -8,7 +8,6 @@ from driftwarden.resources.spec import Prop, ResourceType
 
 
 def _is_table(record: Record, resource: str) -> bool:
-    """`keyspace/{keyspace}/table/{table}`."""
     names = record.properties
     return resource == f"keyspace/{names.get('KeyspaceName')}/table/{names.get('TableName')}"
 

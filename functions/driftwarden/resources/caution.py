@@ -1,4 +1,4 @@
-"""What a person should know before a value is pushed back, and of which changes it is true."""
+"""Revert warnings and the predicates that trigger them."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from driftwarden.model import ABSENT
 
 
 def always(desired: Any, live: Any) -> bool:
-    """Whatever the values are."""
+    """Match every change."""
     return True
 
 
 def lower(desired: Any, live: Any) -> bool:
-    """The recorded number is below the live one, or one of them is none."""
+    """Return whether the desired number is below the live one, or either is not a number."""
     try:
         return float(desired) < float(live)
     except (TypeError, ValueError):
@@ -23,18 +23,18 @@ def lower(desired: Any, live: Any) -> bool:
 
 
 def emptied(desired: Any, live: Any) -> bool:
-    """The recorded value says that nothing is configured."""
+    """Return whether the desired value is missing or empty."""
     return desired is ABSENT or desired in (None, "", [], {})
 
 
 def loses(desired: Any, live: Any) -> bool:
-    """The live list holds an element that the recorded one does not."""
+    """Return whether the live list has an element that the desired list lacks."""
     kept = desired if isinstance(desired, list) else []
     return isinstance(live, list) and any(one not in kept for one in live)
 
 
 def older(desired: Any, live: Any) -> bool:
-    """The recorded version comes before the live one, or one of them is no version."""
+    """Return whether the desired version is older than the live one, or either cannot be parsed."""
     try:
         ours, theirs = ([int(part) for part in str(side).split(".")] for side in (desired, live))
     except ValueError:
@@ -43,12 +43,18 @@ def older(desired: Any, live: Any) -> bool:
 
 
 def becomes(*values: Any) -> Callable[[Any, Any], bool]:
-    """The recorded value is one of these. A switch that AWS does not name is off."""
+    """Build a predicate that matches if the desired value is one of `values`.
+
+    A change from a missing value to False does not match, because a missing flag is already off.
+    """
     return lambda desired, live: desired in values and not (desired is False and live in (ABSENT, None))
 
 
 def beyond(*names: str) -> Callable[[Any, Any], bool]:
-    """More differs than the recorded values of members of these names, at any depth."""
+    """Build a predicate that matches any difference except in the named fields, at any depth.
+
+    A named field that the desired value lacks still counts as a difference.
+    """
 
     def differs(desired: Any, live: Any) -> bool:
         if isinstance(desired, list) and isinstance(live, list) and len(desired) == len(live):
@@ -66,10 +72,12 @@ def beyond(*names: str) -> Callable[[Any, Any], bool]:
 
 @dataclass(frozen=True, slots=True)
 class Caution:
-    """What a person should know before a value is pushed back, as a clause: "messages are deleted".
+    """A consequence of a revert, or a reason to refuse it.
 
-    `when` is asked with the recorded and the live value; ABSENT where there is none. `loses`: it costs data
-    that nothing else holds, a price at which a value that merely came up is never removed.
+    Attributes:
+        text: A lower-case clause, such as "messages are deleted".
+        when: Predicate of (desired, live). Missing values are ABSENT.
+        loses_data: Whether the revert destroys data. If so, an undeclared value is never removed.
     """
 
     text: str
@@ -77,5 +85,5 @@ class Caution:
     loses: bool = False
 
     def comes_true(self, desired: Any, live: Any) -> bool:
-        """Whether the very change brings it about: what is so already is no news."""
+        """Return whether the change causes the consequence, and the live value does not have it already."""
         return self.when is always or (self.when(desired, live) and not self.when(live, live))

@@ -1,4 +1,4 @@
-"""Amazon Q Developer in chat applications, once AWS Chatbot."""
+"""Amazon Q Developer in chat applications, formerly AWS Chatbot."""
 
 from __future__ import annotations
 

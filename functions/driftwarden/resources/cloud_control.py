@@ -1,6 +1,6 @@
-"""Reading and updating through Cloud Control: for every type without a reader of its own, and updating for
-those that have one and no update of their service's own that is worth its lines.
+"""Reads and updates through the Cloud Control API.
 
+Used for types without a service reader, and to update types that declare `CLOUD_CONTROL_WRITE`. See
 https://docs.aws.amazon.com/cloudcontrolapi/latest/userguide/resource-operations-update.html
 """
 
@@ -36,19 +36,22 @@ def _read(reading: Reading) -> Mapping[str, Any]:
 
 
 def push_patch(update: Update) -> None:
-    """Send the difference at the drifted names as a JSON patch, and follow the request to its end.
+    """Revert the drifted properties with `UpdateResource` and wait for the result.
 
-    Raises UpdateNotSupported where the type's handler cannot, UpdateFailed for every other failure.
+    Raises:
+        UpdateNotSupported: The type's handler does not support the update.
+        UpdateFailed: The update failed for any other reason.
     """
     _send(update, update.id, patch(_with_system_tags(update), update.live, update.drifted))
 
 
 def push_difference(update: Update) -> None:
-    """The same for a type that its service reads: Cloud Control is asked what it shows of the resource, and
-    only what drifted is changed there. Members that the reader does not know stay as they are.
+    """Revert, through Cloud Control, a resource that was read through its service API.
 
-    Raises UpdateNotSupported where nothing says under which identifier Cloud Control knows the resource, or
-    where its update would lose what no read returns.
+    The patch is rebased on the `GetResource` result, so fields that the service reader omits are preserved.
+
+    Raises:
+        UpdateNotSupported: The primary identifier is unknown, or write-only properties would be lost.
     """
     schema = schema_of(update.record.resource_type)
     declared = update.reading.properties
@@ -56,7 +59,7 @@ def push_difference(update: Update) -> None:
     if schema is None or lost:
         named = ", ".join(dict.fromkeys(lost)) or "its properties"
         raise UpdateNotSupported(
-            f"Cloud Control would not keep {named}, which no read returns; deploy the stack",
+            f"Cloud Control would lose {named}, which cannot be read back; deploy the stack",
             operation=f"{SERVICE}:UpdateResource",
         )
     identifier = _identifier(update, schema.identifier)
@@ -69,14 +72,14 @@ def push_difference(update: Update) -> None:
 
 
 def _identifier(update: Update, names: Sequence[str]) -> str:
-    """What Cloud Control calls the resource: the values of its primary identifier, joined by a pipe."""
+    """Join the values of the type's primary identifier with pipes."""
     parts = [_named(update, name) for name in names]
     if len(parts) == 1 and parts[0] is ABSENT and len(update.parts) == 1:
         parts = [update.id]
     if not parts or not all(isinstance(part, str) and part for part in parts):
         missing = ", ".join(name for name, part in zip(names, parts, strict=True) if part is ABSENT)
         raise UpdateNotSupported(
-            f"nothing tells {missing or 'the identifier'}, by which Cloud Control knows the resource",
+            f"cannot determine {missing or 'the identifier'}, which Cloud Control needs to find the resource",
             operation=f"{SERVICE}:UpdateResource",
         )
     return "|".join(parts)
@@ -90,7 +93,6 @@ def _named(update: Update, name: str) -> Any:
 
 
 def _holds(value: Any, path: SchemaPath) -> bool:
-    """Whether a template declares something at a path of the schema."""
     if not path:
         return value not in (None, "", [], {})
     if path[0] == "*":
@@ -99,9 +101,10 @@ def _holds(value: Any, path: SchemaPath) -> bool:
 
 
 def _onto(stored: Any, document: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
-    """A patch against what Cloud Control shows: what is not there needs no removal, and is added otherwise.
+    """Adapt a patch to Cloud Control's model of the resource.
 
-    To add where something stands is to replace it (RFC 6902, section 4.1).
+    Removals of missing fields are dropped. Other operations become `add`, which also replaces an existing
+    value (RFC 6902, section 4.1).
     """
     for operation in document:
         *above, last = (
@@ -112,7 +115,7 @@ def _onto(stored: Any, document: Iterable[dict[str, Any]]) -> Iterator[dict[str,
             holder = holder.get(part, ABSENT) if isinstance(holder, Mapping) else ABSENT
         if not isinstance(holder, Mapping):
             raise UpdateFailed(
-                f"Cloud Control shows nothing at {'/'.join(above)}, where something would be changed",
+                f"cannot patch {'/'.join(above)}: Cloud Control returned no object at that path",
                 operation=f"{SERVICE}:UpdateResource",
             )
         if operation["op"] != "remove":
@@ -138,7 +141,7 @@ def _send(update: Update, identifier: str, document: list[dict[str, Any]]) -> No
 
 
 def patch(desired: Mapping[str, Any], live: Mapping[str, Any], names: frozenset[str]) -> list[dict[str, Any]]:
-    """The JSON patch (RFC 6902) that makes `live` like `desired` at the top-level `names`; lists go whole."""
+    """Build the RFC 6902 patch from `live` to `desired` for top-level `names`; lists are replaced whole."""
     return [
         operation
         for name in sorted(names)
@@ -181,7 +184,7 @@ def _tag_lists(update: Update) -> list[str]:
 
 
 def _with_tags_of(update: Update, stored: Mapping[str, Any]) -> dict[str, Any]:
-    """A tag list is replaced whole, so the `aws:` tags that a read-back leaves out have to go with it."""
+    """Add live AWS-managed tags to the desired tags, because a patch replaces the whole list."""
     desired = dict(update.desired)
     for name in _tag_lists(update):
         held = stored.get(name)
@@ -218,11 +221,9 @@ PATCH_READS: Final = (
     Call("GetResource", service=SERVICE, gone=False),
     Call("GetResourceRequestStatus", service=SERVICE, gone=False),
 )
-"""What `PATCHED` asks, to be declared with it."""
+"""The `update_read_calls` of a type that uses `CLOUD_CONTROL_WRITE`."""
 PATCHED: Final = By(push_difference, (Write("UpdateResource", service=SERVICE),), every=True)
-"""The update of a type whose service reads it, by Cloud Control. Its handler calls the service with the
-caller's credentials.
-"""
+"""Cloud Control update for a type with a service reader. The handler uses the caller's credentials."""
 
 _PATCH: Final = By(push_patch, ("UpdateResource",), every=True)
 
@@ -236,4 +237,4 @@ ANY_TYPE: Final = ResourceType(
     writes=(_PATCH,),
     busy=("ConcurrentOperationException",),
 )
-"""How Cloud Control reads and updates whatever it has a handler for."""
+"""Fallback declaration for any type with a Cloud Control handler."""

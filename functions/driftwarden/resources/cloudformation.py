@@ -9,7 +9,7 @@ from driftwarden.resources.spec import ResourceType
 
 
 def _nothing(reading: Reading) -> dict[str, Any]:
-    """A handle is an address that CloudFormation made up: no API tells about it, and it has no properties."""
+    """Return no properties: a wait condition handle is only a URL, and no API describes it."""
     return {}
 
 

@@ -15,7 +15,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as
 
 _GONE = ("TrailNotFoundException",)
 _NOT_OFFERED = "InvalidParameterException: Unknown CloudTrail action"
-"""What an endpoint without insights says, in the place of an error code of its own."""
+"""The error from endpoints that do not support Insights."""
 
 
 def _basic_selectors(answer: Mapping[str, Any]) -> Any:
@@ -24,9 +24,7 @@ def _basic_selectors(answer: Mapping[str, Any]) -> Any:
 
 
 def _insights(reading: Reading) -> Any:
-    """CloudTrail answers the categories of events for every selector, and captures leave them out: they count
-    where the template chooses them.
-    """
+    """Read Insights selectors. cdkd does not capture EventCategories, so include it only if declared."""
     declared = reading.properties.get("InsightSelectors")
     chosen = isinstance(declared, list) and any(
         "EventCategories" in s for s in declared if isinstance(s, dict)
@@ -36,14 +34,14 @@ def _insights(reading: Reading) -> Any:
 
 
 def _one_kind(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """A trail has either basic or advanced selectors: putting the ones takes the others away."""
+    """Send only one kind of selector; basic and advanced selectors replace each other."""
     if "AdvancedEventSelectors" in request:
         request.pop("EventSelectors", None)
     return request
 
 
 _UPDATE = Write("UpdateTrail", {"Name": "{id}"})
-# A log group is only taken together with the role that writes to it.
+# The log group and its role must be sent together.
 _DELIVER = Write("UpdateTrail", {"Name": "{id}"}, style="whole")
 _SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, complete=_one_kind)
 _INSIGHTS = Write("PutInsightSelectors", {"TrailName": "{id}"})
@@ -95,7 +93,7 @@ TRAIL = ResourceType(
     ),
     properties={
         "AdvancedEventSelectors": Prop(
-            at="events.AdvancedEventSelectors", write=_SELECT, warn="other events than now are recorded"
+            at="events.AdvancedEventSelectors", write=_SELECT, warn="the set of logged events changes"
         ),
         "AggregationConfigurations": Prop(at="aggregation"),
         "CloudWatchLogsLogGroupArn": Prop(empty="", write=_DELIVER),
@@ -109,7 +107,7 @@ TRAIL = ResourceType(
             send=as_is,
             filled=[{"IncludeManagementEvents": True, "ReadWriteType": "All"}],
             write=_SELECT,
-            warn="other events than now are recorded",
+            warn="the set of logged events changes",
             evidence=RECORDED,
         ),
         "IncludeGlobalServiceEvents": Prop(empty=True, write=_UPDATE),
@@ -117,12 +115,12 @@ TRAIL = ResourceType(
         "IsLogging": Prop(
             at="logging",
             write=(_START, _STOP),
-            warn=Caution("the trail records nothing any more", becomes(False)),
+            warn=Caution("the trail stops logging", becomes(False)),
         ),
         "IsMultiRegionTrail": Prop(
             empty=False,
             write=_UPDATE,
-            warn=Caution("other regions are not recorded any more", becomes(False)),
+            warn=Caution("events in other regions are no longer logged", becomes(False)),
         ),
         "IsOrganizationTrail": Prop(empty=False, write=_UPDATE),
         "KMSKeyId": Prop(
@@ -130,7 +128,7 @@ TRAIL = ResourceType(
             empty="",
             write=_UPDATE,
             to="KmsKeyId",
-            warn="readers of new log files need the other key",
+            warn="reading new log files requires a different key",
         ),
         "S3BucketName": Prop(write=_UPDATE),
         "S3KeyPrefix": Prop(empty="", write=_UPDATE),
@@ -144,7 +142,7 @@ TRAIL = ResourceType(
 DASHBOARD = ResourceType(
     name="AWS::CloudTrail::Dashboard",
     properties={
-        "Widgets.*.QueryParameters": Prop(kind=Kind.ORDERED, evidence="they fill the places of the query"),
+        "Widgets.*.QueryParameters": Prop(kind=Kind.ORDERED, evidence="query parameters are positional"),
     },
 )
 

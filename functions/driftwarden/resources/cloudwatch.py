@@ -31,7 +31,7 @@ def _not_tracked(update: Update) -> None:
 
 
 def _of_one_kind(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """An alarm watches one metric or an expression, by a statistic or a percentile; what drifted decides."""
+    """Keep either a metric or an expression, and a statistic or a percentile, based on what drifted."""
     if "Metrics" in request and not ("MetricName" in request and "Metrics" not in update.drifted):
         others: tuple[str, ...] = _ONE_METRIC
     else:
@@ -72,7 +72,7 @@ ALARM = ResourceType(
         "ActionsEnabled": Prop(
             empty=True,
             write=_PUT,
-            warn=Caution("an alarm that was muted notifies again", lambda desired, _: bool(desired)),
+            warn=Caution("alarm actions are enabled again", lambda desired, _: bool(desired)),
         ),
         "AlarmActions": Prop(empty=[], write=_PUT),
         "AlarmDescription": Prop(empty="", write=_PUT),
@@ -107,7 +107,7 @@ ANOMALY_DETECTOR = ResourceType(
     name="AWS::CloudWatch::AnomalyDetector",
     properties={
         "MetricMathAnomalyDetector.MetricDataQueries.*.Label": Prop(
-            unread="CloudWatch does not answer it", held=True, evidence=EXPERIENCE
+            unread="CloudWatch does not return it", held=True, evidence=EXPERIENCE
         ),
     },
 )
@@ -126,9 +126,9 @@ LOG_ALARM = ResourceType(
     name="AWS::CloudWatch::LogAlarm",
     properties={
         "InsufficientDataActions": Prop(
-            kind=Kind.SET, evidence="PutLogAlarm reference: what an alarm starts, all of it"
+            kind=Kind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
         ),
-        "OKActions": Prop(kind=Kind.SET, evidence="PutLogAlarm reference: what an alarm starts, all of it"),
+        "OKActions": Prop(kind=Kind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"),
     },
 )
 

@@ -70,7 +70,7 @@ def _logs(project: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _vpc(config: Mapping[str, Any]) -> dict[str, Any]:
-    """A project outside of a VPC is answered with an empty block."""
+    """Convert `vpcConfig`, which is empty for a project outside a VPC."""
     if not config.get("vpcId"):
         return {}
     stated: dict[str, Any] = _VPC(config)
@@ -92,23 +92,22 @@ _WEBHOOK: Final = pick_camel(
 
 
 def _triggers(webhook: Mapping[str, Any]) -> dict[str, Any]:
-    """A project that is built on events has a webhook; one without is told from it by nothing else."""
     stated: dict[str, Any] = _WEBHOOK(webhook)
     return {"Webhook": True} | stated
 
 
 def _live_tags(reading: Reading) -> Any:
-    """An update takes away the tags that it does not name."""
+    """Return the live tags to resend, because UpdateProject removes omitted tags."""
     return capitalised().write(tag_list(reading.get("main.tags", [])))
 
 
 _STRUCTURES: Final = ("artifacts", "environment", "secondaryArtifacts", "secondarySources", "source")
 _UNREAD: Final = ("auth", "bucketOwnerAccess", "hostKernel")
-"""What captures lack of them."""
+"""Fields of those structures that cdkd does not capture."""
 
 
 def _unread_too(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """A structure is replaced, so what captures lack of it goes along: above all, how CodeBuild signs in."""
+    """Resend uncaptured fields such as source credentials, because the update replaces whole structures."""
     declared = capitalised().write(update.reading.properties)
     replaced = {
         name: _whole(request[name], declared.get(name) or {}, update.get(f"main.{name}", {}))
@@ -131,7 +130,7 @@ def _identifier(one: Mapping[str, Any]) -> Any:
 
 
 def _hook(update: Update) -> None:
-    """A webhook is no part of the project: it is made, changed and deleted by itself."""
+    """Create, update or delete the webhook, which UpdateProject does not manage."""
     wanted, live = (bag.get("Triggers") or {} for bag in (update.desired, update.live))
     named = update.fill({"projectName": "{id}"})
     if not wanted.get("Webhook"):
@@ -159,7 +158,7 @@ def _is_hooked(triggers: Any) -> bool:
 
 
 _NAMED: Final = {"name": "{id}", "tags": _live_tags}
-# What belongs together is sent together: a pipeline's source takes no artifacts but a pipeline's.
+# Source and artifacts are sent together: a CODEPIPELINE source requires CODEPIPELINE artifacts.
 _CODE = Write("UpdateProject", _NAMED, complete=_unread_too)
 _MACHINE = Write("UpdateProject", _NAMED, complete=_unread_too)
 _SETTINGS = Write("UpdateProject", _NAMED)
@@ -191,7 +190,7 @@ PROJECT = ResourceType(
             filled=UNKNOWN,
             write=_SETTINGS,
             unset=ABSENT,
-            warn="who reads what the next builds make needs that key",
+            warn="reading new build artifacts requires a different key",
             evidence=RECORDED,
         ),
         "Environment": Prop(read=_environment, write=_MACHINE, send=_ENVIRONMENT),
@@ -219,12 +218,12 @@ PROJECT = ResourceType(
         ),
         "SecondarySources": Prop(each(_SOURCE), empty=[], kind=Kind.SET, write=_CODE, evidence=TERRAFORM),
         "SecondarySources.*.Auth": Prop(
-            unread="CodeBuild does not answer how it signs in", held=True, evidence=EXPERIENCE
+            unread="CodeBuild does not return source credentials", held=True, evidence=EXPERIENCE
         ),
         "ServiceRole": Prop(empty="", write=_SETTINGS, unset=ABSENT),
         "Source": Prop(_SOURCE, empty={}, write=_CODE, unset=ABSENT),
         "Source.Auth": Prop(
-            unread="CodeBuild does not answer how it signs in", held=True, evidence=EXPERIENCE
+            unread="CodeBuild does not return source credentials", held=True, evidence=EXPERIENCE
         ),
         "SourceVersion": Prop(empty="", write=_CODE),
         "Tags": Prop(tag_list, empty=[], write=_SETTINGS, send=capitalised()),
@@ -234,8 +233,8 @@ PROJECT = ResourceType(
             at="webhook",
             default={"Webhook": False},
             write=_HOOK,
-            warn=Caution("changes of the code start no builds any more", _unhooked),
-            refuse=Caution("the scope of a webhook is chosen when it is made", _rescoped),
+            warn=Caution("source changes no longer trigger builds", _unhooked),
+            refuse=Caution("the scope of a webhook can only be set at creation", _rescoped),
             evidence=EXPERIENCE,
         ),
         "Triggers.BuildType": Prop(default="BUILD", evidence="CreateWebhook reference"),
@@ -245,7 +244,7 @@ PROJECT = ResourceType(
             write=_AUDIENCE,
             to="projectVisibility",
             warn=Caution(
-                "everybody can read all builds, earlier ones too, with their logs", becomes("PUBLIC_READ")
+                "all builds and their logs become public, including earlier ones", becomes("PUBLIC_READ")
             ),
             evidence="Terraform's aws_codebuild_project: project_visibility",
         ),

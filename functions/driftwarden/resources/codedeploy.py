@@ -9,9 +9,7 @@ from driftwarden.resources.spec import Prop, ResourceType
 DEPLOYMENT_GROUP = ResourceType(
     name="AWS::CodeDeploy::DeploymentGroup",
     properties={
-        "Deployment": Prop(
-            unread="a deployment to make at once, which the group does not keep", evidence=UNANSWERED
-        ),
+        "Deployment": Prop(unread="it starts a one-time deployment and is not stored", evidence=UNANSWERED),
         "Ec2TagFilters": Prop(kind=Kind.SET, evidence=TERRAFORM),
         "Ec2TagSet.Ec2TagSetList": Prop(kind=Kind.SET, evidence=TERRAFORM),
         "LoadBalancerInfo.ElbInfoList": Prop(kind=Kind.SET, evidence=TERRAFORM),

@@ -17,7 +17,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
 
 
 def _enabled_factors(answer: dict[str, Any]) -> list[str]:
-    """GetUserPoolMfaConfig holds a block per second factor; only the one for software tokens can be off."""
+    """List the factors in a GetUserPoolMfaConfig response. Only software tokens have an `Enabled` flag."""
     factors = {
         "SMS_MFA": "SmsMfaConfiguration" in answer,
         "SOFTWARE_TOKEN_MFA": dig(answer, "SoftwareTokenMfaConfiguration.Enabled") is True,
@@ -27,21 +27,21 @@ def _enabled_factors(answer: dict[str, Any]) -> list[str]:
 
 
 _KEPT: Final = ("AcrConfiguration", "DcrConfiguration", "MfaConfiguration")
-"""What an update has to repeat besides the properties that it writes."""
+"""Live fields that every UpdateUserPool request must resend."""
 
 _STOOD_FOR: Final = frozenset({"DeletionProtection", "UserPoolTier"})
-"""Properties that hold a default where Cognito answers none: then none is sent either."""
+"""Properties for which the reader supplies a default, which is not sent unless they drifted."""
 
 _TEXTS: Final = {
     "EmailVerificationMessage": "EmailMessage",
     "EmailVerificationSubject": "EmailSubject",
     "SmsVerificationMessage": "SmsMessage",
 }
-"""Older members, and what holds the same text in the template of verification messages."""
+"""Legacy fields and their equivalents in VerificationMessageTemplate."""
 
 
 def _check_factors(update: Update) -> None:
-    """Before anything is sent: what Cognito would refuse after the first of the two calls."""
+    """Reject, before any write, combinations that Cognito would refuse halfway through the update."""
     mode = update.desired.get("MfaConfiguration") or "OFF"
     if mode == "OFF" and update.desired.get("EnabledMfas") and "EnabledMfas" in update.drifted:
         raise UpdateFailed("second factors cannot be set while multi-factor authentication is off")
@@ -51,7 +51,7 @@ def _check_factors(update: Update) -> None:
 
 
 def _whole_pool(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """UpdateUserPool resets what is left out, also what no property holds."""
+    """Add live fields that no property covers, because UpdateUserPool resets omitted fields."""
     request |= {name: update.get(f"main.{name}") for name in (*_KEPT, *(_STOOD_FOR - update.drifted))}
     request["UserPoolTags"] = tag_map(update.get("main.UserPoolTags", {}))
     _keep_sender_key(update, request)
@@ -61,7 +61,7 @@ def _whole_pool(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _keep_sender_key(update: Update, request: dict[str, Any]) -> None:
-    """Custom senders can only read codes by the key that they are encrypted with."""
+    """Keep the KMS key that custom senders need to decrypt codes."""
     triggers, key = request.get("LambdaConfig"), update.get("main.LambdaConfig.KMSKeyID")
     if not isinstance(triggers, Mapping) or key is ABSENT or "KMSKeyID" in triggers:
         return
@@ -70,7 +70,7 @@ def _keep_sender_key(update: Update, request: dict[str, Any]) -> None:
 
 
 def _agree_on_texts(update: Update, request: dict[str, Any]) -> None:
-    """A text that is held twice goes as it was recorded, whichever of the two was."""
+    """Set both copies of each verification message from the one that drifted."""
     template = request.get("VerificationMessageTemplate")
     held: dict[str, Any] = dict(template) if isinstance(template, Mapping) else {}
     for older, newer in _TEXTS.items():
@@ -84,7 +84,7 @@ def _agree_on_texts(update: Update, request: dict[str, Any]) -> None:
 
 
 def _choose_expiry(update: Update, request: dict[str, Any]) -> None:
-    """Cognito answers the same number of days twice, and takes it once: as part of the password policy."""
+    """Send the validity period only in the password policy. Cognito returns it twice but accepts it once."""
     found, policy = request.get("AdminCreateUserConfig"), dig(request, "Policies.PasswordPolicy")
     if not isinstance(found, Mapping) or not isinstance(policy, Mapping):
         return
@@ -99,9 +99,9 @@ def _choose_expiry(update: Update, request: dict[str, Any]) -> None:
 
 
 def _whole_mfa(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """SetUserPoolMfaConfig too resets what is left out: it starts from what the pool has."""
+    """Build the full MFA configuration, because SetUserPoolMfaConfig resets omitted fields."""
     mode = update.desired.get("MfaConfiguration") or "OFF"
-    # Cognito takes no factors together with OFF: those that nobody recorded go with what they belonged to.
+    # Cognito rejects factors when MFA is OFF, so undeclared factors are removed too.
     factors = [] if mode == "OFF" else update.desired.get("EnabledMfas") or []
     request |= {
         "MfaConfiguration": mode,
@@ -156,7 +156,7 @@ USER_POOL = ResourceType(
         "AccountRecoverySetting": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(
-            unread="Cognito answers the number of days of the password policy here",
+            unread="Cognito returns the password policy's validity period instead",
             held=True,
             evidence="AdminCreateUserConfigType reference: no longer in use",
         ),
@@ -165,19 +165,19 @@ USER_POOL = ResourceType(
         "DeletionProtection": Prop(
             empty="INACTIVE",
             write=_POOL,
-            warn=Caution("the user pool can be deleted again", becomes("INACTIVE")),
+            warn=Caution("deletion protection is disabled", becomes("INACTIVE")),
         ),
         "DeviceConfiguration": Prop(empty={}, write=_POOL),
         "EmailAuthenticationMessage": Prop(at="mfa.EmailMfaConfiguration.Message", empty="", write=_MFA),
         "EmailAuthenticationSubject": Prop(at="mfa.EmailMfaConfiguration.Subject", empty="", write=_MFA),
-        "EmailConfiguration": Prop(empty={}, write=_POOL, warn="messages to users have another sender"),
+        "EmailConfiguration": Prop(empty={}, write=_POOL, warn="the sender of messages to users changes"),
         "EmailVerificationMessage": Prop(empty="", write=_POOL),
         "EmailVerificationSubject": Prop(empty="", write=_POOL),
         "EnabledMfas": Prop(_enabled_factors, at="mfa", write=_MFA),
-        "IssuerConfiguration": Prop(write=_POOL, warn="tokens name another issuer than now"),
-        "KeyConfiguration": Prop(write=_POOL, warn="the pool's data is encrypted with another key than now"),
+        "IssuerConfiguration": Prop(write=_POOL, warn="the token issuer changes"),
+        "KeyConfiguration": Prop(write=_POOL, warn="the pool's encryption key changes"),
         "LambdaConfig": Prop(
-            empty={}, write=_POOL, warn="other functions than now run when users sign up and in"
+            empty={}, write=_POOL, warn="the Lambda triggers for sign-up and sign-in change"
         ),
         "MfaConfiguration": Prop(
             empty="OFF",
@@ -186,18 +186,18 @@ USER_POOL = ResourceType(
             warn=Caution("users sign in without a second factor", becomes("OFF", "OPTIONAL")),
             evidence="Terraform's aws_cognito_user_pool: mfa_configuration",
         ),
-        "Policies": Prop(empty={}, write=_POOL, warn="other passwords and factors than now are asked for"),
+        "Policies": Prop(empty={}, write=_POOL, warn="password and sign-in requirements change"),
         "Schema": Prop(
             non_empty(),
             at="SchemaAttributes",
             kind=Kind.AT_LEAST,
             filled=UNKNOWN,
-            refuse="attributes of users cannot be changed or taken away",
+            refuse="user attributes cannot be changed or removed",
             evidence=RECORDED,
         ),
         "Schema.*.Name": Prop(kind=Kind.CUSTOM_NAME, evidence="SchemaAttributeType reference"),
         "SmsAuthenticationMessage": Prop(empty="", write=_POOL),
-        "SmsConfiguration": Prop(empty={}, write=_POOL, warn="messages to users have another sender"),
+        "SmsConfiguration": Prop(empty={}, write=_POOL, warn="the sender of messages to users changes"),
         "SmsVerificationMessage": Prop(empty="", write=_POOL),
         "UserAttributeUpdateSettings": Prop(empty={}, write=_POOL),
         "UserPoolAddOns": Prop(empty={}, write=_POOL),
@@ -232,9 +232,7 @@ USER_POOL_RESOURCE_SERVER = ResourceType(
 USER_POOL_USER = ResourceType(
     name="AWS::Cognito::UserPoolUser",
     properties={
-        "UserAttributes": Prop(
-            kind=Kind.AT_LEAST, evidence="a recorded read-back, with `sub` beside its own"
-        ),
+        "UserAttributes": Prop(kind=Kind.AT_LEAST, evidence="a recorded response also contains `sub`"),
     },
 )
 

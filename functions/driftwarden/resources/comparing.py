@@ -1,4 +1,4 @@
-"""How a property's values compare, in words. No logic."""
+"""Comparison modes that a property can declare."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from driftwarden.frozen import dataclass
 
 
 class Kind(Enum):
-    """How the value at a path is compared, where the registry schema does not say or says it wrongly."""
+    """How to compare a value whose registry schema is incomplete or wrong."""
 
     ORDERED = "a list whose order has a meaning, whatever the schema says"
     SET = "a list whose order has no meaning"
@@ -39,7 +39,7 @@ class Kind(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Keyed:
-    """A list in any order whose elements are told apart by these members."""
+    """An unordered list whose elements are identified by `key_fields`."""
 
     members: tuple[str, ...]
 

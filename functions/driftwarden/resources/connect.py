@@ -11,14 +11,12 @@ _FLOW = {"Content": Prop(kind=Kind.JSON, evidence=TERRAFORM)}
 TYPES = (
     ResourceType(
         name="AWS::Connect::AgentStatus",
-        properties={
-            "ResetOrderNumber": Prop(unread="an order to the deploy, no setting", evidence=UNANSWERED)
-        },
+        properties={"ResetOrderNumber": Prop(unread="it is a deployment instruction", evidence=UNANSWERED)},
     ),
     ResourceType(name="AWS::Connect::ContactFlow", properties=_FLOW),
     ResourceType(name="AWS::Connect::ContactFlowModule", properties=_FLOW),
     ResourceType(
         name="AWS::Connect::TaskTemplate",
-        properties={"ClientToken": Prop(unread="it names the request, no setting", evidence=UNANSWERED)},
+        properties={"ClientToken": Prop(unread="it only identifies the request", evidence=UNANSWERED)},
     ),
 )

@@ -1,6 +1,6 @@
-"""What a declaration's functions are given: the resource being read, and the resource being pushed back.
+"""Protocols for the contexts passed to a declaration's read and update functions.
 
-The classes behind are in `read/reading.py` and `remedy/update.py`; nothing here depends on them.
+`ReadContext` and `UpdateContext` implement them in higher layers.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from driftwarden.model import ABSENT, Properties, Record
 
 
 class Reading(Protocol):
-    """One resource being read: the record, the answers so far, and `call` to ask AWS more."""
+    """Context for reading one resource: its state entry, the responses so far, and API access."""
 
     @property
     def id(self) -> str: ...
 
     @property
     def parts(self) -> list[str]:
-        """The parts of a composite physical id; of any other, the id alone."""
+        """The parts of a composite physical id, or a list of just the id."""
 
     @property
     def region(self) -> str: ...
@@ -32,16 +32,16 @@ class Reading(Protocol):
 
     @property
     def properties(self) -> Properties:
-        """The template's."""
+        """The template properties."""
 
     @property
     def siblings(self) -> Mapping[str, Record]: ...
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
-        """The value at a dotted path (see resources/spec.py), or `default`."""
+        """Return the value at a dotted path such as `main.Arn` or `props.Name`, or `default`."""
 
     def fill(self, template: Any) -> Any:
-        """A request member with its placeholders replaced; ABSENT if one has no value."""
+        """Replace the placeholders in a request template. Return ABSENT if one has no value."""
 
     def call(
         self,
@@ -52,11 +52,11 @@ class Reading(Protocol):
         pages_of: str = "",
         region: str = "",
     ) -> Any:
-        """The parsed answer of one operation that the type declares, or ABSENT on a code in `absent`."""
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
 
 class Update(Protocol):
-    """One resource being pushed back. `desired` holds secrets in the clear: it goes into requests only."""
+    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests."""
 
     @property
     def id(self) -> str: ...
@@ -84,46 +84,44 @@ class Update(Protocol):
 
     @property
     def drifted(self) -> frozenset[str]:
-        """Top-level names."""
+        """The names of the drifted top-level properties."""
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
-        """The value at a dotted path of the answers that were read just before."""
+        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
 
     def wanted(self, path: str) -> Any:
-        """The desired value at a dotted path, or ABSENT."""
+        """Return the desired value at a dotted path, or ABSENT."""
 
     def unset(self, path: str) -> bool:
-        """Whether the baseline says that there should be nothing at a dotted path."""
+        """Return whether the baseline leaves a dotted path unconfigured."""
 
     def differs(self, path: str) -> bool:
-        """Whether a property, or the part of it at a dotted path, drifted."""
+        """Return whether the property or nested field at a dotted path drifted."""
 
     def entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
-        """Of a list of structures told apart by `key`: desired ones that lack or differ, and live extras."""
+        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
 
     def tag_changes(self, of: str = "Tags") -> tuple[dict[str, str], list[str]]:
-        """Tags to set, and keys to remove."""
+        """Return the tags to set and the keys to remove."""
 
     def fill(self, template: Any) -> Any:
-        """A request member with its placeholders replaced."""
+        """Replace the placeholders in a request template."""
 
     def ask(self, operation: str, params: Mapping[str, Any], *, absent: tuple[str, ...] = ()) -> Any:
-        """A read that the type declares: the parsed answer, or ABSENT on a code in `absent`."""
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
     def call(
         self, operation: str, params: Mapping[str, Any], *, done: tuple[str, ...] = (), region: str = ""
     ) -> Any:
-        """Make one writing request that the type declares. Raises UpdateFailed."""
+        """Call a declared write operation, raising UpdateFailed if it fails."""
 
     def wait(self, ready: Callable[[Update], bool]) -> None:
-        """Repeat the type's main call until `ready` is true. Raises UpdateFailed at the end."""
+        """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
 
     def poll(self, look: Callable[[], bool]) -> None:
-        """Call `look` until it answers true. Raises UpdateFailed when it never does."""
+        """Call a function until it returns true, raising UpdateFailed on timeout."""
 
 
 def declares(*names: str) -> Callable[[Reading], bool]:
-    """For a Call's `when`: the template has one of these properties. What a service tells only when it is
-    asked for it alone is asked for then.
-    """
+    """Build a `Call.when` condition that is true if the template declares any of these properties."""
     return lambda reading: any(reading.get(f"props.{name}") is not ABSENT for name in names)

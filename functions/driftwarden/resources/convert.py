@@ -1,7 +1,7 @@
-"""Converters between what services answer and what CloudFormation properties look like.
+"""Converters between API values and CloudFormation property values.
 
-A `Converter` knows both directions: `read` makes the property of an answer, `write` makes the request member
-of a property. Calling it reads. A converter answers ABSENT where the value says nothing.
+`Converter.read` converts a response value to a property, or to ABSENT to omit it. `Converter.write` converts
+a property to a request value. Calling a converter reads. A composed converter can write if all its parts can.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Convert = Callable[[Any], Any]
 
 @dataclass(frozen=True, slots=True)
 class Converter:
-    """Both halves of one conversion; `write(read(x))` gives a value that the service treats as `x`."""
+    """A two-way conversion. The service treats `write(read(x))` as equal to `x`."""
 
     read: Convert
     write: Convert
@@ -74,26 +74,23 @@ def _text(value: Any) -> str:
 
 
 number = Converter(read=_number, write=_text)
-"""A number that the service spells as text."""
+"""Converts a number that the API represents as a string."""
 
 flag = Converter(read=lambda value: _text(value) == "true", write=_text)
-"""A boolean that the service spells as text."""
+"""Converts a boolean that the API represents as a string."""
 
 json_document = Converter(read=_json, write=_compact)
-"""A JSON document that the service takes as text; text that is no JSON stays as it is."""
+"""Converts a JSON string to its parsed value. Invalid JSON is left unchanged."""
 
 tag_list = Converter(read=_tag_pairs, write=_tag_pairs)
-"""Tags in any spelling -> `[{Key, Value}]` sorted by key, without the `aws:` keys that no user can set."""
+"""Converts tags in any API format to `[{Key, Value}]`, sorted and without `aws:` keys."""
 
 tag_map = Converter(read=_as_map, write=_as_map)
-"""Tags in any spelling -> a map sorted by key, without `aws:` keys."""
+"""Converts tags in any API format to a map, sorted and without `aws:` keys."""
 
 
 def non_empty(convert: Convert | None = None) -> Convert:
-    """The value (converted) unless it is empty: some services answer "" or [] for "not configured".
-
-    It can write whatever `convert` can.
-    """
+    """Build a converter that maps empty input (None, "", [], {}) to ABSENT, else applies `convert`."""
 
     def read(value: Any) -> Any:
         if value is None or value in ("", [], {}):
@@ -106,25 +103,27 @@ def non_empty(convert: Convert | None = None) -> Convert:
 
 
 def _both(read: Convert, write: Convert, *parts: Convert | None) -> Convert:
-    """Both halves, if all parts of the conversion have both; `write` is given the parts' write halves."""
+    """Return a two-way converter if every part is two-way, otherwise just `read`."""
     one_way = any(part is not None and not isinstance(part, Converter) for part in parts)
     return read if one_way else Converter(read=read, write=write)
 
 
 def back(convert: Convert | None, value: Any) -> Any:
-    """The request member of a property, by the write half of what reads it."""
+    """Convert a property to its request value. Return it unchanged if `convert` is not a `Converter`."""
     return convert.write(value) if isinstance(convert, Converter) else value
 
 
 def if_any(convert: Convert) -> Convert:
-    """What `convert` makes of the value, unless that is empty. It can write whatever `convert` can."""
+    """Build a converter that applies `convert` and maps a falsy result to ABSENT."""
     return _both(lambda value: convert(value) or ABSENT, lambda value: back(convert, value), convert)
 
 
 def pick(*names: str, **renamed: str | tuple[str, Convert]) -> Convert:
-    """Members of a structure: `names` as they are, `Property="Member"`, `Property=("Member", convert)`.
+    """Build a converter that keeps only the given fields of an object.
 
-    It can write when every `convert` can. Members that it does not name are neither read nor written.
+    Args:
+        *names: Fields to copy unchanged.
+        **renamed: `Property="ApiField"` or `Property=("ApiField", convert)`.
     """
     members: dict[str, tuple[str, Convert | None]] = {name: (name, None) for name in names}
     for name, source in renamed.items():
@@ -147,12 +146,12 @@ def pick(*names: str, **renamed: str | tuple[str, Convert]) -> Convert:
 
 
 def pick_camel(*names: str, **renamed: str | tuple[str, Convert]) -> Convert:
-    """`pick`, from a service that spells the members named in `names` with a small first letter."""
+    """Build a `pick` converter for an API whose fields are the camelCase forms of `names`."""
     return pick(**{name: f"{name[0].lower()}{name[1:]}" for name in names}, **renamed)
 
 
 def each(convert: Convert) -> Convert:
-    """Every element of a list, converted."""
+    """Build a converter that applies `convert` to every list element."""
     return _both(
         lambda values: [convert(v) for v in values],
         lambda values: [back(convert, v) for v in values],
@@ -161,17 +160,17 @@ def each(convert: Convert) -> Convert:
 
 
 def every(member: str) -> Convert:
-    """One member of every structure in a list: `[{"GroupId": "sg-1"}]` -> `["sg-1"]`."""
+    """Build a converter that extracts a field from each element: `[{"Id": "a"}]` -> `["a"]`."""
     return lambda values: [v[member] for v in values if v.get(member) is not None]
 
 
 def holding(member: str) -> Convert:
-    """A structure with the value as its only member: `"Active"` -> `{"Mode": "Active"}`."""
+    """Build a converter that wraps a value in an object: `"Active"` -> `{"Mode": "Active"}`."""
     return Converter(read=lambda value: {member: value}, write=lambda value: value[member])
 
 
 def completed(defaults: Mapping[str, Any], *names: str) -> Convert:
-    """The members of `defaults`, each with its value there when missing, and `names` where present."""
+    """Build a `pick` converter for `names` and the keys of `defaults`, filling in missing defaults."""
     picked = pick(*defaults, *names)
     return Converter(
         read=lambda value: {**defaults, **picked(value)}, write=lambda value: back(picked, value)
@@ -179,7 +178,7 @@ def completed(defaults: Mapping[str, Any], *names: str) -> Convert:
 
 
 def inside(**converts: Convert) -> Convert:
-    """A structure with the named members converted; all others stay."""
+    """Build a converter that converts the named fields and copies the rest."""
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
         return {k: converts[k](v) if k in converts else v for k, v in value.items()}
@@ -191,7 +190,7 @@ def inside(**converts: Convert) -> Convert:
 
 
 def renamed(names: Mapping[str, str]) -> Converter:
-    """A structure whose members have other names: service name -> property name; all others stay."""
+    """Build a converter that renames fields (API name -> property name) and copies the rest."""
     theirs_of = {ours: theirs for theirs, ours in names.items()}
     return Converter(
         read=lambda value: {names.get(k, k): v for k, v in value.items()},
@@ -200,9 +199,11 @@ def renamed(names: Mapping[str, str]) -> Converter:
 
 
 def recased(upper: bool, verbatim: frozenset[str] = frozenset()) -> Convert:
-    """The first letter of every key, at every depth, made upper or lower case.
+    """Build a converter that recursively changes the case of each key's first letter.
 
-    What stands under a key named in `verbatim` (spelt as in the input) belongs to the user and is kept.
+    Args:
+        upper: True for upper case, False for lower case.
+        verbatim: Input keys whose values are user-defined maps, which are left unchanged.
     """
     change = str.upper if upper else str.lower
 
@@ -215,7 +216,7 @@ def recased(upper: bool, verbatim: frozenset[str] = frozenset()) -> Convert:
 
 
 def capitalised(*verbatim: str) -> Converter:
-    """camelCase answers -> CapitalisedKeys, at every depth; the user's maps under `verbatim` keys stay."""
+    """Build a recursive camelCase to PascalCase converter that skips the values of `verbatim` keys."""
     kept = frozenset(verbatim) | {v[:1].upper() + v[1:] for v in verbatim}
     return Converter(read=recased(True, kept), write=recased(False, kept))
 
@@ -228,11 +229,11 @@ def _iso(value: Any) -> Any:
 
 
 iso_time = Converter(read=_iso, write=lambda value: value)
-"""A point in time -> ISO 8601 text in UTC with milliseconds; services accept that text back."""
+"""Converts a datetime to ISO 8601 in UTC with milliseconds, which requests also accept."""
 
 
 def dictionary_key(text: str) -> tuple[str, str]:
-    """Sorts as a dictionary does: without regard to case, punctuation before digits before letters."""
+    """Return a case-insensitive sort key that orders punctuation, then digits, then letters."""
     folded = "".join(("2" if c.isalpha() else "1" if c.isdigit() else "0") + c for c in text.lower())
     return folded, text.swapcase()
 
@@ -241,15 +242,15 @@ _IP_PROTOCOLS = {"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
 
 
 def ip_protocol(text: str) -> str:
-    """`6` -> `tcp`, `TCP` -> `tcp`; `-1` (all protocols) stays itself.
+    """Return an IP protocol as EC2 stores it: `6` and `TCP` become `tcp`.
 
-    EC2 replaces these numbers by a name; all others stay numbers (EC2 API, IpPermission).
+    EC2 names only ICMP, TCP, UDP and ICMPv6; other numbers are unchanged (EC2 API, IpPermission).
     """
     return _IP_PROTOCOLS.get(text, text.lower())
 
 
 def sorted_by(*members: str) -> Convert:
-    """A list of structures in dictionary order of the named members."""
+    """Build a converter that sorts objects by the given fields, ignoring case."""
 
     def read(values: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
         return sorted(values, key=lambda v: dictionary_key(" ".join(str(v.get(m, "")) for m in members)))

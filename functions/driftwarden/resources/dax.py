@@ -9,8 +9,8 @@ from driftwarden.resources.spec import Prop, ResourceType
 CLUSTER = ResourceType(
     name="AWS::DAX::Cluster",
     properties={
-        "AvailabilityZones": Prop(unread="it is answered of each node", evidence=UNANSWERED),
-        "ReplicationFactor": Prop(unread="it is answered under another name", evidence=UNANSWERED),
+        "AvailabilityZones": Prop(unread="it is only returned per node", evidence=UNANSWERED),
+        "ReplicationFactor": Prop(unread="it is returned under another name", evidence=UNANSWERED),
     },
 )
 

@@ -14,7 +14,6 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, as_is
 
 
 def _kind(reading: Reading) -> Any:
-    """Of a default policy: what it makes copies of."""
     return (
         reading.get("main.PolicyDetails.ResourceType")
         if reading.get("main.DefaultPolicy") is True
@@ -37,7 +36,7 @@ LIFECYCLE_POLICY = ResourceType(
         ),
         "DefaultPolicy": Prop(
             read=_kind,
-            unread="Cloud Control tells it of no policy, and the service of default policies alone",
+            unread="Cloud Control never returns it, and DLM returns it only for default policies",
             held=True,
             evidence=RECORDED,
         ),

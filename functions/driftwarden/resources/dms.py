@@ -20,7 +20,7 @@ REPLICATION_INSTANCE = ResourceType(
     name="AWS::DMS::ReplicationInstance",
     properties={
         "AllowMajorVersionUpgrade": Prop(
-            unread="a permission for one update, no setting", evidence=UNANSWERED
+            unread="it applies to one update and is not stored", evidence=UNANSWERED
         ),
         "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
     },

@@ -43,12 +43,12 @@ DB_CLUSTER = cluster_type(
     "docdb",
     {
         "GlobalClusterIdentifier": Prop(
-            unread="DescribeDBClusters of Amazon DocumentDB does not tell it",
+            unread="DocumentDB's DescribeDBClusters does not return it",
             held=True,
             evidence="DBCluster reference",
         ),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserPassword": Prop(unread="a password"),
+        "MasterUserPassword": Prop(unread="passwords are never returned"),
         "MasterUserSecretKmsKeyId": Prop(at="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
         "RestoreToTime": FROM_BACKUP,

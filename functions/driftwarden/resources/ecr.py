@@ -22,7 +22,7 @@ def _encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _with_filters(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """Filters are taken only together with a mutability that excludes something."""
+    """Send exclusion filters only with a `*_EXCLUSION` mutability, as ECR requires."""
     if not request["imageTagMutability"].endswith("_EXCLUSION"):
         request.pop("imageTagMutabilityExclusionFilters", None)
     return request
@@ -128,7 +128,7 @@ REPOSITORY = ResourceType(
             write=_REPOSITORY_POLICY,
             remove=_DELETE_REPOSITORY_POLICY,
             to="policyText",
-            warn="others than now may pull or push images",
+            warn="the principals that can pull or push images change",
             evidence="RepositoryPolicyNotFoundException reference",
         ),
         "Tags": Prop(tag_list, at="tags", write=_TAGS),

@@ -18,7 +18,7 @@ _MOUNT_TARGET_GONE = ("MountTargetNotFound",)
 
 
 def _amount(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """The provisioned amount is taken only together with that mode."""
+    """Drop the throughput value outside provisioned mode, where EFS rejects it."""
     if request["ThroughputMode"] != "provisioned":
         request.pop("ProvisionedThroughputInMibps", None)
     return request
@@ -29,7 +29,7 @@ def _available(update: Update) -> bool:
 
 
 def _single_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """EFS takes one transition an entry (PutLifecycleConfiguration reference)."""
+    """Put each transition in its own entry, as PutLifecycleConfiguration requires."""
     return [{name: value} for policy in policies for name, value in policy.items()]
 
 
@@ -111,7 +111,7 @@ FILE_SYSTEM = ResourceType(
         ),
         "FileSystemProtection.ReplicationOverwriteProtection": Prop(
             warn=Caution("a replication may overwrite its files", becomes("DISABLED")),
-            refuse=Caution("a replication sets it", becomes("REPLICATING")),
+            refuse=Caution("only replication can set this value", becomes("REPLICATING")),
         ),
         "FileSystemTags": Prop(tag_list, at="Tags", empty=[], write=_TAGS),
         "KmsKeyId": Prop(),
@@ -122,7 +122,7 @@ FILE_SYSTEM = ResourceType(
             write=_LIFECYCLE_CONFIGURATION,
             send=_single_transitions,
             unset=[],
-            warn="files move to another storage class, which costs for every one",
+            warn="files move to another storage class, which incurs charges",
             kind=Kind.SET,
             evidence=RECORDED,
         ),
@@ -135,7 +135,7 @@ FILE_SYSTEM = ResourceType(
             at="replication",
         ),
         "ThroughputMode": Prop(
-            write=_THROUGHPUT, unset="bursting", warn="EFS takes it back only after 24 hours"
+            write=_THROUGHPUT, unset="bursting", warn="the mode cannot change again for 24 hours"
         ),
     },
     writes=(
@@ -191,7 +191,7 @@ MOUNT_TARGET = ResourceType(
             empty=[],
             write=_MOUNT_TARGET_SECURITY_GROUPS,
             unset=ABSENT,
-            warn="other clients than now may mount the file system",
+            warn="the set of clients that can mount the file system changes",
         ),
         "SubnetId": Prop(),
     },

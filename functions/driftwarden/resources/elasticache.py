@@ -38,15 +38,15 @@ _TAG_WRITES: Final = Tags("AddTagsToResource", "RemoveTagsFromResource", {"Resou
 
 
 def _nothing_waits(update: Update) -> None:
-    """ApplyImmediately applies all that waits for the maintenance window, so nothing else may wait."""
+    """Fail if changes are pending, because ApplyImmediately would apply them too."""
     pending = {k: v for k, v in update.get("main.PendingModifiedValues", {}).items() if v}
     if pending:
         waiting = ", ".join(sorted(pending))
-        raise UpdateFailed(f"{waiting} waits for the maintenance window and would be applied at once too")
+        raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {waiting}")
 
 
 def _notify(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """A topic is switched off by its status, and on along with its name."""
+    """Add NotificationTopicStatus, which enables or disables the topic."""
     if "NotificationTopicArn" not in request:
         return request
     if request["NotificationTopicArn"]:
@@ -76,9 +76,9 @@ CACHE_CLUSTER = ResourceType(
         _tags(_CLUSTER_GONE),
     ),
     properties={
-        "AZMode": Prop(unread="how the zones were chosen; the answer names the zones"),
+        "AZMode": Prop(unread="the API returns the zones, but not how they were chosen"),
         "AutoMinorVersionUpgrade": Prop(
-            write=_MODIFY, warn=Caution("the engine no longer gets its fixes", becomes(False))
+            write=_MODIFY, warn=Caution("automatic engine patching is disabled", becomes(False))
         ),
         "CacheNodeType": Prop(),
         "CacheParameterGroupName": Prop(at="CacheParameterGroup.CacheParameterGroupName", write=_MODIFY),
@@ -88,7 +88,7 @@ CACHE_CLUSTER = ResourceType(
         "EngineVersion": Prop(
             write=_MODIFY,
             warn="cached data is lost while the engine is replaced",
-            refuse=Caution("an engine cannot go back to an older version", older),
+            refuse=Caution("the engine cannot be downgraded to an older version", older),
         ),
         "IpDiscovery": Prop(write=_MODIFY),
         "LogDeliveryConfigurations": Prop(
@@ -101,7 +101,7 @@ CACHE_CLUSTER = ResourceType(
             _topic, at="NotificationConfiguration", write=_MODIFY, send=as_is, unset=""
         ),
         "NumCacheNodes": Prop(
-            write=_MODIFY, refuse=Caution("removing nodes loses what they have cached", lower)
+            write=_MODIFY, refuse=Caution("removing nodes deletes their cached data", lower)
         ),
         "Port": Prop(at="CacheNodes.0.Endpoint.Port"),
         "PreferredAvailabilityZone": Prop(),
@@ -124,7 +124,7 @@ CACHE_CLUSTER = ResourceType(
             to="SecurityGroupIds",
             send=as_is,
             unset=ABSENT,
-            warn="other clients than now may connect",
+            warn="the set of clients that can connect changes",
         ),
     },
     writes=(_MODIFY, _TAG_WRITES),
@@ -161,8 +161,10 @@ SUBNET_GROUP = ResourceType(
 
 
 def stored_access(around: Mapping[str, Any]) -> str:
-    """`on ~app:* +@read` -> `on ~app:* -@all +@read`: a user starts without any command, and the service
-    writes that down before the first one (ElastiCache User Guide, "Access strings").
+    """Return a user's `AccessString` as the service stores it.
+
+    Users start with no commands, so `on ~app:* +@read` becomes `on ~app:* -@all +@read` (ElastiCache User
+    Guide, "Access strings").
     """
     words = str(around.get("AccessString", "")).split()
     first = next((number for number, word in enumerate(words) if word[0] in "+-"), len(words))

@@ -13,7 +13,7 @@ from driftwarden.resources.spec import Prop, ResourceType
 
 
 def _attached(record: Record, stack: Stack) -> Iterator[Any]:
-    """Auto Scaling groups attach and detach instances all day."""
+    """Treat all instances as managed when an Auto Scaling group uses the load balancer."""
     for group in stack.of_type("AWS::AutoScaling::AutoScalingGroup"):
         if any(refers(name, record) for name in listed(group.properties.get("LoadBalancerNames"))):
             yield EVERYTHING

@@ -43,7 +43,7 @@ def _in_fleets(reading: Reading) -> bool:
 
 
 def _configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    """`Properties` is `ConfigurationProperties` in CloudFormation, at every depth."""
+    """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
     inner = [_configuration(one) for one in configuration.get("Configurations") or ()]
     made: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
         configuration
@@ -52,12 +52,12 @@ def _configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _part(member: str, convert: Convert) -> Callable[[Mapping[str, Any], Any], Any]:
-    """What EMR answers under that name; None where it has none."""
+    """Build a reader that returns the converted field, or None if it is empty."""
     return lambda answer, _: convert(answer[member]) if answer.get(member) else None
 
 
 def _disks(answer: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
-    """EMR answers every volume by itself, and has some also where none is declared."""
+    """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
     volumes = [volume.get("VolumeSpecification") for volume in answer.get("EbsBlockDevices") or ()]
     kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
     found = {
@@ -81,7 +81,7 @@ _TYPE: Final = pick(
 
 
 def _types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
-    """The types of instances that a fleet may take, each with what is declared of its disks."""
+    """Convert a fleet's instance types, including EBS settings where declared."""
     disks = {one.get("InstanceType"): one.get("EbsConfiguration") for one in declared}
     return [
         _TYPE(kind) | ({"EbsConfiguration": _disks(kind, wanted)} if wanted else {})
@@ -102,13 +102,13 @@ _BESIDES: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any
         "ResizeSpecifications": _part("ResizeSpecifications", as_is),
     },
 }
-"""What captures lack: it is read where the template declares it, and None where EMR has none."""
+"""Readers for fields that cdkd does not capture. They run only if the template declares the field."""
 
 
 def _by_role(
     found: list[dict[str, Any]], kind: str, convert: Convert, declared: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """One `MasterInstanceGroup`, one `CoreInstanceGroup`, any number of `TaskInstanceGroups`; or fleets."""
+    """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
     made: dict[str, Any] = {}
     for entry in found:
         role = entry.get(f"{kind}Type")
@@ -123,7 +123,7 @@ def _by_role(
 
 
 def _nameless(answer: Any, cluster: str) -> Any:
-    """An answer with the placeholder that a scaling policy's template has for the id of its own cluster."""
+    """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
     if isinstance(answer, Mapping):
         return {name: _nameless(value, cluster) for name, value in answer.items()}
     if isinstance(answer, list):
@@ -154,7 +154,6 @@ def _members(kind: str, into: str, when: Callable[[Reading], bool]) -> Call:
 
 
 def _policy(name: str, into: str) -> Call:
-    """A policy of the cluster that has a call of its own."""
     return Call(f"Get{name}", {"ClusterId": "{id}"}, at=name, into=into, gone=False, when=declares(name))
 
 
@@ -164,7 +163,7 @@ def _bootstrap_action(action: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _steps(steps: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """The steps in the order in which they were added; EMR lists the last one first."""
+    """Convert steps in creation order. EMR lists the newest first."""
     return [_step(step) for step in reversed(steps)]
 
 
@@ -183,7 +182,7 @@ def _properties(found: Mapping[str, str]) -> list[dict[str, str]]:
 
 
 def _on_instances(*places: str) -> dict[str, Prop]:
-    """What groups and the types of fleets alike say of their instances."""
+    """Declare the properties shared by instance groups and fleet instance types."""
     facts = {
         "Configurations": Prop(kind=Keyed(("Classification",)), evidence="Configuration reference"),
         "EbsConfiguration.EbsBlockDeviceConfigs": Prop(kind=Kind.SET, evidence=TERRAFORM),
@@ -198,7 +197,7 @@ _CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
 
 
 def _resize(update: Update) -> None:
-    """Groups and fleets are named by ids of their own."""
+    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
     groups = _sizes(update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount")
     fleets = _sizes(update, "InstanceFleet", update.get("fleets", []), **{c: c for c in _CAPACITIES})
     if not groups and not fleets:
@@ -206,7 +205,7 @@ def _resize(update: Update) -> None:
     cluster = update.fill({"ClusterId": "{id}"})
     managed = update.ask("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
     if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
-        raise UpdateFailed("scaling sets the number of its nodes, which a revert would undo")
+        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
     if groups:
         update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
     for fleet in fleets:
@@ -214,7 +213,7 @@ def _resize(update: Update) -> None:
 
 
 def _sizes(update: Update, kind: str, found: list[dict[str, Any]], **members: str) -> list[dict[str, Any]]:
-    """The recorded numbers of the groups or fleets that have other ones. Task nodes' go by their names."""
+    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
     wanted = update.desired["Instances"]
     recorded = {("TASK", one.get("Name")): one for one in wanted.get(f"Task{kind}s", ())}
     recorded["CORE", None] = wanted.get(f"Core{kind}", {})
@@ -229,7 +228,7 @@ def _sizes(update: Update, kind: str, found: list[dict[str, Any]], **members: st
 
 
 def _managed(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
-    """Managed scaling gives each group and fleet what it needs of the units that its policy allows in all."""
+    """Yield the range within which managed scaling may resize any group or fleet."""
     policy = record.properties.get("ManagedScalingPolicy")
     limits = policy.get("ComputeLimits") if isinstance(policy, Mapping) else None
     if isinstance(limits, Mapping):
@@ -240,7 +239,6 @@ _SCALED: Final = Prop(moved_by=_managed, evidence="PutManagedScalingPolicy refer
 
 
 def _sooner(desired: Any, live: Any) -> bool:
-    """Whether the cluster ends after less time without work than now."""
     idle = [side.get("IdleTimeout") if isinstance(side, Mapping) else None for side in (desired, live)]
     return idle[0] is not None and lower(*idle)
 
@@ -263,7 +261,7 @@ _TAGS = Tags("AddTags", "RemoveTags", {"ResourceId": "{id}"})
 CLUSTER = ResourceType(
     name="AWS::EMR::Cluster",
     service="emr",
-    # EMR has no code for "not found": an id that no cluster has is an invalid request.
+    # EMR has no not-found code; it rejects an unknown cluster id as an invalid request.
     gone=("InvalidRequestException",),
     calls=(
         Call("DescribeCluster", {"ClusterId": "{id}"}, at="Cluster"),
@@ -275,7 +273,7 @@ CLUSTER = ResourceType(
         _policy("ManagedScalingPolicy", "scaling"),
     ),
     properties={
-        "AdditionalInfo": Prop(unread="no call answers it", held=True, evidence="Cluster reference"),
+        "AdditionalInfo": Prop(unread="no API returns it", held=True, evidence="Cluster reference"),
         "Applications": Prop(empty=[], kind=Kind.SET, evidence=TERRAFORM),
         "AutoScalingRole": Prop(empty=""),
         "AutoTerminationPolicy": Prop(
@@ -283,7 +281,7 @@ CLUSTER = ResourceType(
             at="idle",
             write=_IDLE,
             remove=_NOT_IDLE,
-            warn=Caution("the cluster terminates, with its data, after less time without work", _sooner),
+            warn=Caution("the cluster terminates, with its data, after a shorter idle time", _sooner),
         ),
         "BootstrapActions": Prop(each(_bootstrap_action), at="bootstrap"),
         "Configurations": Prop(
@@ -297,7 +295,7 @@ CLUSTER = ResourceType(
             read=_instances,
             write=_SIZES,
             refuse=Caution(
-                "a running cluster keeps its machines, only how many they are can change",
+                "the instances of a running cluster can change only in number",
                 beyond(
                     *_CAPACITIES,
                     "HadoopVersion",
@@ -312,9 +310,10 @@ CLUSTER = ResourceType(
         **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
         **_on_instances("CoreInstanceGroup"),
         "Instances.CoreInstanceGroup.InstanceCount": replace(
-            _SCALED, warn=Caution("core nodes leave once HDFS has moved their blocks, maybe for hours", lower)
+            _SCALED,
+            warn=Caution("core nodes are removed after HDFS decommissioning, which can take hours", lower),
         ),
-        "Instances.HadoopVersion": Prop(unread="the release decides about it", evidence=UNANSWERED),
+        "Instances.HadoopVersion": Prop(unread="determined by the EMR release", evidence=UNANSWERED),
         "Instances.KeepJobFlowAliveWhenNoSteps": Prop(
             if_declared=True,
             write=_LIFETIME,
@@ -322,7 +321,7 @@ CLUSTER = ResourceType(
             warn=Caution("the cluster terminates, with its data, after its last step", becomes(False)),
         ),
         **_on_instances("MasterInstanceFleet.InstanceTypeConfigs.*", "MasterInstanceGroup"),
-        "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="a cluster keeps its primary nodes"),
+        "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
         "Instances.Placement": Prop(if_declared=True),
         **_on_instances("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
         **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
@@ -331,13 +330,13 @@ CLUSTER = ResourceType(
         "Instances.TerminationProtected": Prop(
             write=_PROTECTION,
             to="TerminationProtected",
-            warn=Caution("the protection against termination is switched off", becomes(False)),
+            warn=Caution("termination protection is disabled", becomes(False)),
         ),
         "Instances.UnhealthyNodeReplacement": Prop(write=_REPLACEMENT, to="UnhealthyNodeReplacement"),
         "JobFlowRole": Prop(at="Ec2InstanceAttributes.IamInstanceProfile", empty=""),
         "KerberosAttributes": Prop(if_any(pick("ADDomainJoinUser", "Realm"))),
         **{
-            f"KerberosAttributes.{name}": Prop(unread="a password", evidence=EXPERIENCE)
+            f"KerberosAttributes.{name}": Prop(unread="passwords cannot be read", evidence=EXPERIENCE)
             for name in ("ADDomainJoinPassword", "CrossRealmTrustPrincipalPassword", "KdcAdminPassword")
         },
         "LogEncryptionKmsKeyId": Prop(empty=""),
@@ -360,7 +359,7 @@ CLUSTER = ResourceType(
         "VisibleToAllUsers": Prop(
             empty=False,
             write=_VISIBILITY,
-            warn=Caution("only who made the cluster can work on it then", becomes(False)),
+            warn=Caution("only the cluster's creator can manage it", becomes(False)),
         ),
     },
     writes=(
@@ -380,7 +379,7 @@ CLUSTER = ResourceType(
 
 
 def _is_group(record: Record, resource: str) -> bool:
-    """`instancegroup/{cluster}/{group}`."""
+    """Match a scalable target id of the form `instancegroup/{cluster}/{group}`."""
     return resource.rpartition("/")[2] == record.physical_id
 
 

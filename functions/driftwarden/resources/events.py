@@ -44,13 +44,13 @@ def _rule_name(reading: Reading) -> str:
 
 
 def _bus_name(reading: Reading) -> str:
-    """The bus in the rule's ARN, `...:rule/BUS/NAME`; names of partner buses hold slashes themselves."""
+    """Extract the bus from `...:rule/BUS/NAME`. Partner bus names contain slashes."""
     _, _, path = reading.id.partition(":rule/")
     return path.rpartition("/")[0] or _DEFAULT_BUS
 
 
 def _rule_arn(reading: Reading) -> Any:
-    """The state may know the rule by its name alone, tags are only told for its ARN."""
+    """Return the ARN for tag calls. The physical id may be only the rule name."""
     arn = reading.get("main.Arn", reading.id)
     return reading.id if reading.id.startswith("arn:") else arn
 
@@ -67,7 +67,7 @@ _ecs_parameters = Converter(
     read=lambda answer: _ecs_names(_ecs_members(answer)),
     write=lambda value: back(_ecs_members, _ecs_names.write(value)),
 )
-"""EventBridge spells parts of an ECS target as ECS does, CloudFormation does not."""
+"""Converts an ECS target between EventBridge's ECS-style field names and CloudFormation's."""
 
 _target = inside(EcsParameters=_ecs_parameters)
 
@@ -81,7 +81,7 @@ def _named(queue: Mapping[str, Any]) -> Any:
 
 
 def _leave_to_its_service(update: Update) -> None:
-    """A rule that an AWS service made for itself can be changed by force alone."""
+    """Fail for rules managed by an AWS service, which only a forced request can change."""
     owner = update.get("main.ManagedBy")
     if owner is not ABSENT:
         raise UpdateFailed(f"the rule is managed by {owner}")
@@ -102,7 +102,7 @@ def _lacks_trigger(update: Update) -> bool:
 
 
 def _is_a_rule(update: Update) -> None:
-    """PutRule replaces the whole rule, which has to have at least one of the two."""
+    """Require an event pattern or a schedule, because PutRule replaces the whole rule."""
     _leave_to_its_service(update)
     if _lacks_trigger(update):
         raise UpdateFailed("a rule needs an event pattern or a schedule")
@@ -170,7 +170,7 @@ RULE = ResourceType(
             kind=Keyed(("Id",)),
             write=_TARGETS,
             send=each(_target),
-            warn=Caution("targets that the record does not list get no more events", _loses_targets),
+            warn=Caution("targets that are not in the baseline stop receiving events", _loses_targets),
             evidence="PutTargets reference",
         ),
         "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=Kind.SET, evidence=TERRAFORM),
@@ -182,7 +182,7 @@ RULE = ResourceType(
 )
 
 
-# A member that is left out goes back to its default.
+# UpdateEventBus resets omitted fields to their defaults.
 _BUS = Write("UpdateEventBus", {"Name": "{id}"}, style="whole")
 _PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
 _REMOVE_PERMISSION = Write(
@@ -221,7 +221,7 @@ EVENT_BUS = ResourceType(
             users_own=True,
             write=_PERMISSION,
             remove=_REMOVE_PERMISSION,
-            warn="other accounts than now can send events",
+            warn="the set of accounts that can send events changes",
             evidence=RECORDED,
         ),
         "Tags": Prop(tag_list, at="tags", empty=[], write=_EVENT_BUS_TAGS),

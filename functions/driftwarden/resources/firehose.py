@@ -15,7 +15,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType
 
 
 def _without_empty(value: Any) -> Any:
-    """Without the structures that say nothing; a list keeps its length."""
+    """Remove empty objects recursively, preserving list lengths."""
     if isinstance(value, list):
         return [_without_empty(element) for element in value]
     if not isinstance(value, Mapping):
@@ -37,7 +37,7 @@ def _extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _indexed(description: Mapping[str, Any]) -> dict[str, Any]:
-    """OpenSearch and Splunk; CloudFormation's block for the VPC lacks what Firehose adds to it."""
+    """Convert an OpenSearch or Splunk destination, dropping the VpcId that Firehose adds."""
     made = {name: member for name, member in description.items() if name != "VpcConfigurationDescription"}
     vpc = description.get("VpcConfigurationDescription", {})
     made["VpcConfiguration"] = {name: member for name, member in vpc.items() if name != "VpcId"}
@@ -92,12 +92,13 @@ _DESTINATIONS: Final[Mapping[str, Convert]] = {
         "SecretsManagerConfiguration",
     ),
 }
-"""In the order in which they are looked for: an extended S3 destination is described as a plain one too."""
+"""Converters in lookup order. Firehose also returns an extended S3 destination as a plain one."""
 
 
 def _backup(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
-    """Where and which records are kept beside another destination. Captures have it under Firehose's own name
-    or not at all; a template's is read as it stands there.
+    """Return the declared S3 backup settings under their CloudFormation names.
+
+    cdkd captures them under Firehose's names, or not at all.
     """
     found: dict[str, Any] = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _s3))(
         description

@@ -25,12 +25,11 @@ _REPOSITORY: Final = pick("ImportPath", "ExportPath", "AutoImportPolicy", "Impor
 
 
 def _blocks(*names: str) -> dict[str, tuple[str, Convert]]:
-    """Structures that FSx may answer empty."""
     return {name: (name, non_empty()) for name in names}
 
 
 def _lustre(block: Mapping[str, Any]) -> dict[str, Any]:
-    """CloudFormation has the members of the linked data repository in the block itself."""
+    """Flatten the data repository settings into the Lustre block, as CloudFormation does."""
     own: dict[str, Any] = _LUSTRE(block)
     linked: dict[str, Any] = _REPOSITORY(block.get("DataRepositoryConfiguration", {}))
     return own | linked
@@ -81,7 +80,7 @@ _OPENZFS: Final = pick(
 
 
 def _of(kind: str, member: str, convert: Convert) -> Callable[[Reading], Any]:
-    """The block that only a file system of this kind has, and always has."""
+    """Build a reader for the configuration block of one file system type."""
 
     def read(reading: Reading) -> Any:
         if reading.get("main.FileSystemType") != kind:
@@ -92,7 +91,7 @@ def _of(kind: str, member: str, convert: Convert) -> Callable[[Reading], Any]:
 
 
 def _openzfs(reading: Reading) -> Any:
-    """The root volume is one of its own to FSx. What it holds without being asked is left out."""
+    """Read the OpenZFS block and the declared settings of its root volume, a separate FSx resource."""
     block = _of("OPENZFS", "OpenZFSConfiguration", _OPENZFS)(reading)
     declared = reading.get(f"props.{_ROOT_VOLUME}")
     if block is ABSENT or not isinstance(declared, Mapping):
@@ -101,12 +100,12 @@ def _openzfs(reading: Reading) -> Any:
 
 
 def _groups(interfaces: list[Mapping[str, Any]]) -> list[str]:
-    """FSx names its network interfaces; their security groups, only EC2 does."""
+    """Collect security groups from EC2 network interfaces, since FSx does not return them."""
     return sorted({group["GroupId"] for one in interfaces for group in one.get("Groups") or ()})
 
 
 def _settled(update: Update) -> bool:
-    """Until an update is carried out, FSx answers the values before. To spread data anew takes hours more."""
+    """Check that no update is pending. Storage optimization can take hours and is not awaited."""
     return not any(
         action.get("Status") in ("PENDING", "IN_PROGRESS")
         and action.get("AdministrativeActionType") in ("FILE_SYSTEM_UPDATE", *_ALIASING)
@@ -115,7 +114,7 @@ def _settled(update: Update) -> bool:
 
 
 def _provisioned(block: Mapping[str, Any]) -> Mapping[str, Any]:
-    """An amount is taken only in the mode that has one."""
+    """Keep only the mode unless it is USER_PROVISIONED, the one mode that accepts an amount."""
     mode = {name: block[name] for name in ("Mode", "SizingMode") if name in block}
     return mode if mode and "USER_PROVISIONED" not in mode.values() else block
 
@@ -123,7 +122,7 @@ def _provisioned(block: Mapping[str, Any]) -> Mapping[str, Any]:
 _ALIASING: Final = ("FILE_SYSTEM_ALIAS_ASSOCIATION", "FILE_SYSTEM_ALIAS_DISASSOCIATION")
 _NAMED: Final = {"FileSystemId": "{id}"}
 _SETTINGS = Write("UpdateFileSystem", _NAMED, ready=_settled)
-# The two spell the same amount, and FSx takes only one of them.
+# FSx accepts ThroughputCapacity or ThroughputCapacityPerHAPair, but not both.
 _THROUGHPUT = Write(
     "UpdateFileSystem",
     _NAMED,
@@ -133,7 +132,7 @@ _THROUGHPUT = Write(
 
 
 def _routes(block: str) -> Items:
-    """Route tables are added and removed; the list itself cannot be sent."""
+    """Build the write that adds and removes route tables. FSx does not accept a full list."""
     return Items(
         "UpdateFileSystem",
         "UpdateFileSystem",
@@ -156,7 +155,7 @@ _NAMES = Items(
 )
 _TAGS = Tags("TagResource", "UntagResource", {"ResourceARN": "{main.ResourceARN}"})
 
-_EXCHANGED: Final = "the file servers are exchanged, which interrupts clients"
+_EXCHANGED: Final = "the file servers are replaced, which interrupts clients"
 _SCHEDULE: Final = (
     "AutomaticBackupRetentionDays",
     "DailyAutomaticBackupStartTime",
@@ -184,16 +183,16 @@ _MEMBERS: Final[Mapping[str, Prop]] = {
     "ThroughputCapacityPerHAPair": Prop(write=_SETTINGS, warn=_EXCHANGED),
     "WeeklyMaintenanceStartTime": Prop(write=_SETTINGS),
 }
-"""What an update can change of the blocks, whichever of them have it."""
+"""Updatable fields across all configuration blocks."""
 
 
 def _block(
     name: str, read: Callable[[Reading], Any], *changeable: str, more: Mapping[str, Prop]
 ) -> dict[str, Prop]:
-    """The settings of one kind of file system. Each goes back alone; the others are fixed from the start."""
+    """Declare a configuration block whose listed fields are updatable and the rest create-only."""
     members = {**{member: _MEMBERS[member] for member in changeable}, **more}
     loose = [path.rpartition(".")[2] for path, prop in members.items() if prop.writes or prop.unread]
-    fixed = Caution("only some of its settings can change, and others differ too", beyond(*loose))
+    fixed = Caution("some of the drifted settings cannot be changed after creation", beyond(*loose))
     inner = {f"{name}.{path}": members[path] for path in sorted(members)}
     return {name: Prop(read=read, refuse=fixed), **inner}
 
@@ -223,15 +222,15 @@ FILE_SYSTEM = ResourceType(
         ),
     ),
     properties={
-        "BackupId": Prop(unread="how the file system was made"),
+        "BackupId": Prop(unread="used only when the file system is created"),
         "FileSystemType": Prop(),
         "FileSystemTypeVersion": Prop(
             empty="",
             filled=UNKNOWN,
             write=_SETTINGS,
             unset=ABSENT,
-            warn="clients have to unmount the file system before, and wait",
-            refuse=Caution("a file system takes newer versions only", older),
+            warn="clients must unmount the file system during the upgrade",
+            refuse=Caution("the file system version cannot be downgraded", older),
             evidence="FileSystem reference",
         ),
         "KmsKeyId": Prop(),
@@ -258,7 +257,7 @@ FILE_SYSTEM = ResourceType(
             "ThroughputCapacityPerHAPair",
             more={
                 "FsxAdminPassword": Prop(
-                    unread="a password", evidence="OntapFileSystemConfiguration reference"
+                    unread="passwords cannot be read", evidence="OntapFileSystemConfiguration reference"
                 ),
                 "RouteTableIds": Prop(write=_ONTAP_ROUTES),
                 "ThroughputCapacity": Prop(write=_THROUGHPUT, warn=_EXCHANGED),
@@ -276,7 +275,7 @@ FILE_SYSTEM = ResourceType(
             "ThroughputCapacity",
             more={
                 "Options": Prop(
-                    unread="how the file system is deleted",
+                    unread="used only when the file system is deleted",
                     evidence="DeleteFileSystemOpenZFSConfiguration reference",
                 ),
                 "RootVolumeConfiguration.NfsExports.*.ClientConfigurations": Prop(
@@ -291,15 +290,15 @@ FILE_SYSTEM = ResourceType(
             empty=0,
             write=_SETTINGS,
             unset=ABSENT,
-            warn="it cannot be made smaller again, and data moves for hours",
-            refuse=Caution("storage does not shrink", lower),
+            warn="the increase is permanent, and storage optimization takes hours",
+            refuse=Caution("storage cannot shrink", lower),
         ),
         "StorageType": Prop(
             empty="SSD",
             write=_SETTINGS,
             unset=ABSENT,
-            warn="data moves for hours",
-            refuse=Caution("data moves from HDD to SSD, never back", becomes("HDD")),
+            warn="migrating the data takes hours",
+            refuse=Caution("storage cannot change from SSD to HDD", becomes("HDD")),
         ),
         "SubnetIds": Prop(),
         "Tags": Prop(tag_list, empty=[], write=_TAGS),
@@ -315,7 +314,8 @@ FILE_SYSTEM = ResourceType(
                 "Aliases": Prop(write=_NAMES),
                 "SelfManagedActiveDirectoryConfiguration.DnsIps": Prop(write=_SETTINGS),
                 "SelfManagedActiveDirectoryConfiguration.Password": Prop(
-                    unread="a password", evidence="SelfManagedActiveDirectoryConfiguration reference"
+                    unread="passwords cannot be read",
+                    evidence="SelfManagedActiveDirectoryConfiguration reference",
                 ),
             },
         ),

@@ -16,14 +16,14 @@ _GONE = ("ResourceNotFoundException",)
 
 
 def _listed_shards(reading: Reading) -> object:
-    """An on-demand stream has as many shards as its traffic needs; no template sets that number."""
+    """Return the shard count, or ABSENT for on-demand streams, which scale with traffic."""
     if reading.get("main.StreamModeDetails.StreamMode") != "PROVISIONED":
         return ABSENT
     return len(reading.get("main.Shards", []))
 
 
 def _by_traffic(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
-    """The same for what Cloud Control answers, which has the number in either mode."""
+    """Allow any shard count in on-demand mode, where Cloud Control still returns one."""
     if record.baseline.get("StreamModeDetails") == {"StreamMode": "ON_DEMAND"}:
         yield 1, float("inf")
 
@@ -35,7 +35,7 @@ def _encryption(reading: Reading) -> dict[str, Any]:
 
 
 def _encrypt(update: Update) -> None:
-    """A stream is encrypted with one key or with none; another key is a new start."""
+    """Start or stop encryption. Starting it again changes the key."""
     wanted, live = (bag.get("StreamEncryption") or {} for bag in (update.desired, update.live))
     held = wanted if wanted.get("EncryptionType", "NONE") != "NONE" else live
     request = {**update.fill(_NAMED), "EncryptionType": "KMS", "KeyId": held.get("KeyId", _OWN_KEY)}
@@ -91,7 +91,7 @@ STREAM = ResourceType(
         "RetentionPeriodHours": Prop(
             write=(_LONGER, _SHORTER),
             default=24,
-            warn=Caution("records older than that are deleted", lower, loses=True),
+            warn=Caution("records older than the retention period are deleted", lower, loses=True),
             evidence="PutRecord reference",
         ),
         "ShardCount": Prop(
@@ -99,14 +99,14 @@ STREAM = ResourceType(
             write=_SHARDS,
             to="TargetShardCount",
             send=as_is,
-            warn="shards are split or merged, and some scaling may have set their number",
+            warn="shards are split or merged, which may override automatic scaling",
             moved_by=_by_traffic,
             evidence="StreamModeDetails reference",
         ),
         "StreamEncryption": Prop(
             read=_encryption,
             write=_ENCRYPTION,
-            warn="records are encrypted otherwise than now; who reads them needs the key",
+            warn="record encryption changes, and consumers need access to the key",
         ),
         "StreamModeDetails": Prop(
             holding("StreamMode"), at="StreamModeDetails.StreamMode", write=_MODE, send=as_is

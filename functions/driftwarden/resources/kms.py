@@ -16,7 +16,7 @@ _SYMMETRIC = "SYMMETRIC_DEFAULT"
 
 
 def _rotates(reading: Reading) -> bool:
-    """Only symmetric encryption keys have a rotation status; AWS refuses the question for all others."""
+    """Check for a symmetric encryption key. GetKeyRotationStatus fails for other keys."""
     return bool(reading.get("main.KeySpec", _SYMMETRIC) == _SYMMETRIC)
 
 
@@ -25,12 +25,12 @@ def _enabled(status: dict[str, Any]) -> Any:
 
 
 def _should_be_enabled(update: Update) -> bool:
-    """A key is enabled unless it is told otherwise."""
+    """Return the desired `Enabled` value, which defaults to true."""
     return update.unset("Enabled") or update.wanted("Enabled") is True
 
 
 def _rotate(update: Update) -> None:
-    """The period is part of the call that enables the rotation, and says nothing without it."""
+    """Enable or disable rotation. The period can be set only through EnableKeyRotation."""
     key = {"KeyId": update.id}
     if update.wanted("EnableKeyRotation") is True:
         days = update.desired.get("RotationPeriodInDays")
@@ -43,7 +43,7 @@ def _service_spelling(tags: list[dict[str, str]]) -> list[dict[str, str]]:
     return [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in tag_list(tags)]
 
 
-# First of all, and last of all: a disabled key rejects most other calls.
+# Enable first and disable last, because a disabled key rejects most other calls.
 _ENABLE = Write("EnableKey", {"KeyId": "{id}"}, style="bare", when=_should_be_enabled)
 _KEY_DESCRIPTION = Write("UpdateKeyDescription", {"KeyId": "{id}"})
 _ROTATE = By(_rotate, ("EnableKeyRotation", "DisableKeyRotation"))
@@ -75,7 +75,7 @@ KEY = ResourceType(
         "Enabled": Prop(
             default=True,
             write=(_ENABLE, _DISABLE),
-            warn="whatever depends on the key fails while it is disabled, and works while it is enabled",
+            warn="all use of the key is blocked if it is disabled, or allowed again if it is enabled",
             evidence=DESCRIBED,
         ),
         "KeyPolicy": Prop(
@@ -84,7 +84,7 @@ KEY = ResourceType(
             filled=UNKNOWN,
             write=_KEY_POLICY,
             to="Policy",
-            warn="who can use and manage the key changes",
+            warn="the set of principals that can use and manage the key changes",
             evidence=RECORDED,
         ),
         "KeySpec": Prop(),
@@ -117,7 +117,7 @@ ALIAS = ResourceType(
         "TargetKeyId": Prop(
             non_empty(),
             write=_ALIAS,
-            warn="what was encrypted through the alias since then stays under the key of now",
+            warn="data already encrypted through the alias still needs the current key",
         ),
     },
     writes=(_ALIAS,),
@@ -125,7 +125,7 @@ ALIAS = ResourceType(
 
 REPLICA_KEY = ResourceType(
     name="AWS::KMS::ReplicaKey",
-    properties={"Enabled": Prop(default=True, evidence="KeyMetadata reference: somebody disables a key")},
+    properties={"Enabled": Prop(default=True, evidence="KeyMetadata reference: keys start enabled")},
 )
 
 TYPES = (KEY, ALIAS, REPLICA_KEY)

@@ -10,7 +10,7 @@ DATA_LAKE_SETTINGS = ResourceType(
     name="AWS::LakeFormation::DataLakeSettings",
     properties={
         "Admins": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "MutationType": Prop(unread="how the deploy changes the list of admins", evidence=UNANSWERED),
+        "MutationType": Prop(unread="only controls how a deploy updates the admins", evidence=UNANSWERED),
         "ReadOnlyAdmins": Prop(kind=Kind.SET, evidence=TERRAFORM),
     },
 )

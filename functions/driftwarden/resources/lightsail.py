@@ -11,7 +11,7 @@ CERTIFICATE = ResourceType(
     name="AWS::Lightsail::Certificate",
     properties={
         "SubjectAlternativeNames": Prop(
-            kind=Kind.AT_LEAST, evidence="ACM, which makes it, answers the first name among them"
+            kind=Kind.AT_LEAST, evidence="ACM, the issuer, includes the primary domain name"
         ),
         "SubjectAlternativeNames.*": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
     },

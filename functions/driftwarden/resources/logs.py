@@ -14,11 +14,11 @@ from driftwarden.resources.tagged import arn_of, tags_by
 from driftwarden.resources.together import NAMES, Batch
 
 _NOT_CONFIGURED = ("ResourceNotFoundException", "InvalidParameterException", "InvalidOperationException")
-"""Only the log class STANDARD knows data protection and indexes; others refuse the call as invalid."""
+"""Only the STANDARD log class supports data protection and indexes; others reject the calls as invalid."""
 
 
 def _arn_without_streams(reading: Reading) -> Any:
-    """The tagging operations take the log group's ARN without the `:*` that stands for all its streams."""
+    """Return the ARN without the `:*` suffix, as tagging operations require."""
     return reading.get("main.arn", "").removesuffix(":*") or reading.get("main.logGroupArn")
 
 
@@ -36,12 +36,12 @@ def _own_documents(policies: list[dict[str, Any]]) -> list[Any]:
 
 
 def _only_document(documents: list[Any]) -> str:
-    """A log group has one index policy of its own."""
+    """Serialize the first document. A log group has at most one index policy."""
     return str(json_document.write(documents[0]))
 
 
 def _expires(update: Update) -> bool:
-    """Events that never expire are no number of days, but no retention policy."""
+    """Check for a desired retention period. Unlimited retention requires deleting the policy."""
     return bool(update.desired.get("RetentionInDays"))
 
 
@@ -136,13 +136,13 @@ LOG_GROUP = ResourceType(
             write=_DATA_PROTECTION_POLICY,
             remove=_DELETE_DATA_PROTECTION_POLICY,
             to="policyDocument",
-            warn="what is masked in log events changes",
+            warn="data masking of log events changes",
             evidence="PutDataProtectionPolicy reference",
         ),
         "DeletionProtectionEnabled": Prop(
             empty=False,
             write=_LOG_GROUP_DELETION_PROTECTION,
-            warn=Caution("the log group can be deleted again", becomes(False)),
+            warn=Caution("deletion protection is disabled", becomes(False)),
         ),
         "FieldIndexPolicies": Prop(
             _own_documents,
@@ -157,9 +157,9 @@ LOG_GROUP = ResourceType(
             empty="",
             write=_ASSOCIATE_KMS_KEY,
             remove=_DISASSOCIATE_KMS_KEY,
-            warn="events that are stored already can be read with the key of now alone",
+            warn="existing log events still need the current key",
         ),
-        "LogGroupClass": Prop(refuse="the class of a log group is chosen when it is made"),
+        "LogGroupClass": Prop(refuse="the log class cannot be changed after creation"),
         "LogGroupName": Prop(),
         "ResourcePolicyDocument": Prop(
             non_empty(json_document), at="policy", filled=UNKNOWN, evidence=RECORDED
@@ -167,7 +167,7 @@ LOG_GROUP = ResourceType(
         "RetentionInDays": Prop(
             empty=0,
             write=(_RETENTION, _DELETE_RETENTION),
-            warn=Caution("log events that are older are deleted", _expires_sooner),
+            warn=Caution("log events older than the retention period are deleted", _expires_sooner),
         ),
         "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
     },

@@ -8,7 +8,7 @@ from driftwarden.resources.spec import Prop, ResourceType
 
 
 def _is_cluster(record: Record, resource: str) -> bool:
-    """Scaling knows a cluster by its ARN."""
+    """Match a scalable target id, which is the cluster ARN."""
     return resource == record.physical_id
 
 

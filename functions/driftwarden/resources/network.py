@@ -1,4 +1,4 @@
-"""Networks and addresses in their several spellings; EC2 keeps them in this one."""
+"""Normalization of IP addresses and CIDR blocks to the form that EC2 stores."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from ipaddress import ip_address, ip_network
 
 
 def network(text: str) -> str:
-    """`10.20.1.0/16` -> `10.20.0.0/16`, `2001:DB8:0::/32` -> `2001:db8::/32`; anything else as it is."""
+    """Normalize an address or CIDR block (`10.20.1.0/16` -> `10.20.0.0/16`); leave other text unchanged."""
     try:
         return str(ip_network(text, strict=False)) if "/" in text else str(ip_address(text))
     except ValueError:

@@ -10,7 +10,9 @@ DOMAIN = ResourceType(
     name="AWS::OpenSearchService::Domain",
     properties={
         "AdvancedOptions": Prop(filled=UNKNOWN, evidence=RECORDED),
-        "SkipShardMigrationWait": Prop(unread="how the deploy waits, no setting", evidence=UNANSWERED),
+        "SkipShardMigrationWait": Prop(
+            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+        ),
     },
 )
 

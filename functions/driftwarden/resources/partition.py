@@ -1,4 +1,4 @@
-"""The partitions of AWS, which its ARNs name."""
+"""AWS partition lookup for building ARNs."""
 
 from __future__ import annotations
 
@@ -8,5 +8,5 @@ _BY_REGION: Final = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}
 
 
 def partition_of(region: str) -> str:
-    """`aws`, or that of China or GovCloud."""
+    """Return a region's partition: `aws`, `aws-cn` or `aws-us-gov`."""
     return next((name for start, name in _BY_REGION.items() if region.startswith(start)), "aws")

@@ -10,15 +10,20 @@ CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
     properties={
         "ClusterType": Prop(
-            unread="it follows from the number of nodes", evidence="Cluster reference: no such member"
+            unread="derived from the number of nodes", evidence="Cluster reference: no such field"
         ),
-        "Port": Prop(unread="it is answered as part of the endpoint", evidence=RECORDED),
-        "ResourceAction": Prop(unread="an order to the deploy, no setting", evidence=UNANSWERED),
+        "Port": Prop(unread="returned only as part of the endpoint", evidence=RECORDED),
+        "ResourceAction": Prop(unread="a deploy-time option that AWS does not store", evidence=UNANSWERED),
         "RevisionTarget": Prop(
-            unread="an order to the deploy, no setting", evidence="Cluster reference: no such member"
+            unread="a deploy-time option that AWS does not store",
+            evidence="Cluster reference: no such field",
         ),
-        "RotateEncryptionKey": Prop(unread="an order to the deploy, no setting", evidence=UNANSWERED),
-        "SnapshotCopyManual": Prop(unread="an order to the deploy, no setting", evidence=UNANSWERED),
+        "RotateEncryptionKey": Prop(
+            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+        ),
+        "SnapshotCopyManual": Prop(
+            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+        ),
     },
 )
 

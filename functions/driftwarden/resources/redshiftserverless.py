@@ -9,7 +9,7 @@ WORKGROUP = ResourceType(
     name="AWS::RedshiftServerless::Workgroup",
     properties={
         "ConfigParameters": Prop(
-            kind=Kind.AT_LEAST, evidence="the service answers all of them, with their defaults"
+            kind=Kind.AT_LEAST, evidence="the service returns all parameters, including defaults"
         )
     },
 )

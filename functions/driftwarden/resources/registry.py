@@ -1,7 +1,4 @@
-"""All resource types that something is known about, by name.
-
-A service's module is imported when a type of it is asked for.
-"""
+"""Look up resource type declarations, importing each service module on first use."""
 
 from __future__ import annotations
 
@@ -119,14 +116,20 @@ _MODULES: Final = {
 
 
 def declared(type_name: str) -> ResourceType | None:
-    """What is declared about a CloudFormation type, whoever reads it."""
+    """Return the declaration of a type such as `AWS::SQS::Queue`, or None if it has none."""
     module = _module_of(type_name)
     return _types_of(module).get(type_name) if module else None
 
 
 def reader_of(record: Record) -> ResourceType:
-    """The declaration that reads and updates a record. One that was provisioned through Cloud Control goes
-    through it whatever its type, because its baseline did.
+    """Select the declaration used to read and update a resource.
+
+    Args:
+        record: The resource's entry in cdkd state.
+
+    Returns:
+        The type's own declaration, or a Cloud Control declaration if the type has no service reader.
+        Resources provisioned through Cloud Control always use it, because their baseline has its format.
     """
     known = declared(record.resource_type)
     if known and known.has_reader and record.provisioned_by != "cc-api":
@@ -136,30 +139,30 @@ def reader_of(record: Record) -> ResourceType:
 
 
 def find(type_name: str) -> ResourceType | None:
-    """The declaration that reads a CloudFormation type, or None where Cloud Control has to read it."""
+    """Return a type's declaration if it is read through its service API, otherwise None."""
     found = declared(type_name)
     return found if found and found.has_reader else None
 
 
 def all_types() -> tuple[ResourceType, ...]:
-    """Every declared type, in order of name."""
+    """Import every service module and return all declarations, sorted by type name."""
     return tuple(
         sorted((t for module in _MODULES.values() for t in _types_of(module).values()), key=lambda t: t.name)
     )
 
 
 def file_of(spec: ResourceType) -> str:
-    """The file that declares a type, from the package's folder on."""
+    """Return the path of the file that declares a type, relative to the `driftwarden` package."""
     module = f"{resources.__name__}.{_module_of(spec.name)}"
     holders = [name for name, found in sys.modules.items() if name == module or name.startswith(f"{module}.")]
     named = [n for n in holders if any(v is spec for v in vars(sys.modules[n]).values())]
-    # A type that a function makes for more than one service has no name of its own there.
+    # A type built by a shared factory function may not be bound to a module-level name.
     name = max(named, key=len, default=module)
     return f"{name.removeprefix('driftwarden.').replace('.', '/')}.py"
 
 
 def modules() -> frozenset[str]:
-    """The module names found in this package; a test holds them against the table above."""
+    """Return the names of the service modules on disk. A test compares them with `_MODULES`."""
     ours = {
         "spec",
         "together",

@@ -31,19 +31,18 @@ def _zone(answer: Any, _: Reading) -> Any:
 
 
 def _networks(reading: Reading) -> Any:
-    """Only private zones belong to networks."""
+    """Return the associated VPCs, or ABSENT for a public zone."""
     return reading.get("VPCs", []) if reading.get("HostedZone.Config.PrivateZone", False) else ABSENT
 
 
 def _is_accelerated(features: Mapping[str, Any]) -> bool:
-    """CloudFormation says what is wanted, Route 53 how far it is."""
+    """Read accelerated recovery from either CloudFormation's flag or Route 53's status."""
     status = features.get("AcceleratedRecoveryStatus", "")
     return features.get("EnableAcceleratedRecovery") in (True, "true") or status in {"ENABLED", "ENABLING"}
 
 
 def _log_queries(update: Update) -> None:
-    """A zone logs to one group at most, so the old one has to go first. It comes back when the new one is
-    refused."""
+    """Replace the zone's single query logging config, restoring the old one on failure."""
     zone = _bare_id(update.id)
     found = update.ask("ListQueryLoggingConfigs", {"HostedZoneId": zone})["QueryLoggingConfigs"]
     for config in found:
@@ -68,7 +67,7 @@ _HOSTED_ZONE_FEATURES = Write(
     {"HostedZoneId": "{id}"},
     ready=lambda update: not str(update.get(f"main.{_STATUS}", "")).endswith("ING"),
 )
-# Associates before it disassociates, because a private zone keeps at least one network.
+# Associate first, because a private zone requires at least one VPC.
 _NETWORKS = Items(
     "AssociateVPCWithHostedZone", "DisassociateVPCFromHostedZone", {"HostedZoneId": "{id}"}, at="VPC"
 )
@@ -129,23 +128,23 @@ HOSTED_ZONE = ResourceType(
             at="logging",
             empty={},
             write=_LOG_QUERIES,
-            warn="queries in between are not logged",
+            warn="queries are not logged during the change",
         ),
         "VPCs": Prop(
             read=_networks,
             write=_NETWORKS,
             warn=Caution(
-                "networks that the record does not list no longer resolve the zone, whoever associated them",
+                "VPCs that are not in the baseline can no longer resolve the zone",
                 loses,
             ),
-            refuse=Caution("a private zone keeps at least one network", emptied),
+            refuse=Caution("a private zone requires at least one VPC", emptied),
         ),
     },
     writes=(_HOSTED_ZONE_COMMENT, _HOSTED_ZONE_FEATURES, _NETWORKS, _LOG_QUERIES, _TAGS),
 )
 
 _FEW: Final = "5"
-"""Records are listed from the wanted one on, so the first few suffice."""
+"""Listing starts at the requested name, so a small page is enough."""
 
 
 class _Identity(NamedTuple):
@@ -155,12 +154,12 @@ class _Identity(NamedTuple):
 
 
 def _key(record: Mapping[str, Any]) -> str:
-    """What tells a record set from the others of its zone."""
+    """Return `name|type|set identifier`, which is unique within a zone."""
     return "|".join((_plain_name(record["Name"]), record["Type"], record.get("SetIdentifier", "")))
 
 
 def _recorded_key(reading: Reading) -> Any:
-    """The same by the id, where that holds it."""
+    """Return the record key, or ABSENT unless the physical id is `zone|name|type`."""
     if len(reading.parts) != len(_Identity._fields):
         return ABSENT
     _, name, kind = reading.parts
@@ -168,8 +167,11 @@ def _recorded_key(reading: Reading) -> Any:
 
 
 def _record_set(reading: Reading) -> dict[str, Any]:
-    """A record set. A list that starts at a name, in a zone that itself may be known by name only, is more
-    than declarations can say; and what identifies the record comes from the state, not from the answer."""
+    """Read a record set with ListResourceRecordSets.
+
+    This needs a custom reader: the zone may have to be looked up by name, and the identifying properties come
+    from the state.
+    """
     identity = _identity(reading)
     request = {
         "HostedZoneId": identity.zone,
@@ -192,7 +194,7 @@ def _record_set(reading: Reading) -> dict[str, Any]:
 
 
 def _identity(reading: Reading) -> _Identity:
-    """From an id `zone|name|type`, unless the template says otherwise; then from the template."""
+    """Parse the physical id `zone|name|type`, or use the template if the two disagree."""
     name, kind = _text(reading, "Name"), _text(reading, "Type")
     if len(reading.parts) == len(_Identity._fields):
         recorded = _Identity(*reading.parts)
@@ -201,7 +203,7 @@ def _identity(reading: Reading) -> _Identity:
     zone = (_text(reading, "HostedZoneId") or _zone_named(reading)) if kind else ""
     if not zone:
         raise NotAddressable(
-            f"the record of {reading.record.logical_id} names no hosted zone and type; deploy the stack again"
+            f"the state of {reading.record.logical_id} names no hosted zone and type; deploy the stack again"
         )
     return _Identity(zone, name or reading.id, kind)
 
@@ -230,8 +232,10 @@ def _wire_name(name: str) -> str:
 
 
 def _plain_name(name: str) -> str:
-    """A name without what DNS ignores. Route 53 escapes unusual characters, `*` too, as octal codes; an
-    escaped dot or backslash stays escaped (Developer Guide, "DNS domain name format")."""
+    """Lowercase a DNS name, drop its trailing dot and decode Route 53's octal escapes.
+
+    Dots and backslashes stay escaped (Developer Guide, "DNS domain name format").
+    """
     plain = re.sub(r"\\(?!056|134)([0-7]{3})", lambda code: chr(int(code[1], 8)), name)
     return plain.lower().removesuffix(".")
 
@@ -260,7 +264,7 @@ _ROUTING: Final = (
 
 
 def _whole_record(update: Update, _: Mapping[str, Any]) -> dict[str, Any]:
-    """The whole record under the name and type that it has; with others, UPSERT would add a second record."""
+    """Build a full UPSERT. A different name or type would create a second record."""
     identity = _identity(update.reading)
     record: dict[str, Any] = {"Name": identity.name, "Type": identity.kind}
     record |= {name: update.wanted(name) for name in _ROUTING if not update.unset(name)}
@@ -271,7 +275,7 @@ def _whole_record(update: Update, _: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _answer(update: Update) -> dict[str, Any]:
-    """A record has values with a time to live, or an alias; the one that the baseline has goes in."""
+    """Return either the baseline's alias target or its values and TTL."""
     values = not update.unset("ResourceRecords")
     alias = not update.unset("AliasTarget")
     if alias and values:
@@ -279,7 +283,7 @@ def _answer(update: Update) -> dict[str, Any]:
     if alias:
         return {"AliasTarget": {"EvaluateTargetHealth": False, **update.wanted("AliasTarget")}}
     if not values or update.unset("TTL"):
-        raise UpdateFailed("the record names neither values with a time to live nor an alias")
+        raise UpdateFailed("the baseline has neither values with a TTL nor an alias target")
     listed = [{"Value": value} for value in update.wanted("ResourceRecords")]
     return {"TTL": int(update.wanted("TTL")), "ResourceRecords": listed}
 
@@ -303,18 +307,18 @@ RECORD_SET = ResourceType(
     ),
     custom=_record_set,
     properties={
-        "AliasTarget": Prop(write=_UPSERT, warn="clients are sent elsewhere"),
+        "AliasTarget": Prop(write=_UPSERT, warn="DNS responses change, which may reroute clients"),
         "CidrRoutingConfig": Prop(write=_UPSERT),
-        "Failover": Prop(write=_UPSERT, warn="traffic that was moved by hand moves back"),
+        "Failover": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
         "GeoLocation": Prop(write=_UPSERT),
         "GeoProximityLocation": Prop(write=_UPSERT),
-        "HealthCheckId": Prop(write=_UPSERT, warn="traffic that was moved by hand moves back"),
+        "HealthCheckId": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
         "MultiValueAnswer": Prop(write=_UPSERT),
         "Name": Prop(kind=Kind.DNS_NAME, evidence=REPORTED),
         "Region": Prop(write=_UPSERT),
-        "ResourceRecords": Prop(write=_UPSERT, warn="clients are sent elsewhere"),
-        "TTL": Prop(write=_UPSERT, warn="clients are sent elsewhere"),
-        "Weight": Prop(write=_UPSERT, warn="traffic that was moved by hand moves back"),
+        "ResourceRecords": Prop(write=_UPSERT, warn="DNS responses change, which may reroute clients"),
+        "TTL": Prop(write=_UPSERT, warn="DNS responses change, which may reroute clients"),
+        "Weight": Prop(write=_UPSERT, warn="manual traffic shifts are undone"),
     },
     writes=(_UPSERT,),
 )
@@ -322,7 +326,7 @@ RECORD_SET = ResourceType(
 RECORD_SET_GROUP = ResourceType(
     name="AWS::Route53::RecordSetGroup",
     properties={
-        "Comment": Prop(unread="it belongs to the change, which nobody can read", evidence=UNANSWERED),
+        "Comment": Prop(unread="stored with the change batch, not the records", evidence=UNANSWERED),
         "RecordSets": Prop(kind=Kind.SET, evidence="ListResourceRecordSets reference: sorted by name"),
         "RecordSets.*.Name": Prop(kind=Kind.DNS_NAME, evidence=RECORDED),
     },

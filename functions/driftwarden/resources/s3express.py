@@ -23,7 +23,7 @@ def _bucket_arn(reading: Reading) -> Any:
 
 
 def _location(reading: Reading) -> Any:
-    """The zone stands in the bucket's name: `name--use1-az4--x-s3`."""
+    """Extract the zone id from a bucket name such as `name--use1-az4--x-s3`."""
     parts = reading.id.split("--")
     return parts[-2] if len(parts) == _NAME_PARTS and parts[-1] == "x-s3" else ABSENT
 
@@ -33,7 +33,6 @@ _TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
 
 
 def _configuration(operation: str, name: str, at: str, action: str, *absent: str) -> Call:
-    """A configuration that a template declares, under its name."""
     return Call(
         operation,
         {"Bucket": "{id}"},

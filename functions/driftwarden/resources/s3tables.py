@@ -19,12 +19,12 @@ _TABLE_IN_ARN: Final = "/table/"
 
 
 def _bucket_arn(text: str) -> Any:
-    """The ARN of a table bucket. The service says of an id of another form that there is no such thing."""
+    """Return the ARN, or ABSENT for a malformed one, which the service would report as not found."""
     return text if text.startswith("arn:") and ":bucket/" in text else ABSENT
 
 
 def _tags(tags: dict[str, str]) -> list[dict[str, str]]:
-    """Tags in the order of the answer, those of AWS included: the deploy tool records them so."""
+    """Convert tags as cdkd records them: in response order, including AWS system tags."""
     return [{"Key": key, "Value": value} for key, value in tags.items()]
 
 
@@ -34,7 +34,6 @@ _SNAPSHOTS: Final = "icebergSnapshotManagement"
 
 
 def _of_bucket(what: str, name: str, at: str = "") -> Call:
-    """A setting of a table bucket, asked for where a template declares it."""
     return Call(
         f"GetTableBucket{what}",
         {"tableBucketARN": "{id}"},
@@ -46,7 +45,6 @@ def _of_bucket(what: str, name: str, at: str = "") -> Call:
 
 
 def _maintenance(job: str, **settings: str) -> Callable[[Any], dict[str, Any]]:
-    """A maintenance job: whether it runs, beside its settings."""
 
     def read(value: dict[str, Any]) -> dict[str, Any]:
         status = {"Status": value["status"].capitalize()} if value.get("status") else {}
@@ -116,7 +114,7 @@ NAMESPACE = ResourceType(
     name="AWS::S3Tables::Namespace",
     service="s3tables",
     gone=_GONE,
-    # A namespace has no property besides its identity: it is asked for only to learn whether it is there.
+    # A namespace has only identifying properties, so this call just checks that it exists.
     calls=(Call("GetNamespace", _namespace_request),),
     properties={"Namespace": Prop(at="id.1"), "TableBucketARN": Prop(at="id.0")},
 )
@@ -137,7 +135,7 @@ def _table_request(reading: Reading) -> Any:
 
 
 def _table(answer: Any, reading: Reading) -> Any:
-    """The answer with the identity of the table, which is in the physical id unless that is an ARN."""
+    """Add the bucket, namespace and name, taken from the physical id where it contains them."""
     if not _is_arn(reading):
         bucket, namespace, name = reading.parts[:_TABLE_PARTS]
         return {"name": name, **answer, "bucket": bucket, "in": namespace}
@@ -147,7 +145,6 @@ def _table(answer: Any, reading: Reading) -> Any:
 
 
 def _of_table(what: str, into: str, at: str, *names: str) -> Call:
-    """A setting of a table, asked for where a template declares it."""
     return Call(
         f"GetTable{what}",
         {"tableBucketARN": "{main.bucket}", "namespace": "{main.in}", "name": "{main.name}"},

@@ -28,13 +28,13 @@ def _declared_group(reading: Reading) -> Any:
 
 
 def _group(reading: Reading) -> Any:
-    """Every schedule has a group; the default one counts only where the template names it."""
+    """Return the group name, omitting the default group unless the template declares it."""
     group = reading.get("main.GroupName")
     return ABSENT if group == _DEFAULT_GROUP and "GroupName" not in reading.properties else group
 
 
 def _what_is_not_a_property(reading: Reading) -> Any:
-    """UpdateSchedule resets what is left out; the name of a schedule is unique in its group alone."""
+    """Identify the schedule and resend ActionAfterCompletion, which UpdateSchedule would reset."""
     schedule = {"Name": reading.id, "GroupName": reading.get("main.GroupName", _DEFAULT_GROUP)}
     after = reading.get("main.ActionAfterCompletion")
     return schedule if after is ABSENT else {**schedule, "ActionAfterCompletion": after}
@@ -55,13 +55,13 @@ SCHEDULE = ResourceType(
         "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE),
         "FlexibleTimeWindow": Prop(
-            write=_SCHEDULE, refuse=Caution("a schedule cannot be without its window", _emptied)
+            write=_SCHEDULE, refuse=Caution("a schedule requires FlexibleTimeWindow", _emptied)
         ),
         "GroupName": Prop(read=_group),
         "KmsKeyArn": Prop(write=_SCHEDULE),
         "Name": Prop(),
         "ScheduleExpression": Prop(
-            write=_SCHEDULE, refuse=Caution("a schedule cannot be without its expression", _emptied)
+            write=_SCHEDULE, refuse=Caution("a schedule requires an expression", _emptied)
         ),
         "ScheduleExpressionTimezone": Prop(write=_SCHEDULE),
         "StartDate": Prop(iso_time, write=_SCHEDULE),
@@ -72,9 +72,7 @@ SCHEDULE = ResourceType(
             warn=Caution("a schedule that was paused runs again", lambda desired, _: desired != "DISABLED"),
             evidence="Terraform's aws_scheduler_schedule: state",
         ),
-        "Target": Prop(
-            _target, write=_SCHEDULE, refuse=Caution("a schedule cannot be without its target", _emptied)
-        ),
+        "Target": Prop(_target, write=_SCHEDULE, refuse=Caution("a schedule requires a target", _emptied)),
         "Target.EcsParameters.PlatformVersion": Prop(
             kind=Kind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
         ),

@@ -1,4 +1,4 @@
-"""AWS Secrets Manager. Only descriptions are read, never a secret's value."""
+"""AWS Secrets Manager. Only metadata is read, never a secret's value."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ from driftwarden.resources.spec import Call, Items, Prop, ResourceType, Tags, Wr
 
 
 def _keep_keys(update: Update) -> None:
-    """A replica's key cannot be changed in place."""
     live, desired = (_keys(bag.get("ReplicaRegions")) for bag in (update.live, update.desired))
     if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
-        raise UpdateFailed("a replica gets another key only by being deleted and made again")
+        raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")
 
 
 def _keys(replicas: Iterable[Mapping[str, Any]] | None) -> dict[str, Any]:
@@ -57,8 +56,8 @@ SECRET = ResourceType(
             default="alias/aws/secretsmanager",
             unset="",
             write=_SECRET,
-            warn="readers need the other key; versions that cannot be encrypted again keep the one of now",
-            evidence="DescribeSecret leaves it out for the key of AWS",
+            warn="readers need the new key; versions that cannot be re-encrypted keep the current key",
+            evidence="DescribeSecret omits the AWS managed key",
         ),
         "Name": Prop(),
         "ReplicaRegions": Prop(
@@ -70,7 +69,7 @@ SECRET = ResourceType(
             write=_REPLICAS,
             send=each(pick("Region", "KmsKeyId")),
             warn=Caution(
-                "replicas that the record does not list are deleted, and other regions may read them",
+                "replicas that are not in the baseline are deleted, even if they are in use",
                 _lists_more,
                 loses=True,
             ),

@@ -8,7 +8,7 @@ from driftwarden.resources.spec import Prop, ResourceType
 CLOUD_FORMATION_PROVISIONED_PRODUCT = ResourceType(
     name="AWS::ServiceCatalog::CloudFormationProvisionedProduct",
     properties={
-        "AcceptLanguage": Prop(unread="the language of the request", evidence=UNANSWERED),
+        "AcceptLanguage": Prop(unread="only sets the language of the request", evidence=UNANSWERED),
     },
 )
 

@@ -66,7 +66,7 @@ SERVICE = ResourceType(
         "Description": Prop(empty=""),
         "DnsConfig": Prop(),
         "DnsConfig.NamespaceId": Prop(
-            unread="older form of NamespaceId, as which it is read back",
+            unread="deprecated; returned as the top-level NamespaceId",
             evidence="DnsConfig reference: deprecated",
         ),
         "HealthCheckConfig": Prop(),

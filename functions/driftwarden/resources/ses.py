@@ -14,7 +14,7 @@ CONFIGURATION_SET_EVENT_DESTINATION = ResourceType(
 MAIL_MANAGER_INGRESS_POINT = ResourceType(
     name="AWS::SES::MailManagerIngressPoint",
     properties={
-        "StatusToUpdate": Prop(unread="an order to the deploy, answered as Status", evidence=UNANSWERED)
+        "StatusToUpdate": Prop(unread="a deploy-time option, returned as Status", evidence=UNANSWERED)
     },
 )
 

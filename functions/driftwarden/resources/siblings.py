@@ -1,6 +1,4 @@
-"""How a declaration says what other resources of the same stack explain: elements that they put into a list,
-numbers that they move.
-"""
+"""Declarations for list elements and capacities that other resources in the stack manage."""
 
 from __future__ import annotations
 
@@ -12,16 +10,17 @@ from driftwarden.model import Record
 
 
 class Stack(Protocol):
-    """The records of a stack."""
+    """Access to the resources of a stack."""
 
     def of_type(self, *type_names: str) -> Iterator[Record]:
-        """Those of these types."""
+        """Yield the resources of the given CloudFormation types."""
 
 
 @dataclass(frozen=True, slots=True)
 class With:
-    """Explains every element with this value at this member, whatever else is in it: the owner is compared
-    itself.
+    """Matches list elements whose `field` equals `value`.
+
+    Other fields are ignored, because the sibling that owns the element is compared separately.
     """
 
     member: str
@@ -29,19 +28,20 @@ class With:
 
 
 EVERYTHING: Final = object()
-"""The list is somebody else's altogether, as long as the template declares none."""
+"""Marks the whole list as owned by a sibling, unless the template declares it."""
 
 Owner: TypeAlias = Callable[[Record, Stack], Iterator[Any]]
-"""The elements of a record's list that siblings own: as their templates ask for them, With, or EVERYTHING.
-Of a single value or object: what it is when a sibling owns it.
+"""Yields the sibling-owned elements of a list: template values, MatchByField or ALL_ELEMENTS.
+
+For a property that is not a list, it yields the value that the sibling sets.
 """
 
 Bands: TypeAlias = Callable[[Record, Stack], Iterator[tuple[Any, Any]]]
-"""The lowest and the highest number between which something may move a record's number."""
+"""Yields the (minimum, maximum) ranges within which auto scaling may change a number."""
 
 
 def between(block: str, low: str, high: str) -> Bands:
-    """For a number that a service moves by itself between two others of the same block."""
+    """Declare that the service scales a number between the `low` and `high` fields of property `block`."""
 
     def bands(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
         held = record.baseline.get(block)
@@ -52,7 +52,7 @@ def between(block: str, low: str, high: str) -> Bands:
 
 
 def names_of(record: Record, *properties: str) -> frozenset[str]:
-    """Every way to write a record: its physical id, its ARN, the last part of each, and these properties."""
+    """Return a resource's physical id, ARN and given property values, and the last path segment of each."""
     found = {record.physical_id, *(str(record.properties.get(name, "")) for name in properties)}
     arn = record.attributes.get("Arn")
     if isinstance(arn, str):
@@ -62,11 +62,11 @@ def names_of(record: Record, *properties: str) -> frozenset[str]:
 
 
 def refers(value: Any, record: Record, *properties: str) -> bool:
-    """Whether a property's value names the record."""
+    """Return whether `value` names the resource by physical id, ARN or one of `properties`."""
     known = names_of(record, *properties)
     return isinstance(value, str) and (value in known or value.rsplit("/", 1)[-1] in known)
 
 
 def listed(value: Any) -> list[Any]:
-    """The elements of a list property; none for anything else."""
+    """Return the value if it is a list, otherwise an empty list."""
     return value if isinstance(value, list) else []

@@ -1,26 +1,25 @@
-"""Resource types that are never compared, by design of the deploy tool's state."""
+"""Resource types that are never compared."""
 
 from __future__ import annotations
 
 from typing import Final
 
 INVISIBLE: Final = "AWS::CDK::Metadata"
-"""Not a resource of anybody's: left out of every count."""
+"""CDK's analytics pseudo-resource, which is excluded from all counts."""
 
 
 def is_skipped(resource_type: str) -> bool:
-    """Whether nothing outside a custom resource's own handler knows what it should look like."""
+    """Return whether the type is a custom resource, whose state only its own handler knows."""
     return resource_type.startswith("Custom::") or resource_type == "AWS::CloudFormation::CustomResource"
 
 
 def is_read(resource_type: str) -> bool:
-    """Whether anything is asked of AWS for a type."""
+    """Return whether a scan makes AWS calls for the type."""
     return resource_type != INVISIBLE and not is_skipped(resource_type)
 
 
 RUN_TIME_STATE: frozenset[str] = frozenset({"AWS::CloudFormation::Stack"})
-"""Types whose read-back is run-time state: a nested stack's holds the whole child template and its status.
+"""Types whose reads return runtime state, such as a nested stack's template and status.
 
-Types that merely leave inputs out of their read-back (`Body` of a REST API, the data of a launch template)
-need no place here: the registry schema calls those inputs write-only.
+Types that only omit inputs (a REST API's `Body`) are not listed: the registry schema marks those write-only.
 """

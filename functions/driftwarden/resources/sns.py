@@ -21,7 +21,7 @@ _LOGGING_ATTRIBUTES: Final = ("SuccessFeedbackRoleArn", "SuccessFeedbackSampleRa
 
 
 def _delivery_status_logging(reading: Reading) -> list[dict[str, str]]:
-    """One entry per protocol that logs; SNS has them as flat attributes, `SQSSuccessFeedbackRoleArn`."""
+    """Group flat attributes such as `SQSSuccessFeedbackRoleArn` into one entry per protocol."""
     spelled = _template_spellings(reading)
     entries = []
     for protocol in _LOGGED_PROTOCOLS:
@@ -33,7 +33,7 @@ def _delivery_status_logging(reading: Reading) -> list[dict[str, str]]:
 
 
 def _template_spellings(reading: Reading) -> dict[str, str]:
-    """CloudFormation takes a protocol in any case, and `http/s` or `https` for HTTP."""
+    """Map each protocol to its template spelling: any case, and `http/s` or `https` for HTTP."""
     spelled: dict[str, str] = {}
     for entry in reading.get("props.DeliveryStatusLogging", []):
         protocol = entry.get("Protocol", "")
@@ -52,7 +52,7 @@ def _subscriptions(found: list[dict[str, Any]]) -> list[Any]:
 
 
 def _set_delivery_logging(update: Update) -> None:
-    """A protocol that lost its entry gets empty roles; an empty sample rate is rejected, so it becomes 0."""
+    """Set the changed logging attributes. SNS rejects an empty sample rate, so 0 clears it."""
     live, desired = (_by_protocol(bag.get("DeliveryStatusLogging")) for bag in (update.live, update.desired))
     for protocol in sorted({*live, *desired}):
         for attribute in _LOGGING_ATTRIBUTES:
@@ -76,7 +76,7 @@ def _by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, st
 
 
 def _set_policy(update: Update) -> None:
-    """One policy resource may speak for several topics."""
+    """Set the policy on each topic in the comma-separated physical id."""
     for topic in update.id.split(","):
         update.call(
             "SetTopicAttributes",
@@ -130,7 +130,7 @@ TOPIC = ResourceType(
             users_own=True,
             write=_DATA_PROTECTION_POLICY,
             unset="",
-            warn="what the policy hides or blocks changes",
+            warn="masking and blocking of sensitive data changes",
             evidence="PutDataProtectionPolicy reference",
         ),
         "DeliveryStatusLogging": Prop(read=_delivery_status_logging, write=_DELIVERY_LOGGING),
@@ -146,14 +146,14 @@ TOPIC = ResourceType(
             number,
             write=_TOPIC_ATTRIBUTES,
             default=262_144,
-            warn=Caution("messages that are larger are refused", lower),
+            warn=Caution("larger messages are rejected", lower),
             evidence="CreateTopic reference",
         ),
         "SignatureVersion": Prop(empty="", write=_TOPIC_ATTRIBUTES, unset="1"),
         "Subscription": Prop(
             _subscriptions,
             at="subscriptions",
-            refuse="a subscription that is made again has another ARN and asks its endpoint to confirm",
+            refuse="a recreated subscription gets a new ARN and must be confirmed again",
             owned_by=_subscribed,
         ),
         "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
@@ -174,7 +174,7 @@ TOPIC_POLICY = ResourceType(
         "PolicyDocument": Prop(non_empty(json_document), at="Attributes.Policy", write=_POLICY),
         "Topics": Prop(
             read=lambda reading: reading.id.split(","),
-            refuse="which topics have the policy is decided by a deploy",
+            refuse="deploy the stack to change which topics have the policy",
         ),
     },
     writes=(_POLICY,),
@@ -184,7 +184,7 @@ _PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
 
 
 def _confirmed_arn(reading: Reading) -> object:
-    """Until its endpoint confirms, a subscription has no ARN to ask for."""
+    """Return the subscription ARN, or ABSENT while confirmation is pending."""
     return ABSENT if reading.id in _PENDING else reading.id
 
 
@@ -207,7 +207,7 @@ SUBSCRIPTION = ResourceType(
             non_empty(json_document),
             write=_SUBSCRIPTION_ATTRIBUTES,
             unset={},
-            warn="other messages than now are delivered",
+            warn="the set of delivered messages changes",
         ),
         "FilterPolicyScope": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset="MessageAttributes"),
         "Protocol": Prop(),

@@ -1,28 +1,27 @@
-"""Where facts are from that no registry schema states, so that whoever doubts one can look it up.
+"""Common `evidence` values: the sources of facts that registry schemas do not state.
 
-A declaration names one of these as its `evidence`. What stands in a service's own papers is named there as
-text: `"PutRule reference"` is the operation, or the structure, of that name in the service's API reference.
+Cite service documentation as text: `"PutRule reference"` means that entry in the service's API reference.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-TERRAFORM: Final = "Terraform's AWS provider keeps the elements in no order either"
+TERRAFORM: Final = "Terraform's AWS provider also treats the list as unordered"
 """The attribute of that name in the provider's schema is a set."""
 
-RECORDED: Final = "an untouched resource that AWS itself answered so"
-"""Without the fact, the recorded answer of real AWS would be reported as drift."""
+RECORDED: Final = "a recorded AWS response for an unmodified resource"
+"""Without the declaration, that response would be reported as drift."""
 
-REPORTED: Final = "a public report of what a drift tool got wrong"
+REPORTED: Final = "a public bug report about a drift tool"
 
 DESCRIBED: Final = "its description in the registry schema"
 
-EXPERIENCE: Final = "nothing written that we know of: the first thing to doubt"
-"""What follows from the meaning alone: a choice, a filter or a membership has no order."""
+EXPERIENCE: Final = "undocumented; inferred from the property's meaning"
+"""The weakest evidence. For example, filters and memberships are assumed to be unordered."""
 
-DEPLOY_TOOL: Final = "the deploy tool's own reader, whose read-backs are the baselines"
+DEPLOY_TOOL: Final = "cdkd's reader, which captures the baselines"
 
-UNANSWERED: Final = "no answer of the service's API has a member of that name"
+UNANSWERED: Final = "no response of the service API has this field"
 
-DOMAIN_NAMES: Final = "RFC 1034, section 3.1: names have no case, and end at the root"
+DOMAIN_NAMES: Final = "RFC 1034, section 3.1: names are case-insensitive and end at the root"

@@ -1,17 +1,17 @@
-"""The vocabulary in which everything about a resource type is declared, by property. No logic.
+"""Data classes that declare how a resource type is read, compared and updated.
 
-Paths are dotted, with a number for a list position (`Vpcs.0`), and start in the type's main answer unless the
-first segment names one of these:
+Paths are dotted, with a number for a list index (`Vpcs.0`). They start in the response of the type's main
+call, unless the first segment is one of:
 
-    id        the physical id; `id.0`, `id.1` are its parts when it is composite (joined by a pipe)
-    props     the template properties; `props.ApiId`
+    id        the physical id; `id.0` and `id.1` are the parts of a pipe-separated composite id
+    props     the template properties, for example `props.ApiId`
     region    the stack's region
     account   the account of the credentials
-    partition the partition of the region
-    NAME      the answer of the call declared with `into="NAME"`
+    partition the region's partition
+    NAME      the result of the call declared with `result_key="NAME"`
 
-In `params` such a path stands in braces: `"{id}"`. A text that is one placeholder keeps the value's type;
-inside a longer text it is filled in as text. A write finds the answers of a read before it.
+In `params`, a path in braces is a placeholder: `"{id}"`. A string that is exactly one placeholder keeps the
+value's type; otherwise the value is interpolated. Writes can refer to the responses of the preceding read.
 """
 
 from __future__ import annotations
@@ -32,33 +32,34 @@ from driftwarden.resources.together import Batch
 
 
 def as_is(value: Any) -> Any:
-    """The value as AWS spells it."""
+    """Return the value unchanged."""
     return value
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """One API operation that a read-back makes.
+    """An API operation used to read a resource.
 
-    operation   the API's own name, `GetQueueAttributes`: IAM actions and error messages use it too
-    params      request members, see the module docstring; a function of the Reading is called. A sub-call
-                with a member that cannot be filled in is left out.
-    at          the part of the answer that is kept: a dotted path, or a function of (answer, Reading). In the
-                main call an empty list at a list position, or ABSENT from the function, means: gone.
-    one         in the main call, which element of the list at `at` is the resource; where none is, it is gone
-    into        the name under which the part is kept; the main call has none
-    lacking     in a sub-call, what the part is when the answer comes without it
-    pages       follow all pages and join the list at `at`; without a path there, join every list. Where boto3
-                knows no paginator: the members (of the request, of the answer) that hold the token
-    absent      exact error codes that mean "not configured": the part is ABSENT then
-    gone        whether the type's `gone` codes may mean that. Only the first call that a type declares
-                addresses the resource itself and says so; in a call beside it they are a failed read
-    when        whether to make the call at all
-    unless      whether the answers before show that nothing is configured, and
-    held        the dotted path where they hold the same part: a scan takes them at their word as long as that
-                shows no change (see resources/together.py)
-    service     where it differs from the type's
-    action      the IAM action, where it is not `prefix:operation`
+    Attributes:
+        operation: API operation name, such as `GetQueueAttributes`.
+        params: Request parameters with placeholders (see the module docstring). Callables receive the read
+            context. A secondary call is skipped if a placeholder has no value.
+        result_path: Part of the response to keep: a dotted path, or a function of (response, read context).
+            In the main call, indexing an empty list or returning ABSENT means the resource is deleted.
+        match: Selects the resource from the main call's result list. No match means it is deleted.
+        result_key: Name under which the result is stored. Empty for the main call.
+        default: Result of a secondary call whose response has nothing at `result_path`.
+        paginate: Follow all pages and join the list at `result_path`, or every list if it is not a path. If
+            boto3 has no paginator, give the (request, response) token fields.
+        not_configured_codes: Error codes that mean "not configured" and make the result ABSENT.
+        detects_deletion: Whether the type's `not_found_codes` can mean deletion. Only the type's first call
+            can prove deletion; in other calls these codes are a read failure.
+        when: Condition for making the call.
+        skip_if: Whether earlier responses show that nothing is configured.
+        cached_path: Path of the same data in an earlier response. Like batch results, this and `skip_if` are
+            trusted only while they show no drift.
+        service: boto3 service name, if it differs from the type's.
+        action: IAM action, if it is not `prefix:operation`.
     """
 
     operation: str
@@ -80,32 +81,31 @@ class Call:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Write:
-    """One API operation that pushes recorded values back. It is made only when something of its own drifted.
+    """An API operation that reverts properties, called only if one of them drifted.
 
-    What it sends are the properties whose `write` it is. As a property's `remove` it is a delete call, and
-    sends nothing but its `params`.
+    It sends the properties that name it as `write`. Used as a property's `remove`, it sends only `params`.
+    `style` selects the request body:
 
-    operation   the API's own name
-    params      request members that name the resource; the same grammar as a Call's. In style `each` also
-                `{member}` and `{value}`
-    style       patch: only what drifted is sent; for APIs that keep what is left out
-                whole: all of its properties are sent, undrifted ones as they are live; for APIs that reset
-                what is left out, and for members that have to change together
-                put: as whole, but what is not configured is left out: for APIs that overwrite all there is
-                each: one request per drifted property; its value goes to its member, or to `{value}`
-                bare: nothing but `params` is sent, and what `complete` adds; for APIs that have an operation
-                for each of two states, and for requests that say anew all that there is
-                changes: `under` is a list of patch operations, one for each part that differs. A property's
-                `to` is its JSON pointer, and `unset=None` takes away what it points to
-    under       the request member that holds all that is sent; dotted
-    when        whether to make the request at all
-    check       raises UpdateFailed where the request must not be made
-    complete    makes the request of what was put together for it: what only goes along with something else
-                comes in, or out. An empty one is not made
-    ready       after the request, the main call is repeated until this is true of the Update
-    done        exact error codes that mean "it is so already"
-    service     where it differs from the type's
-    action      the IAM action, where it is not `prefix:operation`
+        patch    only drifted properties; for APIs that keep omitted fields
+        whole    also undrifted ones, with live values; for APIs that reset omitted or linked fields
+        put      like `whole`, but omits unconfigured properties; for APIs that overwrite everything
+        each     one request per drifted property; the value goes in its field or in `{value}`
+        bare     only `params` and what `finalize_request` adds; for example start/stop operations
+        changes  patch operations; `Prop.request_path` is a JSON pointer, `unset=None` removes it
+
+    Attributes:
+        operation: API operation name.
+        params: Parameters that identify the resource, as in `Call`. Style `each` also provides `{member}` and
+            `{value}`.
+        style: See above.
+        request_path: Dotted request field that wraps the properties or patch operations.
+        when: Condition for sending the request.
+        check: Raises UpdateFailed if the request must not be sent.
+        finalize_request: Adds or removes dependent fields. An empty result is not sent.
+        wait_until: After the request, the main call is polled until this returns true.
+        already_applied_codes: Error codes that mean the change is already in effect.
+        service: boto3 service name, if it differs from the type's.
+        action: IAM action, if it is not `prefix:operation`.
     """
 
     operation: str
@@ -124,17 +124,20 @@ class Write:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Tags:
-    """The pair of operations that change tags. Only the difference is sent, removals first.
+    """The tag and untag operations of a resource type.
 
-    Keys that AWS writes itself (`aws:...`, `AmazonECSManaged`) are neither added nor removed.
+    Only the difference is sent, removals first. AWS-managed keys (`aws:...`) are never changed.
 
-    tag, untag  the operations
-    params      request members that name the resource, for both
-    pairs_at    where the tag operation takes tags; dotted
-    keys_at     where the untag operation takes keys; dotted
-    pairs       makes that member of `[{Key, Value}]`: `tag_list`, `tag_map`, or a function
-    keys        makes that member of a list of keys
-    actions     the IAM actions of both, where they are not `prefix:operation`
+    Attributes:
+        tag: Operation that sets tags.
+        untag: Operation that removes tags.
+        params: Parameters that identify the resource in both operations.
+        tags_path: Dotted request field for the tags to set.
+        keys_path: Dotted request field for the keys to remove.
+        serialize_tags: Converts `[{Key, Value}]` to the request format.
+        serialize_keys: Converts a list of keys to the request format.
+        service: boto3 service name, if it differs from the type's.
+        actions: IAM actions of both operations, if they are not `prefix:operation`.
     """
 
     tag: str
@@ -151,20 +154,22 @@ class Tags:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Items:
-    """The pair of operations that put elements into a list and take them out. Only the difference is sent,
-    additions first.
+    """The operations that add and remove elements of a list property.
 
-    add, remove  the operations. Where both are the same, one request holds all that goes in and comes out.
-                 An empty `remove` takes nothing out: of what only AWS has, the record says nothing
-    params       request members that name the resource, for both
-    key          the member that tells elements from each other; without, they are told by all that they are
-    at           the dotted request member for an element that is added; without, its own members are sent
-    remove_at    the one for an element that is taken out, or for its `key`; by default `key`, else `at`
-    many         one request takes all of them, as a list; or a number: so many at the most
-    check        raises UpdateFailed where no request must be made
-    gone         exact error codes by which the service says that an element is out already
-    full         the one by which it says that no more go in: then one that is too much goes first
-    ready        after each request, the main call is repeated until this is true of the Update
+    Only the difference is sent, additions first.
+
+    Attributes:
+        add: Operation that adds elements. If equal to `remove`, one request carries all changes.
+        remove: Operation that removes elements. If empty, extra live elements are kept.
+        params: Parameters that identify the resource in both operations.
+        key: Field that identifies an element. By default, whole elements are compared.
+        add_path: Dotted request field for an added element. By default, its fields are sent directly.
+        remove_path: Request field for a removed element or its key. Defaults to `key`, then `add_path`.
+        batched: True to send all elements in one request, or the maximum number per request.
+        check: Raises UpdateFailed if no request may be sent.
+        already_removed_codes: Error codes that mean the element is already removed.
+        limit_exceeded_code: Error code for a full list. An extra element is then removed first.
+        wait_until: After each request, the main call is polled until this returns true.
     """
 
     add: str
@@ -183,15 +188,16 @@ class Items:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class By:
-    """A function of the same module that does what declarations cannot: several requests that depend on each
-    other, or on what AWS says in between. One request alone is a Write, however it is put together.
+    """A function that reverts properties with several dependent requests.
 
-    Called when one of its properties drifted, it makes its requests with `Update.call`; `calls` declares
-    them: by name, or as a Write with only operation, service and action.
+    Use `Write` for a single request.
 
-    check    raises UpdateFailed where it must not run
-    unsets   whether it can also unset them
-    every    whether all properties of the type are its own, also those that nobody declared
+    Attributes:
+        run: Called if one of its properties drifted. Sends requests with `ResourceUpdate.call`.
+        calls: Operations it may call: names, or `Write`s with only operation, service and action.
+        check: Raises UpdateFailed if it must not run.
+        can_unset: Whether it can also unset its properties.
+        writes_all_properties: Whether it handles every property, including those without a `Prop`.
     """
 
     run: Callable[[Update], None]
@@ -206,61 +212,56 @@ AnyWrite: TypeAlias = "Write | Tags | Items | By"
 
 
 class Unset(Enum):
-    """What a property is set to when the record says that it was not configured, unless `unset` says it."""
+    """Sentinel for `Prop.unset`: reset the property to its `default`, or else its `empty` value."""
 
     AS_DECLARED = "the documented default, else what a read-back without it holds"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Prop:
-    """Everything known about one property, or about a member of one.
+    """How a property or nested field is read, compared and written.
 
-    The key of a member is its dotted path, `*` for any position: `Volumes.*.Iops`. A member is read as part
-    of its property; it can be written on its own.
+    A nested field is keyed by its dotted path, with `*` for any index: `Volumes.*.Iops`. It is read with its
+    property, but can be written separately. Declare only comparison rules that the registry schema lacks.
 
-    How it is read; by default from the main answer, under its own name:
-
-    convert        makes the property of what AWS answers; ABSENT leaves it out. A Converter also writes
-    at             the dotted path where AWS answers it. None: no call of this type answers it
-    read           a function of the Reading, instead of both
-    uncaptured     in place of `convert` for a resource of which nothing was captured, where a template has
-                   other members, or has them elsewhere, than captures do
-    empty          what a read-back holds when the answer lacks it, where that is not nothing at all
-    if_declared    a member that is read only where the template declares it: captures lack it, or the service
-                   chooses where nobody does. Not inside of a list
-
-    How it compares, where its registry schema does not say:
-
-    kind           see there
-    default        what AWS holds where nobody declares it. Where that depends on what stands beside it: a
-                   function of the live object around it; ABSENT from it: nobody knows
-    stores         what the service makes of it, given the object around it; instead of the schema's transform
-    users_own      AWS never fills it in by itself: where it is not declared, it is somebody's doing
-    filled         what a service writes into it where nobody declares it; UNKNOWN: whatever fits. Where it
-                   is missing, it is gone, which a `default` is not
-    unread         why no read returns what was declared. Such a property has a source only where `at` says so
-    held           AWS goes by it all the same: a resource that declares it is only partly compared
-    rewritten      why a service rewrites it at run time; not where the template declares it
-    alternate      another property, as which AWS may answer it
-    successor      of a deprecated member: what the service answers in its place, by the members' names
-    owned_by       the elements that other resources of the stack put in
-    moved_by       the bands between which other resources of the stack move the number
-    substitutions  the property that holds what goes in the place of `${name}` in it
-
-    How it is written:
-
-    write          what sends it; several are made in the order of the type's `writes`
-    remove         the delete call that unsets it
-    to             its dotted request member, where that is not its own name (in `write.under`)
-    send           makes the request member of it, where the write half of `convert` does not
-    unset          what is sent when the record says that it was not configured: by default `default`, else
-                   `empty`. ABSENT: nothing does it, and the revert is refused (style `whole` leaves it out,
-                   as `put` always does)
-    warn           its revert destroys something or lowers security
-    refuse         its drift is not reverted, and why; the others of the resource are. Create-only properties
-                   of the registry schema are refused without a word here
-    evidence       where its facts are from, which no schema states: see resources/sources.py. `empty` needs
-                   none where a recorded read-back of the deploy tool holds the same
+    Attributes:
+        convert: Converts the API value to the property; ABSENT omits it. A `Converter` also serializes.
+        response_path: Dotted path of the API value. Defaults to the property's name in the main response.
+            None if no call returns it.
+        read: Function of the read context that replaces `convert` and `response_path`.
+        convert_uncaptured: Replaces `convert` if cdkd captured no properties. For properties whose template
+            shape differs from the captured shape.
+        empty: Value to report if the response omits the property.
+        if_declared: Read this nested field only if the template declares it, because cdkd does not capture it
+            or the service chooses a value. Not supported inside lists.
+        kind: How values are compared.
+        default: The AWS default, or a function of the live parent object that returns it (ABSENT if unknown).
+        normalize: Returns the value that the service stores, given the parent object. Overrides the schema's
+            property transform.
+        never_defaulted: AWS never sets the property itself, so an undeclared value is drift.
+        initial_value: Value that the service sets if none is declared; UNKNOWN matches any. Unlike a
+            `default`, it is not equivalent to a missing value.
+        unreadable_reason: Why no read returns the declared value. The property is then read only if
+            `response_path` or `read` is set.
+        partly_compared: The unreadable value is in effect, so a resource that declares it is reported as
+            partly compared.
+        rewritten_reason: Why the service changes the value at run time, unless the template declares it.
+        alternate: Another property under which AWS may return the value.
+        substitutions: The property that supplies values for `${name}` placeholders.
+        successor: Maps a deprecated value to the fields that the service returns instead.
+        owned_by: Yields the elements that other resources in the stack add.
+        autoscaled_by: Yields the ranges within which auto scaling may change the number.
+        write: The writes that send it. They run in the order of `ResourceType.writes`.
+        remove: The delete call that unsets it.
+        request_path: Dotted request field below `Write.request_path`. Defaults to the property's name.
+        serialize: Converts the property to its request value. Defaults to `convert.write`.
+        unset: Value to send if the baseline has none. Defaults to `default`, then `empty`. ABSENT refuses the
+            revert, except that style `whole` omits the field (as `put` always does).
+        warn: Warning for a revert that destroys data or weakens security.
+        refuse: Why this property is not reverted; the resource's other properties still are. Create-only
+            properties are refused automatically.
+        evidence: Source of the facts that no schema states (see `sources.py`). Not needed for an `empty`
+            value that a cdkd recording confirms.
     """
 
     convert: Callable[[Any], Any] = as_is
@@ -294,7 +295,7 @@ class Prop:
 
     @property
     def compares(self) -> bool:
-        """Whether it says anything about how it compares."""
+        """Whether any comparison rule is declared."""
         said = (
             self.kind,
             self.stores,
@@ -313,18 +314,18 @@ class Prop:
 
     @property
     def writes(self) -> tuple[AnyWrite, ...]:
-        """What sends it, in any case as a tuple."""
+        """The `write` field as a tuple."""
         return self.write if isinstance(self.write, tuple) else (self.write,)
 
     @property
     def usual(self) -> tuple[Any, ...]:
-        """What a read-back holds when nobody set it: by the reader, and by what a write sends to unset it."""
+        """Values that mean "not configured": `empty`, and `unset` if it is explicit."""
         told = not isinstance(self.unset, Unset) and self.unset is not ABSENT
         return (self.empty, self.unset) if told else (self.empty,)
 
     @property
     def when_unset(self) -> Any:
-        """What is sent for a value that was not configured; ABSENT where sending cannot unset it."""
+        """The value that resets the property, or ABSENT if no value does."""
         if not isinstance(self.unset, Unset):
             return self.unset
         if self.remove is not None:
@@ -334,25 +335,27 @@ class Prop:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResourceType:
-    """All facts about one resource type. Without `calls` and `custom`, Cloud Control reads and updates it.
+    """The declaration of one CloudFormation resource type.
 
-    name        the CloudFormation type
-    service     boto3's name of the service that owns it
-    id_parts    how many parts a composite physical id has; a record with another number names nothing
-    gone        exact error codes, of any call, by which AWS says that the resource does not exist. Where a
-                code says other things too, `Code: start of its message`
-    evidence    where its `default`s are from, where that is the same for all that name no other source
-    calls       the first is the main call, the others are sub-calls, made in this order
-    more        calls that this type's readers make themselves, with only operation, service and action
-    asks        reads that only its writes make, likewise: a scan needs no permission for them
-    batches     requests that answer for many of its resources at once
-    custom      reads the resource alone where declarations do not reach
-    lowercase   the service spells members with a small first letter, in answers and in requests
-    properties  by name or dotted path, in order of name
-    beside      what no property of the schema holds, and a change shows in all the same: by its usual name,
-                the dotted path where AWS answers it
-    writes      what the properties refer to, in the order of the requests. Without, none is updated in place
-    busy        exact error codes, beside the common ones, by which the service says: not now, try again
+    Types with neither `calls` nor `custom_reader` are read and updated through Cloud Control.
+
+    Attributes:
+        name: CloudFormation type name.
+        service: boto3 service name.
+        id_parts: Number of parts in a composite physical id. Ids with another count cannot be read.
+        not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
+            message prefix`.
+        evidence: Source of the property defaults that name no source of their own.
+        calls: The main call, then the secondary calls in order.
+        extra_read_calls: Calls that reader functions make directly (operation, service and action only).
+        update_read_calls: Read calls made only during updates. Scans need no permission for them.
+        batches: Requests that read many resources of this type.
+        custom_reader: Reads all properties, for types that `calls` cannot describe.
+        camel_case_api: Whether request and response fields start with a lower-case letter.
+        properties: Declarations by property name or dotted path, sorted.
+        non_schema_fields: Response paths, by name, of fields that reveal changes but are not in the schema.
+        writes: All writes, in execution order. Empty if the type cannot be updated in place.
+        retryable_codes: Service-specific error codes that mean "busy, retry later".
     """
 
     name: str
@@ -373,12 +376,12 @@ class ResourceType:
 
     @property
     def has_reader(self) -> bool:
-        """Whether its service itself is asked, and not Cloud Control."""
+        """Whether the type is read through its service API instead of Cloud Control."""
         return bool(self.calls or self.custom)
 
     @property
     def sourced(self) -> dict[str, Prop]:
-        """The properties that its calls answer."""
+        """The top-level properties that `calls` return."""
         if not self.calls:
             return {}
         return {
@@ -388,9 +391,9 @@ class ResourceType:
         }
 
     def source(self, name: str) -> str:
-        """The dotted path where AWS answers a property."""
+        """Return the dotted response path of a property."""
         return self.properties[name].at or f"main.{self.spelled(name)}"
 
     def spelled(self, name: str) -> str:
-        """A member's name as the service writes it."""
+        """Return a field name in the service's casing."""
         return f"{name[0].lower()}{name[1:]}" if self.lowercase else name

@@ -21,12 +21,11 @@ _GONE = (
 
 
 def _arn(reading: Reading) -> Any:
-    """The URL ends in the name."""
     return reading.fill(arn_of("sqs", reading.id.rpartition("/")[2]))
 
 
 def _fifo_only(name: str) -> Callable[[Reading], Any]:
-    """Standard queues answer these attributes on some endpoints, but cannot be given them."""
+    """Build a reader that skips standard queues, which may return but never accept the attribute."""
 
     def read(reading: Reading) -> Any:
         return reading.get(f"main.{name}", "") if reading.get("main.FifoQueue") == "true" else ABSENT
@@ -76,7 +75,9 @@ QUEUE = ResourceType(
             number,
             default=345600,
             write=_ATTRIBUTES,
-            warn=Caution("messages older than that are deleted within 15 minutes", lower, loses=True),
+            warn=Caution(
+                "messages older than the retention period are deleted within 15 minutes", lower, loses=True
+            ),
         ),
         "QueueName": Prop(read=lambda reading: reading.id.rsplit("/", 1)[-1]),
         "ReceiveMessageWaitTimeSeconds": Prop(number, default=0, write=_ATTRIBUTES),
@@ -89,7 +90,7 @@ QUEUE = ResourceType(
             users_own=True,
             write=_ATTRIBUTES,
             unset="",
-            warn="messages that cannot be processed go another way",
+            warn="dead-letter handling of failed messages changes",
             evidence=RECORDED,
         ),
         "SqsManagedSseEnabled": Prop(flag, write=_OWN_ENCRYPTION, unset=True),
@@ -115,7 +116,8 @@ QUEUE_POLICY = ResourceType(
     properties={
         "PolicyDocument": Prop(json_document, at="main", write=_POLICY, to="Attributes.Policy"),
         "Queues": Prop(
-            read=lambda reading: [reading.id], refuse="which queues have the policy is decided by a deploy"
+            read=lambda reading: [reading.id],
+            refuse="deploy the stack to change which queues have the policy",
         ),
     },
     writes=(_POLICY,),

@@ -28,17 +28,18 @@ def _texts(policies: list[dict[str, Any]]) -> list[Any]:
 
 
 def _value_known(update: Update) -> None:
-    """PutParameter always takes the value, and that of a SecureString is only known encrypted: writing it
-    back would destroy the secret.
+    """Fail unless the plaintext value is known, since PutParameter always overwrites it.
+
+    A SecureString is read encrypted, and writing that back would destroy the secret.
     """
     if _ENCRYPTED in (update.get("main.Type"), update.desired.get("Type")):
-        raise UpdateFailed("the value of a SecureString is unknown here, and every update would replace it")
+        raise UpdateFailed("the value of a SecureString is not read, and any update would overwrite it")
     if not update.desired.get("Value"):
-        raise UpdateFailed("the record holds no value for the parameter")
+        raise UpdateFailed("the baseline has no value for the parameter")
 
 
 def _cleared(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """What is left out stays, so what is to go is sent empty. The type goes along only where it changes."""
+    """Send removed fields as empty, since omitted ones are kept. Send Type only if it drifted."""
     if "Type" not in update.drifted:
         request.pop("Type", None)
     empty = {"Description": "", "AllowedPattern": "", "Policies": _policies([])}
@@ -46,7 +47,7 @@ def _cleared(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _policies(value: Any) -> str:
-    """A list of documents as JSON text; a list with an empty document removes all."""
+    """Serialize policies as JSON. `[{}]` removes all policies."""
     found = json_document(value) or [{}]
     return json.dumps([json_document(policy) for policy in found])
 
@@ -66,7 +67,7 @@ PARAMETER = ResourceType(
     gone=("ParameterNotFound",),
     calls=(
         Call("GetParameter", {"Name": "{id}", "WithDecryption": False}, at="Parameter"),
-        # A filtered DescribeParameters may answer empty pages before the one that holds the parameter.
+        # A filtered DescribeParameters may return empty pages before the matching one.
         Call(
             "DescribeParameters",
             {"ParameterFilters": [{"Key": "Name", "Values": ["{id}"]}]},
@@ -112,13 +113,13 @@ PARAMETER = ResourceType(
             kind=Kind.CHOSEN,
             at="described.0.Tier",
             write=_PUT,
-            warn=Caution("advanced parameters are charged for", becomes("Advanced")),
+            warn=Caution("advanced parameters incur charges", becomes("Advanced")),
             refuse=Caution("an advanced parameter cannot become a standard one", becomes("Standard")),
             evidence=REPORTED,
         ),
         "Type": Prop(
             write=_PUT,
-            refuse=Caution("the value of a SecureString is unknown here", lambda *both: _ENCRYPTED in both),
+            refuse=Caution("the value of a SecureString is not read", lambda *both: _ENCRYPTED in both),
         ),
         "Value": Prop(write=_PUT, send=str),
     },
@@ -131,7 +132,7 @@ DOCUMENT = ResourceType(
     properties={
         "DocumentFormat": Prop(
             stores=lambda _: "JSON",
-            evidence="GetDocument reference: the format that is asked for, JSON by default",
+            evidence="GetDocument reference: returns the requested format, JSON by default",
         ),
     },
 )

@@ -19,7 +19,7 @@ def _destination(value: dict[str, Any]) -> dict[str, Any]:
 
 
 def _log_group(value: dict[str, Any]) -> dict[str, Any]:
-    """Step Functions wants the ARN that stands for all streams of the log group."""
+    """Convert a log destination, adding the `:*` ARN suffix that Step Functions requires."""
     arn = dig(value, "CloudWatchLogsLogGroup.LogGroupArn")
     if arn in (ABSENT, ""):
         return {}
@@ -30,7 +30,7 @@ def _tracing(enabled: Any) -> dict[str, Any]:
     return {"Enabled": enabled}
 
 
-# The call is refused without a definition or a role.
+# UpdateStateMachine requires a definition or a role.
 _STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "roleArn": "{main.roleArn}"})
 _TAGS = Tags(
     "TagResource",
@@ -64,7 +64,7 @@ STATE_MACHINE = ResourceType(
             write=_STATE_MACHINE,
             to="definition",
             send=json_document.write,
-            warn="a definition that was deployed since then is lost; running executions keep it",
+            warn="the current definition is overwritten; running executions keep using it",
             evidence="DescribeStateMachine reference",
         ),
         "DefinitionString": Prop(
@@ -74,7 +74,7 @@ STATE_MACHINE = ResourceType(
             write=_STATE_MACHINE,
             to="definition",
             send=json_document.write,
-            warn="a definition that was deployed since then is lost; running executions keep it",
+            warn="the current definition is overwritten; running executions keep using it",
             evidence="DescribeStateMachine reference",
         ),
         "EncryptionConfiguration": Prop(
@@ -84,7 +84,7 @@ STATE_MACHINE = ResourceType(
             empty={},
             write=_STATE_MACHINE,
             unset={"Type": "AWS_OWNED_KEY"},
-            warn="executions and their readers need the other key",
+            warn="executions and their readers need access to the new key",
         ),
         "LoggingConfiguration": Prop(
             pick(

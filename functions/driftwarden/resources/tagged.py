@@ -1,4 +1,4 @@
-"""The tags of many resources at once, of whatever services (Resource Groups Tagging API)."""
+"""Batch tag reads through the Resource Groups Tagging API."""
 
 from __future__ import annotations
 
@@ -8,9 +8,14 @@ from driftwarden.resources.together import NAMES, Batch
 
 
 def tags_by(operation: str, arn: Any, member: str = "Tags") -> Batch:
-    """The tags that `operation` would answer as this member.
+    """Declare a `tag:GetResources` batch that prefetches a service's list-tags call.
 
-    `arn` names the resource, in the grammar of a Call's `params`. The API leaves out what never had a tag.
+    The API omits resources that were never tagged.
+
+    Args:
+        operation: The per-resource operation to prefetch.
+        arn: Template for the resource's ARN, as in `Call.params`.
+        field: The field in which `operation` returns tags.
     """
     return Batch(
         "GetResources",
@@ -26,5 +31,5 @@ def tags_by(operation: str, arn: Any, member: str = "Tags") -> Batch:
 
 
 def arn_of(service: str, resource: str) -> str:
-    """The ARN of a resource in the stack's own region and account, to be filled in."""
+    """Return an ARN with placeholders for the stack's partition, region and account."""
     return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"

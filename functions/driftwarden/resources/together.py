@@ -1,4 +1,4 @@
-"""How a type declares that one request answers for many of its resources. No logic."""
+"""Declaration of requests that read many resources."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ class _Names(Enum):
 
 
 NAMES: Final = _Names.ALL
-"""In the `params` of a batch, the place of the names."""
+"""Placeholder in `BatchRead.params` for the list of resource names."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Batch:
-    """One request that answers for many resources what calls of their own would answer for each.
+    """A request that prefetches the responses of many per-resource calls.
 
-    It is believed only where it shows that nothing changed. What differs, is absent or was left out is asked
-    for by the type's own calls before anything is said, so a scan needs no permission for it.
+    Its result can only confirm that a resource is unchanged. Resources that differ or are missing are read
+    again with their own calls, so a scan also works without permission for the batch.
 
-    operation  the API's own name
-    params     request members, in the grammar of a Call, with NAMES among them. Resources that fill in the
-               rest alike share a request
-    at         the dotted path of the list of items. Empty: the answer as a whole is about everybody
-    named      the dotted path of the name in an item, or a function of the item
-    name       the name of a resource, in the grammar of `params`
-    most       how many names a request takes. 0: it takes none, and lists everything there is
-    answers    by operation, what a call of the type would have been answered: a function of the item and of
-               that call's request; ABSENT where the item does not tell. Without, the operation is the type's
-               own, and its answer for one resource is a list of one item
-    joined     members that only the item of another batch holds, by the operation of that: without it,
-               nothing is told
-    pages      follow the pages of the answer
-    service    where it differs from the type's
-    action     the IAM action, where it is not `prefix:operation`
+    Attributes:
+        operation: API operation name.
+        params: Request parameters as in `Call`, including RESOURCE_NAMES. Resources share a request if their
+            other parameters are equal.
+        items_path: Dotted path of the item list. If empty, the whole response applies to every resource.
+        item_name: Dotted path of the resource name in an item, or a function of the item.
+        name: Template for a resource's name, as in `params`.
+        max_names: Maximum names per request. 0 if the operation takes none and lists everything.
+        response_builders: By operation, a function of (item, request) that builds the per-resource response,
+            or returns ABSENT if it cannot. By default, the item becomes a one-item response of `operation`.
+        joined_fields: Fields to take from another batch's item, by that batch's operation. Nothing is
+            prefetched if that item is missing.
+        paginate: Whether to follow all pages.
+        service: boto3 service name, if it differs from the type's.
+        action: IAM action, if it is not `prefix:operation`.
     """
 
     operation: str

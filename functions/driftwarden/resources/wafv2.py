@@ -22,7 +22,7 @@ _ARN: Final = renamed({"ARN": "Arn"})
 
 
 def _address(reading: Reading) -> Any:
-    """`arn:aws:wafv2:us-east-1:111122223333:regional/webacl/NAME/ID`."""
+    """Build GetWebACL parameters from `arn:aws:wafv2:REGION:ACCOUNT:regional/webacl/NAME/ID`."""
     scope, _, path = reading.id.rpartition(":")[2].partition("/webacl/")
     name, _, identifier = path.partition("/")
     if not (scope and name and identifier):
@@ -46,7 +46,7 @@ def _rules(reading: Reading) -> list[dict[str, Any]]:
 
 
 def _statement(statement: Mapping[str, Any], ours: Any) -> dict[str, Any]:
-    """A statement as CloudFormation spells it; `ours` is the template's statement in the same place."""
+    """Convert a statement to CloudFormation's format. `declared` is its template counterpart."""
     made = {}
     for kind, body in statement.items():
         spell: _Spelling = _BODIES.get(kind, _nested)
@@ -70,7 +70,7 @@ def _reference(body: Mapping[str, Any], _: Any) -> Any:
 
 
 def _byte_match(body: Mapping[str, Any], ours: Any) -> dict[str, Any]:
-    """WAF answers bytes; CloudFormation takes them as text or in base64, and the template chose."""
+    """Convert the search bytes to text or base64, whichever the template uses."""
     made = {name: member for name, member in body.items() if name != "SearchString"}
     found = body.get("SearchString")
     return made if found is None else made | _search_string(found, ours)
@@ -123,7 +123,7 @@ _EXCLUDED = Prop(successor=_counted, evidence="ManagedRuleGroupStatement referen
 
 
 def _mitigation(_: Record, __: Stack) -> Iterator[With]:
-    """The rule that Shield Advanced puts into each web ACL that it protects, always at this priority."""
+    """Match the mitigation rule that Shield Advanced adds to protected web ACLs at a fixed priority."""
     yield With("Priority", 10_000_000)
 
 

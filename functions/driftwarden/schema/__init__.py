@@ -1,5 +1,6 @@
-"""Facts distilled from the CloudFormation registry schemas: read-only, write-only, create-only, required,
-order, defaults.
+"""Property metadata extracted from the CloudFormation registry schemas.
+
+Covers read-only, write-only, create-only and required properties, list ordering and defaults.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
-"""The packed schema facts: an index, and one separately compressed entry per type.
+"""Lazy loader for the packed schemas in `types.bin`.
 
-Layout of `types.bin`: the four bytes `DWS1`, the length of the index (4 bytes, big-endian), the index as
-zlib-compressed JSON (`{"source", "types": {name: [offset, length]}}`), then the entries, each zlib-
-compressed JSON of its own. A scan touches ten or thirty of the 1,900 types: only those are decompressed and
-parsed, and nothing at all before the first question.
+The file contains the magic bytes `DWS1`, the index length (4 bytes, big-endian), the index as zlib-compressed
+JSON (`{"source", "types": {name: [offset, length]}}`), and one zlib-compressed JSON entry per type. A scan
+uses 10 to 30 of the 1,900 types, so entries are decompressed on demand.
 """
 
 from __future__ import annotations
@@ -24,9 +23,16 @@ Index = dict[str, tuple[int, int]]
 
 
 def unpack(data: bytes) -> tuple[str, Index, memoryview]:
-    """What the facts were distilled from, the index, and the entries. Raises ValueError for another file."""
+    """Split the contents of `types.bin` into its sections.
+
+    Returns:
+        The name of the schema source, each type's (offset, length) in bytes, and the compressed entries.
+
+    Raises:
+        ValueError: The data does not start with the magic bytes.
+    """
     if data[:4] != MAGIC:
-        raise ValueError("driftwarden/schema/types.bin is damaged: run `make schemas`")
+        raise ValueError("the schema file types.bin is corrupt: run `make schemas`")
     start = 8 + int.from_bytes(data[4:8], "big")
     head = orjson.loads(zlib.decompress(data[8:start]))
     return head["source"], head["types"], memoryview(data)[start:]
@@ -40,7 +46,14 @@ def _file() -> tuple[Index, memoryview]:
 
 @cache
 def schema_of(type_name: str) -> TypeSchema | None:
-    """Facts of one resource type, or None for a type that the registry does not know."""
+    """Load the bundled registry schema of a resource type.
+
+    Args:
+        type_name: CloudFormation type, such as `AWS::S3::Bucket`.
+
+    Returns:
+        The schema, or None for an unknown type.
+    """
     index, entries = _file()
     if (place := index.get(type_name)) is None:
         return None
@@ -50,5 +63,5 @@ def schema_of(type_name: str) -> TypeSchema | None:
 
 
 def known_types() -> frozenset[str]:
-    """Names of all types in the data file."""
+    """Return the names of all resource types that have a bundled schema."""
     return frozenset(_file()[0])

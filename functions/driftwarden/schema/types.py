@@ -1,4 +1,4 @@
-"""What the CloudFormation registry says about one resource type."""
+"""Models for the CloudFormation registry schema of a resource type."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _NOTHING: Mapping[str, Any] = {}
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """One node of a type's schema: what stands at a place, and how it may be compared."""
+    """Schema node that describes the type, default and comparison rules of one value."""
 
     node: Mapping[str, Any] = field(default_factory=dict)
     definitions: Mapping[str, Any] = field(default_factory=dict)
@@ -31,7 +31,7 @@ class Shape:
         return node
 
     def member(self, name: str) -> Shape:
-        """The shape of a named property or of a map's value."""
+        """Return the shape of the property or map value `name`; an empty shape if it is unknown."""
         named = self.node.get("properties", _NOTHING).get(name)
         found = self.node.get("map", _NOTHING) if named is None else named
         return Shape(self._resolved(found), self.definitions)
@@ -47,13 +47,13 @@ class Shape:
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """JSON types allowed here; empty when the schema does not say."""
+        """The allowed JSON types; empty if unspecified."""
         kind = self.node.get("type", ())
         return (kind,) if isinstance(kind, str) else tuple(kind)
 
     @property
     def unordered(self) -> bool:
-        """The service keeps no order of these elements (`insertionOrder: false`)."""
+        """Whether list order is insignificant (`insertionOrder: false`)."""
         return bool(self.node.get("unordered"))
 
     @property
@@ -62,12 +62,12 @@ class Shape:
 
     @property
     def caseless(self) -> bool:
-        """An enumeration without two values that differ only in case."""
+        """Whether this is an enum whose values remain distinct when case is ignored."""
         return bool(self.node.get("caseless"))
 
     @property
     def required(self) -> bool:
-        """The resource, or the object around, cannot exist without this property."""
+        """Whether the parent object requires this property."""
         return bool(self.node.get("required"))
 
     @property
@@ -76,12 +76,12 @@ class Shape:
 
     @property
     def names_resource(self) -> bool:
-        """A text that stands for a resource of AWS: its ARN, name or id."""
+        """Whether the value is the ARN, name or id of an AWS resource."""
         return bool(self.node.get("resource"))
 
     @property
     def free_map(self) -> bool:
-        """A map whose keys the user chooses."""
+        """Whether this is a map with user-defined keys."""
         return "map" in self.node
 
     @property
@@ -91,7 +91,7 @@ class Shape:
 
     @property
     def documented(self) -> Any:
-        """What holds here, by the description, where nobody declares anything; None when it does not say."""
+        """The default stated in the property's description, or None."""
         return self.node.get("documented")
 
     def has_default(self) -> bool:
@@ -104,7 +104,7 @@ class Shape:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TypeSchema:
-    """One resource type of the registry. `reads`: the IAM actions that its handler reads with."""
+    """Registry schema of one resource type. `read_actions` lists its read handler's IAM actions."""
 
     name: str
     root: Shape

@@ -1,7 +1,7 @@
-"""Secrets: compared like for like, never shown, never stored.
+"""Resolve secrets for comparison and keep them out of every output.
 
-`bind` makes a record's baseline comparable, `conceal` makes the changes presentable, a `Redactor` masks by
-value wherever text leaves the process.
+`resolve_baseline` resolves a resource's dynamic references. `mask_changes` masks secrets by property path.
+`Redactor` masks them by value in any text that leaves the process.
 """
 
 from driftwarden.secrets.bind import bind

@@ -1,4 +1,4 @@
-"""One property under several names: what is hidden under one of them is hidden under all."""
+"""Look up a property's alternate names, so that a secret is masked under all of them."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from driftwarden.resources.registry import declared
 
 
 def twins(type_name: str, name: str) -> tuple[str, ...]:
-    """The other names under which AWS may answer a top-level property. Case does not count."""
+    """Return the other names under which AWS may return a top-level property. The lookup ignores case."""
     return _twins(type_name).get(name.casefold(), ())
 
 
 def made_of(type_name: str, name: str) -> tuple[str, ...]:
-    """The documents that hold what a top-level property of substitutions gives. Case does not count."""
+    """Return the document properties that property `name` is substituted into. The lookup ignores case."""
     substitutions = _substitutions(type_name)
     return tuple(document for document, names in substitutions.items() if names.casefold() == name.casefold())
 
 
 def substitutions_of(type_name: str) -> Mapping[str, str]:
-    """By the name of a document, the property that gives what its names stand for."""
+    """Map each document property to the property that defines its `${name}` variables."""
     return _substitutions(type_name)
 
 
 def spelled(type_name: str, path: Path) -> Path:
-    """A path with the schema's spelling of every name that the schema knows."""
+    """Return the path with each field name replaced by its form in the schema."""
     place, names = root(type_name), []
     for part in path:
         name = place.spelled(part) if isinstance(part, str) else part
@@ -38,7 +38,7 @@ def spelled(type_name: str, path: Path) -> Path:
 
 
 def place_of(type_name: str, path: Path) -> Place:
-    """The schema's place of a path."""
+    """Return the schema context of a property path."""
     place = root(type_name)
     for part in spelled(type_name, path):
         place = place.member(part) if isinstance(part, str) else place.element
@@ -46,12 +46,12 @@ def place_of(type_name: str, path: Path) -> Place:
 
 
 def folded(path: Path) -> Path:
-    """A path whose names differ from another's only where more than the case differs."""
+    """Return the path with its keys case-folded."""
     return tuple(part.casefold() if isinstance(part, str) else part for part in path)
 
 
 def under_any_case(bag: Mapping[str, Any], name: str) -> Any:
-    """The member of this name, else of one that differs in case only, else ABSENT."""
+    """Return the value for a key, falling back to a case-insensitive match and then to ABSENT."""
     if name in bag:
         return bag[name]
     return next((item for key, item in bag.items() if key.casefold() == name.casefold()), ABSENT)

@@ -1,4 +1,4 @@
-"""The baseline of one record, made ready for comparison: references resolved, masked places set aside."""
+"""Prepare a resource's baseline for comparison by resolving its dynamic references."""
 
 from __future__ import annotations
 
@@ -20,9 +20,16 @@ _REASONS: Final = 3
 
 
 def bind(record: Record, state: StackState, resolver: Resolver) -> Bound:
-    """Make the baseline of `record` comparable. Costs microseconds where the record holds no secret.
+    """Resolve the dynamic references and substitutions in a resource's baseline.
 
-    Never raises for a reference that cannot be resolved: its place becomes UNKNOWN and `cause` is set.
+    Args:
+        record: The resource's entry in the state file.
+        state: The stack's state, which determines each reference's region.
+        resolver: Fetches referenced values. The resource's secrets are added to its redactor.
+
+    Returns:
+        The baseline, containing plaintext secrets. An unresolvable reference does not raise: its value
+        becomes UNKNOWN and `cause` is set.
     """
     redactor = resolver.redactor
     for credential in recorded_credentials(record):
@@ -36,7 +43,7 @@ def bind(record: Record, state: StackState, resolver: Resolver) -> Bound:
     place = binder.bind(baseline.values, ())
     sent, stencil, shown = place, place.stencil, place.shown
     if record.observed is not None:
-        # The capture may hold in plain text what was sent as a reference, and under another name.
+        # Observed properties may contain a referenced secret in plaintext, possibly under an alias.
         filled = fill(record, record.properties)
         sent = _Binder(record, answers, filled).bind(filled.values, ())
         stencil = merged(sent.stencil, stencil)
@@ -59,7 +66,6 @@ def bind(record: Record, state: StackState, resolver: Resolver) -> Bound:
 
 
 def _under_every_name(record: Record, stencil: Stencil | None) -> Stencil | None:
-    """The stencil with what is hidden under one name of a property hidden under the others too."""
     if stencil is None or stencil.secret:
         return stencil
     fields = dict(stencil.fields)
@@ -69,13 +75,13 @@ def _under_every_name(record: Record, stencil: Stencil | None) -> Stencil | None
     for name in stencil.fields:
         documents = made_of(record.resource_type, name)
         if not any(isinstance(fill(record, record.properties).values.get(d), Mapping) for d in documents):
-            # Nobody can tell where in the document the hidden value stands.
+            # The secret's position in the document is unknown, so mask the whole document.
             fields |= dict.fromkeys(documents, SECRET)
     return replace(stencil, fields=fields)
 
 
 def in_the_clear(value: Any) -> Any:
-    """The same with plain texts in place of SecretText, which no serialiser would spell out."""
+    """Return a copy with each `SecretText` converted to plaintext, for use in an AWS request."""
     if isinstance(value, SecretText):
         return "".join(value)
     if isinstance(value, Mapping):
@@ -84,7 +90,7 @@ def in_the_clear(value: Any) -> Any:
 
 
 def _known_of(value: Any) -> Any:
-    """A bound value in the clear, without its unknown and masked places."""
+    """Return a plaintext copy without UNKNOWN and masked values."""
     if isinstance(value, Mapping):
         return {key: _known_of(item) for key, item in value.items() if _is_known(item)}
     if isinstance(value, list | tuple):
@@ -104,7 +110,7 @@ class _Place:
 
 
 class _Binder:
-    """Walks one bag of properties."""
+    """Resolves the references in one property map and records which paths are secret."""
 
     def __init__(self, record: Record, answers: Mapping[str, Answer], filled: Filled) -> None:
         self.problems: dict[Unresolved, None] = {}
@@ -161,22 +167,22 @@ class _Binder:
     def _not_writable(self, path: Path) -> None:
         name = str(path[0]) if path else ""
         if name in self._filled.documents:
-            self.unwritable[name] = f"{name} needs a value that the record does not tell; deploy the stack"
+            self.unwritable[name] = f"{name} needs a value that the state does not contain; deploy the stack"
 
     def _is_open(self, raw: str, path: Path) -> bool:
-        """Whether a text needs a substitution that the record gives no value for."""
+        """Return whether the text uses a substitution with no recorded value, and record the problem."""
         pattern = self._filled.open.get(str(path[0])) if path else None
         if pattern is None or not pattern.search(raw):
             return False
         reason = (
-            f"{path[0]} needs a substitution that the record does not hold, or only as a mask: deploy the "
-            "stack to have the whole document compared"
+            f"{path[0]} needs a substitution that is missing or masked in the state: deploy the "
+            "stack to compare the whole document"
         )
         self.problems[Unresolved(cause=Cause.UNRESOLVED_TOKEN, reason=reason)] = None
         return True
 
     def _document(self, raw: str, path: Path) -> Any:
-        """What a text holds where the schema takes a document as text or as object, else ABSENT."""
+        """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
         document = json_document(raw)
         if document is ABSENT or path[0] in self._filled.documents or place_of(self._type, path).document:
             return document
@@ -197,12 +203,12 @@ class _Binder:
                 fields[name or key] = place.stencil
         if not known:
             self._not_writable(path)
-            # Without the key's name, the live entry would look like one that somebody added.
+            # With its key unresolved, the live entry would be reported as added.
             return _Place(UNKNOWN, shown, SECRET)
         return _Place(values, shown, Stencil(fields=fields) if fields else None)
 
     def _bind_key(self, key: str, path: Path) -> str | None:
-        """The key as AWS has it; None where nobody can tell."""
+        """Return the resolved map key, or None if it cannot be resolved."""
         if self._is_open(key, (*path, key)):
             return None
         if "{{resolve:" not in key or not TOKEN.search(key):
@@ -218,7 +224,7 @@ class _Binder:
         return _Place(values, shown, list_stencil([(place.shown, place.stencil) for place in places]))
 
     def _resolve(self, raw: str) -> tuple[str | None, bool]:
-        """The text with every token replaced (None: not all can be), and whether a secret is in it."""
+        """Return the resolved text (None if any token fails) and whether it contains a secret."""
         answers = [self._answers[token] for token in TOKEN.findall(raw)]
         unresolved = [answer for answer in answers if isinstance(answer, Unresolved)]
         if unresolved:
@@ -230,7 +236,7 @@ class _Binder:
 
 
 def _leaves(record: Record) -> Iterator[Path]:
-    """The masked coordinates in the schema's spelling, by every name of their property."""
+    """Yield the NoEcho paths under their schema names and all aliases."""
     for leaf in record.no_echo_leaves:
         path = spelled(record.resource_type, leaf)
         yield path
@@ -243,7 +249,7 @@ def _text(answer: Answer) -> str:
 
 
 def _cause(problems: Mapping[Unresolved, None]) -> Cause | None:
-    """A refusal outranks a spelling that nobody resolves: somebody can act on it."""
+    """Prefer REFUSED over other causes, because the user can fix it."""
     causes = {problem.cause for problem in problems}
     return Cause.REFUSED if Cause.REFUSED in causes else next(iter(causes), None)
 

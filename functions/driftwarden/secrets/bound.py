@@ -1,4 +1,4 @@
-"""A baseline whose secrets are resolved: what comparing and concealing work with."""
+"""The result of resolving a baseline's dynamic references."""
 
 from __future__ import annotations
 
@@ -13,15 +13,21 @@ from driftwarden.secrets.stencil import Stencil
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bound:
-    """The baseline of one record, ready to compare. Drop it once the resource is compared: it holds secrets.
+    """A baseline that is ready to compare. It contains secrets, so discard it after use.
 
-    `values` is the baseline with every token replaced: by `SecretText` for a secret, by its text for a String
-    parameter, by UNKNOWN where nobody can tell, and at masked coordinates. A `***` stays, so that the
-    comparison reports it. `cause` and `reason` say what was not compared. `masked` are the masked
-    coordinates that exist. `sent` is what the template gave, in plain texts and without what nobody can
-    tell: requests are made of it. The rest is for `conceal`: `shown` is the baseline as a report may show it,
-    `stencil` says where secrets stand, `originals` lead from a resolved text to its recorded one, `keys` do
-    so for map keys. `unwritable` says of a document, by its property, why nobody can write it back.
+    Attributes:
+        values: The baseline with references replaced by `SecretText`, or by a string for String parameters.
+            Unresolved references and NoEcho paths are UNKNOWN. A literal `***` is kept so that the comparison
+            reports it.
+        template_values: Template properties in plaintext, without unknown values. Used to build requests.
+        cause: Why some values cannot be compared, if any.
+        reason: User-facing explanation of `cause`.
+        masked: The NoEcho paths that exist in the resource.
+        display_values: The baseline with references or masks in place of secrets.
+        mask: The paths that contain secrets.
+        originals: Maps resolved strings to their recorded form.
+        original_keys: Maps resolved map keys to their recorded form.
+        unwritable: Maps document properties that cannot be reverted to the reason.
     """
 
     values: Properties = field(repr=False)

@@ -1,14 +1,13 @@
-"""The one rule for how far a secret's value is looked for beyond the place where it belongs.
+"""Decide which secrets are distinctive enough to redact by value.
 
-Every secret is masked at its own position, whatever it is. Elsewhere (other properties, other resources,
-names, ARNs, errors, logs) only a *distinctive* value is looked for: eight characters or more, and twenty-five
-bits or more by the count of `bits`. `admin`, `1234`, `Enabled`, `postgres`, `Password1!` are commonplace; so
-are ARNs, account ids, regions and addresses, which name things, and whatever is called a user name.
+Every secret is masked at its own property path. It is also redacted elsewhere (other properties, names,
+errors, logs) if it has at least 8 characters and 25 bits of estimated entropy. This excludes values such as
+`admin`, `postgres` and `Password1!`. ARNs, account ids, regions, IP addresses and user names are excluded
+too.
 
-What it costs. In one direction: a weak secret that is copied to a place where neither the record nor its look
-says that it is one is shown there; whoever reads it there learns no more than a guess of common words would.
-In the other: a distinctive value that is no secret (a long host name kept in Secrets Manager) is masked
-wherever it turns up, and an accept of a text that holds it is refused.
+There are two trade-offs. A guessable secret that is copied to an unrelated property is shown there. A
+distinctive non-secret, such as a long host name stored in Secrets Manager, is redacted everywhere, and values
+that contain it cannot be accepted.
 """
 
 from __future__ import annotations
@@ -19,11 +18,11 @@ from typing import Final
 from driftwarden.regex import regex
 
 LEAST: Final = 8
-"""Characters. Nothing shorter is looked for in other text."""
+"""Minimum number of characters for redaction by value."""
 
 _LEAST_BITS: Final = 25.0
 _ENOUGH: Final = 128
-"""A longer value has its bits within the first characters or nowhere."""
+"""Number of leading characters used to estimate entropy."""
 
 _LETTER, _DIGIT, _SEPARATOR, _SYMBOL = 4.7, 2.5, 2.0, 5.0
 _WORD, _LONG_WORD, _SHORT_WORD = 11.0, 12, 3
@@ -41,7 +40,7 @@ _WORDS: Final = regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 
 
 def is_distinctive(text: str) -> bool:
-    """Whether a secret of this value is looked for everywhere, or masked at its own position only."""
+    """Return whether a secret should be redacted everywhere, not only at its own path."""
     return (
         len(text) >= LEAST
         and bits(text) >= _LEAST_BITS
@@ -51,17 +50,16 @@ def is_distinctive(text: str) -> bool:
 
 
 def bits(text: str) -> float:
-    """How much there is to guess, roughly.
+    """Estimate a string's entropy in bits.
 
-    11 bits for a word whatever it is (from the thirteenth letter on each counts on its own, as one or two
-    letters do: 4.7), 2.5 for a digit (years and sequences are many), 2 for a separator, 5 for another
-    character.
+    A word of 3 to 12 letters counts 11 bits and any other letter 4.7. A digit counts only 2.5, because years
+    and sequences are common. A separator counts 2 and any other character 5.
     """
     return sum(map(_bits_of_run, _RUN.findall(text[:_ENOUGH])))
 
 
 def names_plainly(name: str, value: str) -> bool:
-    """Whether what a secret's member or parameter is called says that `value` is a user name or a host."""
+    """Return whether a JSON key or parameter name identifies its value as a user name or host name."""
     last = "".join(_WORDS.findall(name)[-2:]).lower()
     words = _WORDS.findall(name)
     alone = words[-1].lower() if words else ""

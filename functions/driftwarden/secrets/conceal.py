@@ -1,4 +1,4 @@
-"""What a report may show of a resource's changes."""
+"""Mask the secrets in a resource's changes before they are reported."""
 
 from __future__ import annotations
 
@@ -13,12 +13,16 @@ from driftwarden.secrets.stencil import Stencil, at, located, veiled
 
 
 def conceal(changes: Iterable[Change], bound: Bound, record: Record) -> tuple[Change, ...]:
-    """The changes as any output may show them.
+    """Return copies of the changes that are safe to display.
 
-    At a secret place our side is the recorded reference and AWS's side `***`; at a recorded mask both are
-    `***`. Credentials known by their place or name become `*** (#1f3a)`, equal digits for equal values.
-    Known secrets inside any other text become `***`. Paths count as text. Our side never comes from what
-    the comparison made of the baseline wherever the record itself can be asked.
+    At a secret path, the state value becomes the recorded reference or mask, and the live value becomes
+    `***`. Credentials recognized by name become `*** (#1f3a)`, with equal fingerprints for equal values.
+    Known secrets in other strings and in paths become `***`.
+
+    Args:
+        changes: Unmasked changes from the comparison.
+        baseline: The resolved baseline that was compared.
+        record: The resource's entry in the state file.
     """
     return tuple(_concealed(change, bound, record) for change in changes)
 
@@ -43,7 +47,7 @@ def _ours(change: Change, bound: Bound, stencil: Stencil | None) -> Any:
 
 
 def _recorded(value: Any, bound: Bound) -> Any:
-    """A value as the comparison made it, with recorded texts in place of resolved ones."""
+    """Replace resolved secrets with their recorded references, and UNKNOWN with the mask."""
     if isinstance(value, SecretText):
         return bound.originals.get(value, MASK)
     if value is UNKNOWN:

@@ -1,5 +1,8 @@
-"""Which values are credentials by where they stand, whatever the record says about them: by their property,
-their name in a pair, a map or a list of arguments, in a document held as text, or by their look."""
+"""Detect and mask credentials that the state does not mark as secret.
+
+Detection uses property names, name-value pairs, command arguments and known token formats, including within
+embedded JSON and Base64.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ from driftwarden.secrets.needles import replaced
 from driftwarden.secrets.references import MASK
 
 Veil = Callable[[Any], str]
-"""Turns a credential into what a report shows in its place."""
+"""Returns the text to display in place of a credential."""
 
 _NAME_FIELDS: Final = frozenset(
     {"name", "key", "optionname", "parametername", "parameterkey", "headername", "variable", "variablename",
@@ -33,7 +36,7 @@ _VALUE_FIELDS: Final = frozenset(
     {"value", "values", "parametervalue", "headervalue", "optionvalue", "propertyvalue", "variablevalue",
      "stringvalue", "defaultvalue"}
 )  # fmt: skip
-# DynamoDB's and others' way to say of which type a value is.
+# Type descriptors, as in DynamoDB attribute values.
 _TYPED_VALUES: Final = frozenset({"S", "N", "B"})
 _POINTERS: Final = frozenset({"PARAMETER_STORE", "SECRETS_MANAGER"})
 
@@ -43,19 +46,26 @@ _ARN: Final = regex(r"arn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:\d*:\S+")
 _OPTION: Final = regex(r"--?[A-Za-z][\w\-]*")
 _USER_OPTIONS: Final = frozenset({"-u", "--user", "--proxy-user"})
 _DEPTH: Final = 8
-"""Documents in documents, and maps in them; beyond it a text is searched as the text it is."""
+"""Nesting limit for embedded documents. Deeper ones are searched as plain text."""
 
 
 def veil_credentials(value: Any, path: Path, resource_type: str, veil: Veil) -> Any:
-    """A copy of `value`, found at `path`, in which `veil(...)` stands for every credential. Booleans, ARNs,
-    references and masks are not credentials."""
+    """Return a copy of a value with its credentials masked.
+
+    Booleans, ARNs, dynamic references and existing masks are left unchanged.
+
+    Args:
+        value: Any JSON value.
+        path: The value's property path within the resource.
+        resource_type: CloudFormation type name.
+        format_mask: Called with each whole-value credential; returns its replacement.
+    """
     if len(path) == 1 and (resource_type, path[0]) in TYPED:
         return _veiled(value, veil)
     return _Walk(veil).walk(value, path)
 
 
 def _veiled(value: Any, veil: Veil) -> Any:
-    """Every scalar below `value` veiled."""
     if isinstance(value, Mapping):
         return {key: _veiled(item, veil) for key, item in value.items()}
     if isinstance(value, list | tuple):
@@ -66,7 +76,7 @@ def _veiled(value: Any, veil: Veil) -> Any:
 
 
 def is_pointer(text: str) -> bool:
-    """Whether a text at a credential's place only names one, or is already masked."""
+    """Return whether the text is a mask, dynamic reference, ARN or mapping expression."""
     return text == MASK or "{{resolve:" in text or bool(_ARN.fullmatch(text) or MAPPING.fullmatch(text))
 
 
@@ -119,10 +129,10 @@ class _Walk:
 
 
 def in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
-    """Whether a change at `path` is the value of a name-value pair, or an argument, that is a credential.
+    """Return whether `path` points to a credential in a name-value pair or an argument list.
 
-    `pair` is what the record holds one step above, `siblings` two steps above: the live pair at that
-    position may be another one, so one secret among them is enough.
+    `pair` is the recorded parent of `path` and `siblings` its grandparent. The live list may be reordered, so
+    a secret in any sibling pair counts.
     """
     if not path:
         return False
@@ -137,7 +147,7 @@ def in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
 
 
 def secret_value_field(element: Mapping[str, Any], path: Path) -> str | None:
-    """The field of the name-value pair at `path` that holds a credential, as the pair's name says."""
+    """Return the value field of a name-value pair that contains a credential, or None."""
     value_field = next(filter(_is_value_field, element), None)
     if value_field is None:
         return None
@@ -166,7 +176,7 @@ def _is_value_of_named(field: str, value: Any) -> bool:
 
 
 def is_argument_of(option: Any, value: str) -> bool:
-    """Whether a command's argument is the credential that the one before it announces: `--password`, `X`."""
+    """Return whether `value` is the argument of a credential option such as `--password`."""
     if value.startswith("-"):
         return False
     return _is_secret_option(option) and (option not in _USER_OPTIONS or ":" in value)
@@ -185,7 +195,7 @@ def _names_secret(name: str, name_field: str, path: Path) -> bool:
 
 
 def is_named_like_secret(name: str) -> bool:
-    """Whether a name says so wherever it stands: a credential's, or in capitals like a variable's."""
+    """Return whether the name is a credential name or an uppercase secret variable such as `DB_PASS`."""
     return is_credential_name(name) or (name.isupper() and "_" in name and is_secret_variable(name))
 
 
@@ -204,7 +214,7 @@ def _is_credential_place(path: Path) -> bool:
 
 
 def _in_environment(path: Path, *, maps_only: bool = False) -> bool:
-    """Whether environment variables stand at or below `path`. As a map they are its direct children."""
+    """Return whether `path` is within environment variables. `maps_only` checks just the last segment."""
     names = [part.lower() for part in path if isinstance(part, str)]
     if maps_only:
         names = names[-1:]

@@ -1,4 +1,4 @@
-"""Documents held as text: JSON, and Base64 of text (user data, perhaps compressed). All of it bounded."""
+"""Decode JSON and Base64 (optionally gzipped) embedded in strings, within size limits."""
 
 from __future__ import annotations
 
@@ -14,15 +14,14 @@ from driftwarden.regex import regex
 from driftwarden.secrets.needles import Span
 
 LARGEST: Final = 1 << 18
-"""Characters of a document that is taken apart; user data has at most 16 KiB. A larger one is still
-searched as the text it is."""
+"""In characters. Longer documents are searched as plain text. EC2 user data is at most 16 KiB."""
 
 _SHORTEST: Final = 24
-"""Base64 of `password=hunter2x`, and no shorter assignment is worth a look."""
+"""The Base64 length of a short assignment such as `password=hunter2x`."""
 
 _MOST_RUNS: Final = 64
 _GZIP: Final = b"\x1f\x8b"
-# Whole lines of one length (MIME, `base64`), or one run.
+# Line-wrapped Base64 (MIME, the `base64` command), or one unbroken run.
 _RUN: Final = regex(
     r"(?<![\w+/\-.:=])(?:(?>(?:[A-Za-z0-9+/]{60,80}\r?\n){1,8192})[A-Za-z0-9+/]{0,80}+|[A-Za-z0-9+/_\-]{24,}+)={0,2}(?![\w+/\-.:])"
 )
@@ -30,7 +29,7 @@ _CONTROLS: Final = regex(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
 
 
 def json_of(text: str) -> dict[str, Any] | list[Any] | None:
-    """The JSON object or list that a text holds, None for every other text and for a hostile one."""
+    """Parse a JSON object or array. Return None for other, oversized or too deeply nested input."""
     if len(text) > LARGEST or text.lstrip()[:1] not in ("{", "["):
         return None
     try:
@@ -41,12 +40,12 @@ def json_of(text: str) -> dict[str, Any] | list[Any] | None:
 
 
 def hides_spellings(text: str) -> bool:
-    """Whether Base64 in a text may hide what its usual spellings do not show: in lines, or compressed."""
+    """Return whether the text may contain line-wrapped or gzipped Base64, which substring search misses."""
     return "\n" in text or "H4sI" in text
 
 
 def encoded_texts(text: str) -> Iterator[tuple[Span, str]]:
-    """Where Base64 of readable text stands, and what it says. Names, ids and hashes decode to no text."""
+    """Yield the span and decoded content of each Base64 run that decodes to readable text."""
     if len(text) < _SHORTEST or len(text) > LARGEST:
         return
     for count, match in enumerate(_RUN.finditer(text)):

@@ -1,4 +1,4 @@
-"""The spellings under which a secret may turn up inside other text."""
+"""Generate the encoded forms in which a secret can appear in other text."""
 
 from __future__ import annotations
 
@@ -13,21 +13,20 @@ from urllib.parse import quote, quote_plus
 from driftwarden.wording.plain_text import escape_controls
 
 SHORTEST: Final = 4
-"""From so many characters on a value is looked for in other text; a shorter one is masked by place only."""
+"""Shorter values are masked only by path."""
 
 _FORMS: Final = ("NFC", "NFD")
 _LINE: Final = 16
 _DEPTH: Final = 3
-"""JSON in JSON in JSON: an AWS error may quote a request whose policy is a text that holds a document."""
+"""Levels of JSON escaping. An AWS error may quote a request that contains a JSON policy string."""
 
 
 def spellings(secret: str) -> frozenset[str]:
-    """Every spelling of one secret worth looking for: plain, folded case, JSON, URL, HTML, Base64, each with
-    accents composed and apart. Mixtures of escapes are found by undoing them (see `escapes`).
+    """Return a secret's plain, lowercase, uppercase, JSON, URL, HTML and Base64 forms.
 
-    AWS lower-cases names of buckets, databases and hosts; policies and environment variables hold JSON inside
-    JSON; user data is Base64 of a text that holds the secret anywhere. A line of a many-line secret (a
-    private key) counts on its own. Spellings below four characters are left out.
+    AWS lowercases some names, policies nest JSON in JSON, and user data is Base64. Both Unicode normal forms
+    are covered, as is each line of a multi-line secret. Variants under four characters are omitted. The
+    `escapes` module handles mixed escaping.
     """
     forms = (
         {secret} if secret.isascii() else {secret, *(unicodedata.normalize(form, secret) for form in _FORMS)}
@@ -56,7 +55,7 @@ def _texts(secret: str) -> Iterator[str]:
 
 
 def _json(text: str) -> Iterator[str]:
-    """The text inside of a JSON string, with and without ASCII escapes, and with escaped slashes."""
+    """Yield the JSON-escaped text, with and without Unicode escapes and escaped slashes."""
     for ascii_only in (True, False):
         inner = json.dumps(text, ensure_ascii=ascii_only)[1:-1]
         yield inner
@@ -82,7 +81,7 @@ def _lower_escapes(text: str) -> str:
 
 
 def _base64(text: str) -> Iterator[str]:
-    """What any Base64 text that holds `text` must hold, at each of the three places where it may begin."""
+    """Yield the Base64 substrings that `text` produces at each of the three byte alignments."""
     data = text.encode("utf-8", "surrogatepass")
     for shift in range(3):
         encoded = base64.b64encode(b"\0" * shift + data)

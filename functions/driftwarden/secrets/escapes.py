@@ -1,7 +1,7 @@
-"""Text with its escapes undone, and the way back to where each character stood.
+"""Unescape text and map positions back to the original.
 
-A secret may be escaped in a mixture that nobody foresees (`&eacute;`, `&#xE9;`, `\\u00E9`, `%C3%A9` side by
-side), so the text is read as its last reader would, instead of the secret being spelled in every way.
+A secret can appear with any mix of escapes (`&eacute;`, `&#xE9;`, `%C3%A9`, JSON escapes). There are too many
+combinations to enumerate, so the text is unescaped before it is searched.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _LETTERS: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 
 
 class View:
-    """A text with one layer of escapes undone."""
+    """A string with one layer of HTML, URL and backslash escapes decoded."""
 
     def __init__(self, text: str) -> None:
         parts: list[str] = []
@@ -44,11 +44,11 @@ class View:
 
     @property
     def changed(self) -> bool:
-        """Whether there was anything to undo."""
+        """Whether the original text contained any escapes."""
         return bool(self._escapes)
 
     def original(self, span: Span) -> Span:
-        """Where the characters of `span` stood before."""
+        """Map a span of the unescaped text to the original text."""
         return self._place(span[0])[0], self._place(span[1] - 1)[1]
 
     def _place(self, position: int) -> Span:
@@ -61,7 +61,7 @@ class View:
 
 
 def views(text: str) -> Iterator[tuple[str, list[View]]]:
-    """The text as it reads with one, two and three layers of escapes undone, and the layers."""
+    """Yield the text after each of up to three unescaping passes, with the layers decoded so far."""
     layers: list[View] = []
     while len(layers) < _DEPTH and ("&" in text or "\\" in text or "%" in text):
         view = View(text)

@@ -1,4 +1,4 @@
-"""Reading secrets and parameters from AWS: batched where that keeps the meaning, one by one on any doubt."""
+"""Fetch values from Secrets Manager and Parameter Store, in batches where possible."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ABSENT: Final = frozenset({"ResourceNotFoundException", "ParameterNotFound", "P
 
 @dataclass(frozen=True, slots=True, order=True)
 class Referent:
-    """One thing to fetch, a secret in one version or a parameter, for all references to it."""
+    """A secret version or parameter to fetch. Several references can share one source."""
 
     service: str
     region: str
@@ -38,7 +38,7 @@ class Referent:
 
     @property
     def batchable(self) -> bool:
-        """Whether a batch, in which versions cannot be told apart for certain, may fetch it."""
+        """Whether the source selects no version. Batch responses do not reliably distinguish versions."""
         arn = self.name.startswith("arn:")
         if self.service == PARAMETER_STORE:
             return self.name.count(":") == (_ARN_COLONS if arn else 0)
@@ -47,7 +47,7 @@ class Referent:
 
 @dataclass(frozen=True, slots=True)
 class Fetched:
-    """The value, and whether it is a secret (a String parameter is none)."""
+    """A fetched value. `secret` is false for String and StringList parameters."""
 
     text: str = field(repr=False)
     secret: bool
@@ -55,7 +55,7 @@ class Fetched:
 
 @dataclass(frozen=True, slots=True)
 class Missing:
-    """Why there is no value, as the end of a sentence that begins with the reference."""
+    """A failed fetch. `reason` completes a sentence that starts with the reference."""
 
     reason: str
 
@@ -64,9 +64,9 @@ Answer: TypeAlias = Fetched | Missing
 
 
 def batches(sources: Iterable[Referent]) -> Iterator[tuple[Referent, ...]]:
-    """Groups that one request may fetch together: same service, region and spelling (name or ARN).
+    """Group sources into batches by service, region and identifier form (name or ARN).
 
-    Names and ARNs are kept apart, because another account's secret may bear the same name as one of ours.
+    Names and ARNs are batched separately, because a secret in another account can have the same name.
     """
     together = sorted(sources, key=_batch_key)
     for (service, _, _, batchable), members in groupby(together, key=_batch_key):
@@ -77,10 +77,10 @@ def batches(sources: Iterable[Referent]) -> Iterator[tuple[Referent, ...]]:
 
 
 def fetch(clients: Clients, group: tuple[Referent, ...]) -> dict[Referent, Answer]:
-    """The answer for every member of a group from `batches`.
+    """Fetch one batch from `group_into_batches` and return a result for every source.
 
-    Whatever a batch request does not plainly deliver is asked for singly, so that a missing permission for
-    the batch, or one bad member, never decides about the others.
+    Calls BatchGetSecretValue or GetParameters, then GetSecretValue or GetParameter for anything not returned.
+    A denied batch call or one bad source therefore does not fail the others.
     """
     answers = _fetch_batch(clients, group) if len(group) > 1 else {}
     rest = [source for source in group if source not in answers]
@@ -106,7 +106,10 @@ def _fetch_batch(clients: Clients, group: tuple[Referent, ...]) -> dict[Referent
 
 
 def _batch_secrets(client: Any, names: list[str]) -> dict[str, Answer]:
-    """By exact ARN or exact name. https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_BatchGetSecretValue.html"""
+    """Return values by exact ARN or name.
+
+    https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_BatchGetSecretValue.html
+    """
     found: dict[str, Answer] = {}
     key = "ARN" if names[0].startswith("arn:") else "Name"
     request: dict[str, Any] = {"SecretIdList": names}
@@ -147,7 +150,7 @@ def _secret(client: Any, source: Referent) -> Answer:
     selectors = {"VersionStage": source.stage, "VersionId": source.version}
     answer = client.get_secret_value(SecretId=source.name, **{k: v for k, v in selectors.items() if v})
     if "SecretString" not in answer:
-        return Missing("names a secret that holds no text: store it as a SecretString")
+        return Missing("refers to a binary secret: store it as a SecretString")
     return Fetched(answer["SecretString"], secret=True)
 
 
@@ -157,7 +160,7 @@ def _named_parameter(client: Any, source: Referent) -> Answer:
 
 def _parameter(parameter: dict[str, Any]) -> Answer:
     if "Value" not in parameter:
-        return Missing("was answered without a value: scan again")
+        return Missing("returned no value: scan again")
     return Fetched(parameter["Value"], secret=parameter.get("Type") == "SecureString")
 
 
@@ -167,7 +170,7 @@ def _because(source: Referent, code: str) -> str:
     )
     where = f"in {source.region} ({code or 'no error code'})"
     if code in DENIED:
-        return f"may not be read {where}: grant {action} on the {what}, and {DECRYPT} on a key of yours"
+        return f"was denied {where}: grant {action} on the {what}, and {DECRYPT} on its KMS key"
     if code in _ABSENT:
-        return f"names a {what} or version that does not exist {where}: restore it or fix the reference"
+        return f"refers to a {what} or version that does not exist {where}: restore it or fix the reference"
     return f"could not be read {where}: scan again, or check {action} on the {what}"

@@ -1,4 +1,4 @@
-"""Documents with `${name}` in them, filled with what the record gives for the names."""
+"""Apply recorded substitutions to documents that contain `${name}` variables."""
 
 from __future__ import annotations
 
@@ -21,11 +21,12 @@ _ANY_NAME: Final = regex(r"\$\{[^}]+\}")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Filled:
-    """A bag whose documents hold the recorded texts, references as they are, in place of their names.
+    """Properties with substitutions applied and dynamic references still unresolved.
 
-    A document with something hidden in it becomes an object, so that not all of its text has to be hidden.
-    `documents` are the ones that have names given, `open` how their names look that no value is known for:
-    those stay.
+    Attributes:
+        values: The properties. Documents that contain secrets are parsed so that they can be partly masked.
+        documents: Names of the properties that have substitutions.
+        missing_variables: Per document, a pattern for the variables that have no known value.
     """
 
     values: Properties = field(repr=False)
@@ -34,7 +35,7 @@ class Filled:
 
 
 def fill(record: Record, bag: Properties) -> Filled:
-    """One bag of a record, with its documents filled."""
+    """Apply a resource's substitutions to its template or observed properties."""
     values: dict[str, Any] = {}
     unknown: dict[str, re.Pattern[str]] = {}
     for name, source in substitutions_of(record.resource_type).items():
@@ -54,7 +55,7 @@ def fill(record: Record, bag: Properties) -> Filled:
 
 
 def _given(given: Any, source: str, hidden: set[Path]) -> tuple[dict[str, Any], re.Pattern[str] | None]:
-    """The values by name, and how the names look that have none."""
+    """Return the known values by name, and a pattern for the variables without one."""
     if not isinstance(given, Mapping) or folded((source,)) in hidden:
         return {}, _ANY_NAME
     known = {

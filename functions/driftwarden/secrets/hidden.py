@@ -1,10 +1,9 @@
-"""What must not enter a state record: the one rule for whoever writes one.
+"""Decide which values must not be written to the state file.
 
-A value is kept out where the record, at that place or above or below it, holds a mask or a reference; where
-it carries a mask or a reference itself; and where it is, or holds, a known secret or what looks like one.
-Names of places count without case, list positions do not count, and a property that goes by two names, or is
-made of another one, is one place. So a whole list stays out for one secret in it: better a drift that goes on
-being reported than a secret in a file.
+A value is rejected if the state has a mask or reference at, above or below its path, or if it contains a
+mask, a reference, a known secret or a likely credential. Path matching ignores case and list indexes and
+follows aliases and substitutions. One secret therefore blocks a whole list: continuing to report drift is
+safer than storing a secret.
 """
 
 from __future__ import annotations
@@ -24,16 +23,27 @@ Folded = tuple[str, ...]
 
 
 def kept_out(record: Record, path: Path, held: Any, value: Any, redactor: Redactor) -> str:
-    """Why `value` (ABSENT: its removal) may not replace `held` at `path` of the baseline; "" when it may."""
+    """Check whether a live value may be written to a resource's baseline.
+
+    Args:
+        record: The resource's entry in the state file.
+        path: The property path to write.
+        current: The value now recorded at that path.
+        value: The new value, or ABSENT to remove the property.
+        redactor: Contains the stack's known secrets.
+
+    Returns:
+        A user-facing reason if the write is rejected, otherwise an empty string.
+    """
     place = _folded(path)
     if any(_related(place, hidden) for hidden in hidden_places(record)):
-        return "the record holds a secret reference or a mask there; use --revert, or deploy"
+        return "the state has a secret reference or a mask at this path; use --revert, or deploy"
     if redactor.redact_path(path) != path:
-        return "a key of the path holds a secret; put a reference into the template and deploy"
+        return "a key in the path contains a secret; put a reference into the template and deploy"
     if value is ABSENT:
         return ""
     if withheld({path[-1]: value} if path else value, {path[-1]: held} if path else held):
-        return "the value in AWS reads like a mask or a reference; deploy the stack"
+        return "the value in AWS looks like a mask or a reference; deploy the stack"
     shown = veil_credentials(value, path, record.resource_type, lambda _: MASK)
     if shown != value or redactor.redact(value) != value:
         return "the value in AWS may be a secret; put a reference into the template and deploy"
@@ -41,7 +51,7 @@ def kept_out(record: Record, path: Path, held: Any, value: Any, redactor: Redact
 
 
 def hidden_places(record: Record) -> frozenset[Folded]:
-    """Where a record hides something, in what was sent and in what was observed, by every name of it."""
+    """Return the paths of masks and references in template and observed properties, with their aliases."""
     places = {_folded(leaf) for leaf in record.no_echo_leaves}
     for bag in (record.properties, record.observed or {}):
         places.update(_folded(path) for path in _hiding(bag, ()))
@@ -76,7 +86,7 @@ def _hiding(value: Any, path: Path) -> Iterator[Path]:
 
 
 def _folded(path: Path) -> Folded:
-    """The place as far as it is certain: the positions of a list may have changed."""
+    """Case-fold a path and cut it at the first list index, because lists may be reordered."""
     names: list[str] = []
     for part in path:
         if not isinstance(part, str):
@@ -86,6 +96,6 @@ def _folded(path: Path) -> Folded:
 
 
 def _related(one: Folded, other: Folded) -> bool:
-    """Whether one place is the other one, above it or below it."""
+    """Return whether one path is a prefix of the other."""
     shorter = min(len(one), len(other))
     return one[:shorter] == other[:shorter]

@@ -1,4 +1,4 @@
-"""Values worth masking in every output, because somewhere they stand where only a secret can stand."""
+"""Collect secret values from recorded and live properties so that they can be redacted everywhere."""
 
 from __future__ import annotations
 
@@ -26,15 +26,18 @@ from driftwarden.secrets.references import MASK, TOKEN, mentions_secrets
 from driftwarden.secrets.stencil import SECRET, Stencil, at, by_identity, list_stencil, union
 
 _TOO_LONG: Final = 4096
-"""A longer value does not turn up inside of another text."""
+"""Longer values are unlikely to be embedded in other text."""
 
 _NAMES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
 _SEPARATORS: Final = regex(r"[/:|]")
 
 
 def recorded_credentials(record: Record) -> list[str]:
-    """Credentials that the record holds in the clear, attributes included; what it captured where a reference
-    or a mask was sent; and a name that a secret gives. Left out: short values, ARNs, references, masks."""
+    """Return the plaintext credentials in a resource's state.
+
+    Includes attributes, values observed where the template has a reference or mask, and physical ids derived
+    from a secret. Excludes property values that are short, ARNs, references or masks.
+    """
     found: list[str] = []
     for bag in (record.properties, record.observed, record.attributes):
         if bag:
@@ -47,7 +50,7 @@ def recorded_credentials(record: Record) -> list[str]:
 
 
 def learn_live(live: Properties, record: Record, bound: Bound) -> None:
-    """Have the redactor know the live values that stand at secret places, lest another place show them."""
+    """Add the credentials and secret-path values in live properties to the baseline's redactor."""
     found: list[str] = []
     _collect(live, found)
     found += _typed(live, record)
@@ -59,9 +62,15 @@ def learn_live(live: Properties, record: Record, bound: Bound) -> None:
 
 
 def without_values(text: str, values: Properties, record: Record, bound: Bound) -> str:
-    """What AWS said about a request that held `values`, without what stands, or may stand, at secret places.
+    """Redact a request's sensitive values from an AWS error message.
 
-    Apart from `Redactor`, because such a value may be a common word anywhere else.
+    Unlike `Redactor`, this also masks low-entropy values, which may be ordinary words in other text.
+
+    Args:
+        text: The message from AWS.
+        values: The properties that were sent, in plaintext.
+        record: The resource's entry in the state file.
+        baseline: Identifies the secret paths.
     """
     sent = set(_at_secret_places(values, bound.stencil, doubtful=True))
 
@@ -78,7 +87,7 @@ def without_values(text: str, values: Properties, record: Record, bound: Bound) 
 
 
 def _collect(bag: Mapping[str, Any], found: list[str]) -> None:
-    # Every value of every resource passes here, so exact types are asked first.
+    # Hot path: exact type checks are faster than isinstance.
     secret = secret_value_field(bag, ())
     for key, item in bag.items():
         kind = type(item)
@@ -123,7 +132,7 @@ def _collect_any(value: Any, found: list[str]) -> None:
 
 
 def _captured(record: Record) -> Iterator[str]:
-    """What was reported, in the clear, of places where a reference or a mask was sent."""
+    """Yield plaintext values observed at paths where the template has a reference or mask."""
     stencil = _recorded_stencil(record.properties)
     for bag in filter(None, (record.observed, record.attributes)):
         yield from _at_secret_places(bag, stencil)
@@ -132,7 +141,7 @@ def _captured(record: Record) -> Iterator[str]:
 
 
 def _recorded_stencil(value: Any) -> Stencil | None:
-    """Where a record holds references and masks."""
+    """Build a mask from the references and `***` values in recorded properties."""
     if isinstance(value, str):
         return SECRET if _hides(value) else None
     if isinstance(value, Mapping):
@@ -146,7 +155,6 @@ def _recorded_stencil(value: Any) -> Stencil | None:
 
 
 def _typed(bag: Properties, record: Record) -> Iterator[str]:
-    """Credentials that only the resource type tells."""
     for resource_type, name in TYPED:
         if record.resource_type == resource_type and _worth_knowing(bag.get(name)):
             yield bag[name]
@@ -157,7 +165,7 @@ def _worth_knowing(value: Any) -> bool:
 
 
 def _secret_names(record: Record) -> Iterable[str]:
-    """The physical id, whole and its last part, where a mask or a reference gives the resource its name."""
+    """Return the physical id and its last segment if the resource's name comes from a secret."""
     hidden = {leaf[0] for leaf in record.no_echo_leaves if len(leaf) == 1}
     hidden |= {key for key, value in record.properties.items() if isinstance(value, str) and _hides(value)}
     if not any(str(name).endswith(_NAMES) for name in hidden):
@@ -170,10 +178,10 @@ def _hides(value: str) -> bool:
 
 
 def _at_secret_places(value: Any, stencil: Stencil | None, *, doubtful: bool = False) -> Iterator[str]:
-    """The texts of a live value that stand at secret places.
+    """Yield the strings at the mask's secret paths.
 
-    Of list elements that nobody can pair with recorded ones, all but recorded harmless ones where `doubtful`,
-    else only those of a list that records nothing but secrets.
+    List elements that cannot be paired with recorded ones are included only if the whole recorded list is
+    secret. With `include_uncertain`, they are included unless they equal a recorded non-secret element.
     """
     if stencil is None:
         return

@@ -1,9 +1,8 @@
-"""Credentials that any text shows by itself: by their look, or by what is said of them beside them.
+"""Detect credentials in free text by their format or a preceding keyword.
 
-Written here although detectors exist: the rules of `detect-secrets` 1.5 need some thirty times as long per
-character (a hundred with its entropy rules, which take most names and ids for secrets) and miss passwords
-with `@` or `/` in URLs, headers, arguments and unquoted assignments. Every pattern here is linear: it tries a
-place once, within bounds.
+`detect-secrets` 1.5 is not used because it is about 30 times slower per character (100 times with its entropy
+rules, which also flag most names and ids). It also misses passwords containing `@` or `/` in URLs, headers,
+arguments and unquoted assignments. Every pattern here must run in linear time.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from driftwarden.secrets.names import is_assigned_secret
 from driftwarden.secrets.needles import Span, merged, replaced
 from driftwarden.secrets.references import MASK
 
-# Tokens that their issuers made recognisable: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
+# Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
 # Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
 _ISSUED: Final = regex(
     r"(?:A(?:KIA|SIA)[A-Z0-9]{16}(?![A-Za-z0-9])|gh[pousr]_[A-Za-z0-9]{20,255}|github_pat_\w{20,255}"
@@ -41,10 +40,10 @@ _HOST_AFTER: Final = regex(r"@(?=\[?[\w.\-:{}$*%]+\]?(?:[/,;?#&)]|$))")
 _NEXT_URL: Final = regex(r"[,;|]\w[\w+.-]{1,20}://")
 _QUERY: Final = regex(r"\?[\w.\-]+=")
 
-# Not the rest of a longer name; `$.` begins a path into a document.
+# Must not start within a longer name. A `$.` JSONPath prefix is allowed.
 _NAME: Final = r"(?<![\w\-])(?<!(?<!\$)\.)(?P<name>-{0,2}[A-Za-z_][\w.\-]{0,79}+)"
 _QUOTED: Final = r"(?P<open>\\{0,7}[\"'])(?P<quoted>(?>(?:(?!(?<!\\)(?P=open)).){1,8192}))(?P=open)"
-# Of commas and brackets those that something other than the next assignment follows.
+# Commas and closing brackets are part of the value unless a delimiter or another assignment follows.
 _BARE: Final = (
     r"(?P<bare>(?>(?:\$\{[^}\s]{1,256}\}|\$\([^)]{1,256}\)|\{\{[^}\s]{1,512}\}\}|[^\s;&\"'<>,)}\]\\]|[,)}\]](?=[^\s\"',;&)}\]\\])(?![\w.\-]+\s?[=:])"
     r"|\\(?![\"'n\\])){1,4096}))"
@@ -74,9 +73,9 @@ _LINE: Final = regex(
 )
 
 MAPPING: Final = regex(r"\$?(?:method|integration|context|stageVariables|request|response)\.[\w.\-]+")
-"""`method.request.header.Authorization`: where API Gateway and EventBridge shall look for the value."""
+"""An API Gateway or EventBridge mapping expression, such as `method.request.header.Authorization`."""
 
-# Variables, placeholders, masks, and words that are no value.
+# Variables, placeholders, masks, ARNs and keywords.
 _NO_VALUE: Final = regex(
     r"(?:\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_][A-Z0-9_]*|\{\{[^}]*\}\}|%\(\w+\)s|%s)+"
     r"|<[^<>]*>|\*+(?: \(#.*)?|arn:aws.*"
@@ -84,7 +83,7 @@ _NO_VALUE: Final = regex(
     r"|(?i:true|false|null|none|nil|undefined|yes|no|on|off)",
     re.DOTALL,
 )
-# What code computes.
+# Function calls, subscripts and attribute lookups in source code.
 _CALL: Final = regex(
     r"[A-Za-z_][\w.]*[(\[]|(?:self|os|event|process|context|args|config|request|req|env|var|local|data|module"
     r"|settings|secrets)\."
@@ -110,16 +109,16 @@ _SHORTEST_ISSUED: Final = 20
 
 
 def veil_text(text: str) -> str:
-    """Any text with `***` for every credential that it shows by itself."""
+    """Replace each credential that `find_credential_spans` detects with `***`."""
     spans = credential_spans(text)
     return replaced(text, spans, MASK) if spans else text
 
 
 def credential_spans(text: str) -> list[Span]:
-    """Where a text shows credentials by itself, in order.
+    """Return the sorted, non-overlapping spans of credentials in a string.
 
-    Tokens that their issuers made recognisable, private keys, passwords in URLs, assignments, arguments and
-    headers, signatures of signed URLs.
+    Detects vendor tokens, private keys, URL signatures, and passwords in URLs, assignments, command arguments
+    and headers.
     """
     found: list[Span] = []
     if len(text) >= _SHORTEST_ISSUED:
@@ -130,7 +129,7 @@ def credential_spans(text: str) -> list[Span]:
             found += (match.span() for match in _PRIVATE_KEY.finditer(text))
     if "://" in text and "@" in text:
         found += _in_urls(text)
-    # Most texts are names, ids and ARNs: nothing in them can say what a credential is.
+    # Fast path: most strings are names, ids or ARNs, which contain none of these delimiters.
     if any(sign in text for sign in _SIGNS):
         lowered = text.lower()
         if any(word in lowered for word in _WORDS):
@@ -143,9 +142,9 @@ def credential_spans(text: str) -> list[Span]:
 
 
 def veil_lines(text: str) -> str:
-    """A value with `***` for the values of its `password: ...` lines, as YAML has them.
+    """Mask the values of YAML lines such as `password: ...`.
 
-    For values alone: in a sentence or a report the same characters may announce anything.
+    Use this only on property values. In prose, a colon does not imply an assignment.
     """
     found = []
     for match in _LINE.finditer(text) if ":" in text else ():
@@ -159,7 +158,6 @@ def veil_lines(text: str) -> str:
 
 
 def _said(text: str) -> Iterator[Span]:
-    """What something in the text names as a credential."""
     if "=" in text or ":" in text:
         yield from _named(text, _ASSIGNS)
         for pattern in (_HEADER, _COOKIE, _SIGNATURE):
@@ -169,7 +167,7 @@ def _said(text: str) -> Iterator[Span]:
 
 
 def _named(text: str, names: re.Pattern[str]) -> Iterator[Span]:
-    """The values that follow names of credentials, without their quotes, but for what code computes."""
+    """Yield the spans of literals that follow credential names, excluding their quotes."""
     for name in names.finditer(text):
         value = _VALUE.match(text, name.end()) if is_assigned_secret(name["name"]) else None
         if value is None:
@@ -181,12 +179,12 @@ def _named(text: str, names: re.Pattern[str]) -> Iterator[Span]:
 
 
 def is_value(text: str) -> bool:
-    """Whether a text where a credential belongs may be one: no variable, no placeholder, no reference."""
+    """Return whether the text is a literal rather than a variable, placeholder or reference."""
     return not _NO_VALUE.fullmatch(text) and not MAPPING.fullmatch(text) and not text.startswith("{{resolve:")
 
 
 def _is_token(text: str) -> bool:
-    """Whether what follows `Basic` or `Bearer` is no word of a sentence."""
+    """Return whether the text after `Basic` or `Bearer` is a token rather than an ordinary word."""
     return any(char.isdigit() for char in text) or not text.isalpha()
 
 
@@ -204,7 +202,7 @@ def _in_urls(text: str) -> Iterator[Span]:
 
 
 def _in_url(text: str, start: int, end: int) -> Iterator[Span]:
-    """The password of the one URL whose part after `://` stands there."""
+    """Yield the password's span. `text[start:end]` is one URL without its scheme."""
     user = _USER.match(text, start, end)
     if user is None:
         return
@@ -214,10 +212,10 @@ def _in_url(text: str, start: int, end: int) -> Iterator[Span]:
 
 
 def _end_of_password(rest: str) -> int:
-    """How long the password is that `rest`, all after `://user:`, begins with; 0: it is no password.
+    """Return the length of the password that follows `://user:`, or 0 if there is none.
 
-    It ends at the last `@` that a host can follow, for passwords hold `@` and `/` though they should not; a
-    query that begins behind an `@` is not looked into.
+    Passwords often contain unescaped `@` and `/`, so the password ends at the last `@` that precedes a host.
+    A query string after the first `@` is ignored.
     """
     if _PORT.match(rest):
         return 0

@@ -1,8 +1,7 @@
-"""Which names say that a value is a credential: of properties, variables, options, headers, arguments.
+"""Recognize property, variable, option and header names that indicate a credential.
 
-Names come from the write-only and credential properties of the CloudFormation registry schemas
-(`MasterUserPassword`, `ClientSecret`, `HECToken`, `PreSharedKey`, ...) and from what people call environment
-variables, headers and options.
+The names come from write-only and credential properties in the CloudFormation registry schemas
+(`MasterUserPassword`, `ClientSecret`, `HECToken`, `PreSharedKey`) and from common naming conventions.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ _ENDINGS: Final = (
     "activationcode", "specifickey",
 )  # fmt: skip
 
-# Named like a credential, yet a choice from a list, a unit, an ARN, or what tells one request from another.
+# These look like credential names but contain enum values, ARNs, or idempotency and pagination tokens.
 _HARMLESS: Final = frozenset(
     {"httptoken", "servicetoken", "dkimdnstokenvalue", "clienttoken", "clientrequesttoken",
      "idempotencytoken", "nexttoken", "continuationtoken", "starttoken", "nextpagetoken"}
@@ -38,7 +37,7 @@ _OTHER_KEYS: Final = regex(
     r"(?:public|partition|sort|hash|range|primary|foreign|object|bucket|s3|kms|cmk|routing|cache|row|index"
     r"|group|dedup|deduplication|idempotency|translation|message|queue|topic|tag|config|registry)[_-]?keys?$"
 )
-# What ends so names a credential, or tells about one.
+# Suffixes of variables that describe a credential without containing it.
 _ABOUT: Final = regex(
     r"[_-](?:name|arn|id|path|file|dir|prefix|type|ttl|length|expiry|expiration|expires|expires_in|enabled"
     r"|version|region|count|policy|algorithm|endpoint|issuer|audience|uri|host|port|days|hours|minutes|seconds"
@@ -75,7 +74,7 @@ _ASSIGNED: Final = frozenset(
 
 @lru_cache(maxsize=4096)
 def is_credential_name(name: str) -> bool:
-    """Whether a property or map key of this name holds a credential itself, not its name or ARN."""
+    """Return whether a property or map key with this name contains a credential."""
     plain = _plain(name).removesuffix("s")
     if plain in _SECRET_HEADERS:
         return True
@@ -84,7 +83,7 @@ def is_credential_name(name: str) -> bool:
 
 @lru_cache(maxsize=4096)
 def is_secret_variable(name: str) -> bool:
-    """Whether an environment variable of this name probably holds a credential, not its name, ARN or file."""
+    """Return whether an environment variable with this name probably contains a credential."""
     snake = _SNAKE.sub("_", name).lower()
     if _ABOUT.search(snake) or _OTHER_KEYS.search(snake) or _COUNTED.fullmatch(_plain(name)):
         return False
@@ -95,13 +94,13 @@ def is_secret_variable(name: str) -> bool:
 
 
 def is_secret_header(name: str) -> bool:
-    """Whether an HTTP header of this name, which somebody adds to requests, holds a credential."""
+    """Return whether a custom HTTP header with this name probably contains a credential."""
     return bool(_HEADERS.search(name.lower()))
 
 
 @lru_cache(maxsize=4096)
 def is_assigned_secret(name: str) -> bool:
-    """Whether `name=...` in any text assigns a credential. Names in capitals are variables."""
+    """Return whether `name=...` assigns a credential. Uppercase names count as environment variables."""
     last = name.rpartition(".")[2].lstrip("-")
     if is_credential_name(last) or _plain(last) in _ASSIGNED:
         return True

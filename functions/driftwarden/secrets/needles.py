@@ -1,7 +1,7 @@
-"""Many texts looked for at once, in time that grows with the text alone.
+"""Search a text for many strings at once, using an n-gram index.
 
-Written here because the standard library has no search for many texts, and an automaton in C would be one
-more binary for some hundred needles; a regular expression of them all tries each at every place.
+The standard library has no multi-string search. A regular expression would try every string at every
+position, and a C automaton would add a binary dependency for a few hundred strings.
 """
 
 from __future__ import annotations
@@ -14,21 +14,20 @@ Span = tuple[int, int]
 
 _GRAM: Final = 4
 _STRIDE: Final = LEAST - _GRAM + 1
-"""A needle is filed under the grams at this many neighbouring offsets: looking at every so many-th place of a
-text meets one of them, wherever the needle stands."""
+"""Patterns are indexed at this many consecutive offsets, so sampling at this stride finds every match."""
 _MIDDLE: Final = _STRIDE // 2
 
 
 class Needles:
-    """Texts of `LEAST` characters or more. Adding needs a lock around it, looking does not."""
+    """Finds strings of at least `MIN_SECRET_LENGTH` characters. `add` needs a lock; `find` does not."""
 
     def __init__(self) -> None:
         self._filed: dict[str, list[tuple[int, str]]] = {}
 
     def add(self, needle: str) -> None:
-        """File a needle where fewest others are: secrets often begin alike (`postgres://`)."""
+        """Index a pattern by its least shared n-grams, since secrets often share a prefix (`postgres://`)."""
         filed, last = self._filed, len(needle) - LEAST
-        # The middle one of the grams from a place on overlaps with all others.
+        # The middle n-gram of a window overlaps all the others, so it represents the window.
         crowds = [
             (len(filed.get(needle[place + _MIDDLE : place + _MIDDLE + _GRAM], ())), place)
             for place in (0, last // 2, last)
@@ -38,7 +37,7 @@ class Needles:
             filed.setdefault(needle[offset : offset + _GRAM], []).append((offset, needle))
 
     def find(self, text: str) -> list[Span]:
-        """Where needles stand, overlapping ones too. One of nothing but digits is no part of a number."""
+        """Return all match spans, including overlaps. A numeric pattern never matches within a number."""
         filed = self._filed
         if not filed or len(text) < LEAST:
             return []
@@ -57,7 +56,7 @@ class Needles:
 
 
 def merged(spans: list[Span]) -> list[Span]:
-    """Overlapping and touching spans as one: what two secrets share must not show a part of either."""
+    """Merge overlapping and adjacent spans, so that overlapping secrets are masked completely."""
     whole: list[Span] = []
     for start, end in sorted(spans):
         if whole and start <= whole[-1][1]:
@@ -68,7 +67,7 @@ def merged(spans: list[Span]) -> list[Span]:
 
 
 def replaced(text: str, spans: list[Span], mask: str) -> str:
-    """`text` with `mask` for every one of the (sorted, separate) spans."""
+    """Replace each span with `mask`. The spans must be sorted and must not overlap."""
     parts, done = [], 0
     for start, end in spans:
         parts += [text[done:start], mask]

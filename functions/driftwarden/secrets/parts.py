@@ -1,4 +1,4 @@
-"""The parts of a secret that are secrets, too: members of a JSON secret, and what a joined text joins."""
+"""Extract secrets from JSON secret values and from strings with interpolated references."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.secrets.stencil import by_identity
 _MOST: Final = 2000
 _DEPTH: Final = 8
 _LARGEST: Final = 8192
-"""A longer JSON secret is looked for by its members only."""
+"""Longer JSON secrets are not re-serialized; their fields are still matched."""
 _PAIRED: Final = 32
 """Elements of longer lists are paired by position only."""
 
@@ -22,10 +22,9 @@ _SPACINGS: Final = ((",", ":"), (", ", ": "))
 
 
 def parts_of(secret: str, name: str) -> set[str]:
-    """The secret itself, and for a JSON document its members, whatever they are called, and its spellings.
+    """Return the secret and, if it is JSON, its field values and common serializations.
 
-    `name` is what the secret is called where it comes from. Left out: what is called a user name, and hosts
-    that are called so.
+    `name` is the secret's name. Values whose name marks them as a user name or host are excluded.
     """
     parts = set() if names_plainly(name, secret) else {secret}
     document = json_of(secret)
@@ -55,7 +54,7 @@ def _members(value: Any, name: str, depth: int) -> Iterator[str]:
 
 
 def _serialised(document: Any) -> Iterator[str]:
-    """A document as anybody may write it again: with and without spaces, in its own order and sorted."""
+    """Yield the document as compact and spaced JSON, with sorted and unsorted keys."""
     for spacing in _SPACINGS:
         for in_order in (False, True):
             text = json.dumps(document, separators=spacing, sort_keys=in_order, ensure_ascii=False)
@@ -65,10 +64,10 @@ def _serialised(document: Any) -> Iterator[str]:
 
 
 def joined_parts(recorded: Any, other: Any) -> Iterator[str]:
-    """What another value (a live one, or one captured in the clear) holds where `recorded` has a reference.
+    """Yield the substrings of a live or observed value that correspond to references in `recorded`.
 
-    Of `postgres://u:{{resolve:...}}@h` the part between the fixed texts, where they still are the same; of a
-    text that holds a document the parts at the same places in it.
+    For `postgres://u:{{resolve:...}}@h`, this is the text between the literal parts, provided that they still
+    match. Maps, lists and JSON strings are searched recursively.
     """
     if isinstance(recorded, str) and isinstance(other, str):
         yield from _of_texts(recorded, other)
@@ -82,7 +81,7 @@ def joined_parts(recorded: Any, other: Any) -> Iterator[str]:
 
 
 def _paired(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any, Any]]:
-    """Elements by what names them, else each with each: lists change their order."""
+    """Pair elements by identity field if possible. Otherwise try all pairs, as lists may be reordered."""
     named = by_identity(tuple((item, None) for item in recorded))
     if named is not None:
         field = named[0]
@@ -114,8 +113,10 @@ def _of_texts(recorded: str, other: str) -> Iterator[str]:
 
 
 def _between(fixed: list[str], text: str) -> list[tuple[list[int], str]]:
-    """What stands between fixed texts that follow one another in `text`, and of which gaps it is (of several
-    where nothing stands between these); nothing when the fixed texts are others by now."""
+    """Return (token indexes, substring) for each gap between literals, or [] if the literals do not match.
+
+    Adjacent tokens share one gap.
+    """
     first, *middle, last = fixed
     end = len(text) - len(last)
     start = len(first)

@@ -1,4 +1,4 @@
-"""Which IAM actions the references of a record need, and on what."""
+"""Determine the IAM permissions needed to resolve dynamic references."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from driftwarden.secrets.resolve import record_tokens
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
 class SecretRead:
-    """One secret or parameter to be read. `name` is a name or an ARN, as the reference spells it."""
+    """A secret or parameter and the IAM actions needed to read it. `name` is a name or an ARN."""
 
     service: str
     region: str
@@ -22,7 +22,7 @@ class SecretRead:
 
 
 def required_reads(state: StackState) -> tuple[SecretRead, ...]:
-    """What must be readable to compare every reference of a stack that can be resolved at all."""
+    """Return the secrets and parameters behind a stack's resolvable references, sorted and deduplicated."""
     reads = set()
     for reference in _references(state.records.values()):
         region = region_of(reference, state)
@@ -39,10 +39,10 @@ def required_reads(state: StackState) -> tuple[SecretRead, ...]:
 
 
 def required_actions(record: Record) -> frozenset[str]:
-    """The IAM actions that the references of one record need.
+    """Return the IAM actions needed to resolve one resource's references.
 
-    The batch actions only save requests: without them every secret is read singly. `kms:Decrypt` matters for
-    secrets and SecureString parameters under a customer managed key.
+    The batch actions are optional: without them, secrets are read individually. `kms:Decrypt` is needed only
+    for values encrypted with a customer managed key.
     """
     return frozenset(action for reference in _references([record]) for action in _actions(reference))
 

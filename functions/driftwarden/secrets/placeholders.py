@@ -1,12 +1,10 @@
-"""What only stands for a secret, found in every spelling, so that no request to AWS ever carries it.
+"""Detect secret placeholders so that they are never written to AWS.
 
-A placeholder is the mask `***` (the deploy tool's, this tool's, and what a `SecretText` prints as), the text
-of a dynamic reference, or a marker of the comparison. It counts wherever it stands: as a whole text or inside
-of one, in a map key, and in what a text holds as JSON, Base64 or with URL escapes.
+A placeholder is the mask `***`, an unresolved dynamic reference, or a comparison marker. It is detected in
+strings, map keys, and embedded JSON, Base64 and URL encoding.
 
-The rule of exception: what AWS already holds at the very same place may go back unchanged, since a person may
-well write `***` into a description. Anything else that carries a placeholder is withheld, though it may have
-been meant so: a refusal costs a deploy, a mask that was written costs the secret.
+A placeholder that AWS already stores at the same path may be written back, since a description can contain
+`***`. All others are rejected, even if intentional, because writing a mask would destroy the secret.
 """
 
 from __future__ import annotations
@@ -26,7 +24,7 @@ from driftwarden.secrets.stencil import json_document
 OPENING: Final = "{{resolve:"
 
 _DEPTH: Final = 8
-"""Documents in documents; AWS itself takes no deeper ones."""
+"""Nesting limit for embedded documents."""
 
 _BASE64: Final = regex(r"[A-Za-z0-9+/_-]{4,}={0,2}")
 _LINE_BREAKS: Final = regex(r"\s+")
@@ -37,29 +35,34 @@ _PAIR_NAMES: Final = ("name", "key", "path", "id")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placeholder:
-    """One text with a placeholder in it. `name` is the member it is the value of, in small letters."""
+    """A string that contains a placeholder.
+
+    `name` is the lowercase name of its field, and `kind` is a description for error messages.
+    """
 
     path: Path
     name: str
     text: str
     kind: str
     writable: bool = True
-    """Whether AWS can hold it at all."""
+    """False for comparison markers, which AWS can never have stored."""
 
 
 def withheld(desired: Any, live: Any) -> Placeholder | None:
-    """The first placeholder in `desired` that `live` does not hold at the same place; None where all is well.
+    """Return the first placeholder in `desired` that `live` lacks at the same path, or None.
 
-    An element of a list may stand at any position of the same list. A document is the same as text and as
-    object.
+    List order is ignored, and a JSON string is equivalent to the parsed document.
     """
     return next(_strangers(desired, live, (), _DEPTH), None)
 
 
 def smuggled(request: Any, answers: Iterable[Any]) -> Placeholder | None:
-    """The first placeholder of a request that no answer of AWS holds, whole, under the same member name.
+    """Return the first placeholder in a request that did not come from AWS, or None.
 
-    Request and answer may spell a place differently, so that the member's name is all that can be compared.
+    Args:
+        request: Parameters of a write call.
+        responses: Earlier AWS responses. Their shapes differ from the request's, so strings are matched by
+            field name rather than by path.
     """
     found = list(placeholders(request))
     if not found:
@@ -69,7 +72,7 @@ def smuggled(request: Any, answers: Iterable[Any]) -> Placeholder | None:
 
 
 def placeholders(value: Any, path: Path = (), name: str = "", depth: int = _DEPTH) -> Iterator[Placeholder]:
-    """Every text with a placeholder in it, below a value of any kind."""
+    """Yield every placeholder nested in a value."""
     if isinstance(value, Mapping):
         named = _pair_name(value)
         for key, item in value.items():
@@ -81,7 +84,7 @@ def placeholders(value: Any, path: Path = (), name: str = "", depth: int = _DEPT
         for index, item in enumerate(value):
             yield from placeholders(item, (*path, index), name, depth)
     elif isinstance(value, Marker):
-        kind = "a value that nobody can tell"
+        kind = "an unknown value"
         yield Placeholder(path=path, name=name, text=repr(value), kind=kind, writable=False)
     elif isinstance(value, bytes | bytearray):
         yield from placeholders(_decoded(bytes(value)), path, name, depth)
@@ -93,7 +96,7 @@ def _in_text(text: str, path: Path, name: str, depth: int) -> Iterator[Placehold
     document = _document(text, depth)
     found = () if document is ABSENT else tuple(placeholders(document, path, name, depth - 1))
     yield from found
-    # A document may name a member twice, and then holds more than it reads as.
+    # Check the raw text too, because parsing drops the values of duplicate JSON keys.
     if not found and (kind := _kind(text, depth)):
         yield Placeholder(path=path, name=name, text="".join(text), kind=kind)
 
@@ -133,7 +136,7 @@ def _in_list(desired: Sequence[Any], live: Any, path: Path, depth: int) -> Itera
 
 
 def _partner(item: Any, index: int, desired: Sequence[Any], held: Sequence[Any]) -> Any:
-    """The live element with the same name as a wanted one, else the one at its position."""
+    """Return the live element with the same name or, for unnamed elements, the same index."""
     named = _pair_name(item) if isinstance(item, Mapping) else ""
     if named:
         return next((e for e in held if isinstance(e, Mapping) and _pair_name(e) == named), ABSENT)
@@ -141,9 +144,9 @@ def _partner(item: Any, index: int, desired: Sequence[Any], held: Sequence[Any])
 
 
 def _kind(text: str, depth: int) -> str:
-    """What is in a text, or in what it stands for as Base64 or with URL escapes; "" for nothing."""
+    """Describe the placeholder in a string, after Base64 and URL decoding. Return "" if there is none."""
     if isinstance(text, SecretText):
-        return "a secret in a form that no request spells out"
+        return "a secret that would be serialized as a mask"
     if OPENING in text:
         return "a reference that was not resolved"
     if MASK in text:
@@ -183,7 +186,7 @@ def _document(text: str, depth: int, *, otherwise: Any = ABSENT) -> Any:
 
 
 def _pair_name(pair: Mapping[Any, Any]) -> str:
-    """What a pair of a name and a value says that its value is: `{"Key": "a", "Value": ...}` is about `a`."""
+    """Return the name of a name-value pair: `a` for `{"Key": "a", "Value": ...}`."""
     if not any(str(key).lower().endswith("value") for key in pair):
         return ""
     for key, item in pair.items():
@@ -193,6 +196,6 @@ def _pair_name(pair: Mapping[Any, Any]) -> str:
 
 
 def _plain_name(key: Any) -> str:
-    """A member's name however it is spelled. The name of a tag is as good as a key of a map: it has none."""
+    """Lowercase a field name and strip punctuation. Tag key fields become "", like map keys."""
     plain = _WORD.sub("", str(key)).lower()
     return "" if plain in _KEYS else plain

@@ -1,9 +1,8 @@
-"""One redaction rule for every output: known secrets are masked wherever a text holds them.
+"""Redact known secret values from all output.
 
-Which values are looked for, and which are masked at their own position only, says `commonplace`.
-
-Whoever runs a scan makes one `Redactor`, gives it to the resolver and to every place where text leaves the
-process (reports, alerts, logs, errors, metrics, plans), and calls `forget` at the end.
+Create one `Redactor` per scan. Pass it to the resolver and to everything that emits text (reports, alerts,
+logs, errors, metrics, plans), and call `clear` at the end. The `entropy` module decides which values are
+redacted.
 """
 
 from __future__ import annotations
@@ -31,10 +30,10 @@ _KEY_BYTES: Final = 32
 
 
 class Redactor:
-    """The secrets met during one scan, and the masking of them. Safe to share between threads.
+    """Collects the secrets seen during a scan and masks them in output. Thread-safe.
 
-    Recorded reference texts stay readable, though a secret's value may be a word in them: they name the
-    secret and hold nothing of it. A commonplace value is never looked for; it is masked by position.
+    Recorded dynamic references stay readable, even if a secret's value occurs in them. Low-entropy secrets
+    are not searched for; `mask_changes` masks those by path.
     """
 
     def __init__(self) -> None:
@@ -46,7 +45,12 @@ class Redactor:
         self._key = secrets.token_bytes(_KEY_BYTES)
 
     def add(self, secret: str, name: str = "") -> None:
-        """Remember a secret's value, and the members of a JSON secret. `name`: what the secret is called."""
+        """Register a secret for redaction.
+
+        Args:
+            secret: The plaintext value. If it is JSON, its field values are registered too.
+            name: The secret's name, used to exempt user names and hosts.
+        """
         with self._lock:
             if (secret, name) in self._added:
                 return
@@ -59,12 +63,12 @@ class Redactor:
                             self._needles.add(needle)
 
     def add_references(self, texts: Iterable[str]) -> None:
-        """Remember recorded reference texts, which stay readable."""
+        """Register dynamic references that must not be redacted."""
         with self._lock:
             self._references.update(texts)
 
     def forget(self) -> None:
-        """Drop every value and change the fingerprint key."""
+        """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
             self._added = set()
             self._known = set()
@@ -73,7 +77,7 @@ class Redactor:
             self._key = secrets.token_bytes(_KEY_BYTES)
 
     def redact_text(self, text: str) -> str:
-        """`text` with `***` for every known secret, in whatever spelling, and for every plain credential."""
+        """Replace known secrets, including encoded ones, and recognizable credentials with `***`."""
         spans = self._found(text)
         if not spans:
             return veil_text(text)
@@ -82,11 +86,11 @@ class Redactor:
         return veil_text(replaced(text, merged(spans), MASK))
 
     def safe_text(self, text: str) -> str:
-        """`text` as a terminal, a log or an alert may show it: redacted, without control characters."""
+        """Redact a string and escape its control characters for a terminal, log or alert."""
         return escape_controls(self.redact_text(text))
 
     def redact(self, value: Any) -> Any:
-        """A copy of any JSON value with every known secret masked, in map keys and numbers too."""
+        """Return a redacted copy of a JSON value. Map keys and numbers are redacted too."""
         if isinstance(value, SecretText):
             return MASK
         if isinstance(value, str):
@@ -100,11 +104,11 @@ class Redactor:
         return value
 
     def redact_path(self, path: Path) -> Path:
-        """A path whose map keys hold no known secret."""
+        """Return the path with its keys redacted."""
         return tuple(self.redact_text(part) if isinstance(part, str) else part for part in path)
 
     def redact_change(self, change: Change) -> Change:
-        """A change whose path and sides hold no known secret."""
+        """Return the change with its path, values and severity reason redacted."""
         return dataclasses.replace(
             change,
             path=self.redact_path(change.path),
@@ -114,10 +118,10 @@ class Redactor:
         )
 
     def redact_report(self, report: StackReport) -> StackReport:
-        """A report in which no value, path, reason or warning holds a secret met anywhere in the scan.
+        """Return the report with its values, paths, reasons and warnings redacted.
 
-        To be called once all resources are compared: one resource may show what another one's reference
-        resolved to. Logical ids, types and stack names are the template's own words and stay.
+        Call this after all resources are compared, because one resource can contain another's secret. Logical
+        ids, types and stack names are not redacted.
         """
         return dataclasses.replace(
             report,
@@ -126,15 +130,15 @@ class Redactor:
         )
 
     def fingerprint(self, value: Any) -> str:
-        """Four hexadecimal digits that are equal for equal values within this scan.
+        """Return four hexadecimal digits that are equal for equal values within this scan.
 
-        Keyed with random bytes that are stored nowhere, so nobody can try values against it afterwards.
+        The HMAC key is random and never stored, so a fingerprint cannot be used to guess the value.
         """
         text = json.dumps(value, sort_keys=True, default=repr)
         return hmac.new(self._key, text.encode(), "sha256").hexdigest()[:4]
 
     def _found(self, text: str) -> list[Span]:
-        """Where secrets stand, as they are spelled and with up to three layers of escapes undone."""
+        """Find secrets in the raw text, in Base64 runs, and under up to three layers of escaping."""
         spans = self._needles.find(text)
         if self._known and len(text) >= LEAST:
             if hides_spellings(text):
@@ -158,7 +162,7 @@ class Redactor:
         return clean
 
     def _redacted_severity(self, severity: Severity | None) -> Severity | None:
-        """Reasons of a team's own rules are free text."""
+        """Redact the reason, which can include free text from a user's override."""
         if severity is None:
             return None
         return dataclasses.replace(severity, reason=self.redact_text(severity.reason))

@@ -1,4 +1,4 @@
-"""Dynamic references: `{{resolve:service:...}}` tokens in recorded values, and the region that answers."""
+"""Parse dynamic references (`{{resolve:service:...}}` tokens) and determine their region."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from driftwarden.model import Record, StackState
 from driftwarden.regex import regex
 
 MASK: Final = "***"
-"""What the deploy tool records instead of a secret, and what every output shows instead of one."""
+"""Replaces a secret in cdkd's state and in all output."""
 
 TOKEN: Final = regex(r"\{\{resolve:[^}]+\}\}")
 
@@ -27,7 +27,7 @@ _MAX_SELECTORS: Final = 3
 
 
 class Elsewhere(Enum):
-    """Why a reference has no region to be read in."""
+    """The reason that a reference's region cannot be determined."""
 
     AMBIGUOUS = "ambiguous"
     MALFORMED = "malformed"
@@ -35,7 +35,7 @@ class Elsewhere(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reference:
-    """One token, taken apart. `name` is the secret's name or ARN, or the parameter's with its version."""
+    """A parsed dynamic reference. `name` is a name or ARN; for a parameter it includes any version."""
 
     text: str
     service: str
@@ -46,15 +46,15 @@ class Reference:
 
     @property
     def resolvable(self) -> bool:
-        """Whether anybody resolves this spelling: nobody does `ssm-secure` and unknown services."""
+        """Whether the reference is supported. `ssm-secure` and unknown services are not."""
         return self.service in (SECRETS_MANAGER, PARAMETER_STORE) and bool(self.name)
 
 
 def parse(token: str) -> Reference:
-    """Take a whole token apart.
+    """Parse a complete `{{resolve:...}}` token.
 
-    `secretsmanager:ID[:SecretString[:KEY[:STAGE[:VERSION_ID]]]]` or `ssm:NAME[:VERSION]`. A secretsmanager
-    token with more fields than these has no name, so that nobody resolves it.
+    The forms are `secretsmanager:ID[:SecretString[:KEY[:STAGE[:VERSION_ID]]]]` and `ssm:NAME[:VERSION]`. A
+    secretsmanager token with extra fields gets an empty name, which makes it unresolvable.
     """
     service, _, rest = token[len("{{resolve:") : -len("}}")].partition(":")
     if service != SECRETS_MANAGER:
@@ -77,19 +77,19 @@ def parse(token: str) -> Reference:
 
 
 def called(reference: Reference) -> str:
-    """What the whole secret or parameter is called, where it has a word for its name: `/prod/db/username`.
+    """Return the name's last segment if it is a single word (`/prod/db/username`), otherwise "".
 
-    A name such as `app-user` may as well belong to that user's password.
+    Compound names are ambiguous: `app-user` could contain that user's password.
     """
     last = reference.name.rpartition("/")[2].partition(":")[0]
     return last if last.isalpha() else ""
 
 
 def region_of(reference: Reference, state: StackState) -> str | Elsewhere:
-    """The region that answers: the ARN's own, else the stack's.
+    """Return the region in the reference's ARN, or else the stack's region.
 
-    The same name in two regions is two secrets, so a name without a region is ambiguous in a stack that (or
-    whose ancestor) read something from another region.
+    A name without a region is ambiguous if the stack or an ancestor imports values from another region, where
+    the same name is a different secret.
     """
     if reference.name.startswith("arn:"):
         fields = reference.name.split(":", _ARN_FIELDS - 1)
@@ -102,7 +102,7 @@ def region_of(reference: Reference, state: StackState) -> str | Elsewhere:
 
 
 def mentions_secrets(record: Record) -> bool:
-    """Whether the record may hold a token, mask or masked coordinate; cheap enough for every resource."""
+    """Check quickly whether a resource may contain a dynamic reference, a mask or a NoEcho path."""
     if record.no_echo_leaves:
         return True
     try:
@@ -113,7 +113,7 @@ def mentions_secrets(record: Record) -> bool:
 
 
 def tokens_of(value: Any) -> Iterator[str]:
-    """Every token inside a value, map keys included, in document order, repeats too."""
+    """Yield every dynamic reference in a value and its map keys, in order and including duplicates."""
     if isinstance(value, str):
         yield from TOKEN.findall(value)
     elif isinstance(value, Mapping):

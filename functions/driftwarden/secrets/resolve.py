@@ -1,4 +1,4 @@
-"""Resolving dynamic references: what every token of a record stands for, or why nobody can tell."""
+"""Resolve dynamic references to their current values."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _WORKERS: Final = 8
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Resolved:
-    """What a token stands for now. A String parameter of Parameter Store is no secret."""
+    """The current value of a reference. `secret` is false for String and StringList parameters."""
 
     text: str = field(repr=False)
     secret: bool = True
@@ -39,7 +39,7 @@ class Resolved:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Unresolved:
-    """Why a token stands for nothing we can tell; `reason` is a readable sentence without any value."""
+    """A reference that could not be resolved. `reason` is user-facing and contains no secret."""
 
     cause: Cause
     reason: str
@@ -49,26 +49,26 @@ Answer: TypeAlias = Resolved | Unresolved
 
 
 class Resolver(Protocol):
-    """Tells what the tokens of a record stand for, and remembers secrets in its redactor."""
+    """Resolves a resource's dynamic references and registers the secrets with its redactor."""
 
     @property
     def redactor(self) -> Redactor:
-        """Knows every secret this resolver has resolved."""
+        """The redactor that contains every secret resolved so far."""
         ...
 
     def resolve_all(self, record: Record, state: StackState) -> Mapping[str, Answer]:
-        """The answer for every token of the record, by token text. Never raises for a token."""
+        """Return a resolution for each of the resource's tokens. Failures are returned, not raised."""
         ...
 
 
 class Offline:
-    """Resolves nothing and calls nobody: for comparisons without AWS."""
+    """A resolver that makes no AWS calls, for offline comparisons."""
 
     def __init__(self, redactor: Redactor | None = None) -> None:
         self.redactor = redactor or Redactor()
 
     def resolve_all(self, record: Record, state: StackState) -> Mapping[str, Answer]:
-        """Every token is unresolved."""
+        """Return every token as unresolved."""
         return {
             token: Unresolved(
                 cause=Cause.UNRESOLVED_TOKEN, reason=f"{escape_controls(token)} is not resolved offline"
@@ -78,11 +78,10 @@ class Offline:
 
 
 class LiveResolver:
-    """Resolves through the regional clients of the caller's credentials; each secret is fetched once.
+    """Resolves references through Secrets Manager and Parameter Store. Thread-safe.
 
-    The first record of a stack that holds a token starts the fetching of all secrets of that stack,
-    batched where the service can; every thread waits only for what its own record needs. Safe to share
-    between threads.
+    The first lookup for a stack prefetches all of its secrets in batches. Each secret is fetched once, and a
+    caller waits only for those that its resource needs.
     """
 
     def __init__(self, clients: Clients, redactor: Redactor | None = None) -> None:
@@ -94,7 +93,7 @@ class LiveResolver:
         self._seen: set[StackRef] = set()
 
     def resolve_all(self, record: Record, state: StackState) -> Mapping[str, Answer]:
-        """See `Resolver`."""
+        """Fetch the resource's referenced values and return a resolution for each token."""
         references = [parse(token) for token in record_tokens(record)]
         if not references:
             return {}
@@ -102,10 +101,9 @@ class LiveResolver:
         return {reference.text: self._answer(reference, state) for reference in references}
 
     def learn(self, state: StackState) -> None:
-        """Have the redactor know every secret of a stack, also those of resources that were never compared.
+        """Register all of a stack's secrets with the redactor, even for resources that were not compared.
 
-        To be called before a report is redacted: a resource that could not be read may be named after a
-        secret, and so may the error that says so.
+        Call this before redacting a report: a read error can contain a name derived from a secret.
         """
         for record in state.records.values():
             for credential in recorded_credentials(record):
@@ -117,7 +115,7 @@ class LiveResolver:
             self._answer(reference, state)
 
     def forget(self) -> None:
-        """Drop every fetched value; the redactor keeps its own until it is told to forget."""
+        """Discard fetched values and stop the thread pool. The redactor must be cleared separately."""
         with self._lock:
             self._fetches.clear()
             self._seen.clear()
@@ -152,7 +150,7 @@ class LiveResolver:
 
 
 def record_tokens(record: Record) -> tuple[str, ...]:
-    """Every distinct token of a record, in what was sent and in what was observed."""
+    """Return the distinct dynamic references in a resource's template and observed properties."""
     if not mentions_secrets(record):
         return ()
     bags = (record.properties, record.observed or {})
@@ -165,22 +163,21 @@ def _stack_references(state: StackState) -> Iterator[Reference]:
 
 
 def _placed(reference: Reference, state: StackState) -> Referent | Unresolved:
-    """Where to fetch a reference, or why nowhere."""
     if not reference.resolvable:
         return Unresolved(
             cause=Cause.UNRESOLVED_TOKEN,
-            reason=f"{escape_controls(reference.text)} is a spelling that only CloudFormation resolves: use "
+            reason=f"{escape_controls(reference.text)} can only be resolved by CloudFormation: use "
             "a secretsmanager or ssm reference to have it compared",
         )
     region = region_of(reference, state)
     if region is Elsewhere.AMBIGUOUS:
         return _refused(
             reference,
-            "names no region, and this stack reads from other regions, where the name is another secret's: "
+            "is ambiguous because it has no region and this stack reads from other regions: "
             "spell the reference as a full ARN",
         )
     if region is Elsewhere.MALFORMED:
-        return _refused(reference, "holds an ARN without a valid region: fix the reference")
+        return _refused(reference, "contains an ARN without a valid region: fix the reference")
     stage = "" if reference.stage == "AWSCURRENT" and not reference.version else reference.stage
     return Referent(reference.service, region, reference.name, stage, reference.version)
 
@@ -190,7 +187,7 @@ def _refused(reference: Reference, why: str) -> Unresolved:
 
 
 def _select(reference: Reference, fetched: Fetched) -> Answer:
-    """The whole text, or one member of the JSON object in it. Nothing of the secret goes into a reason."""
+    """Return the whole value or the referenced JSON key. Error reasons must not quote the secret."""
     if not reference.json_key:
         return Resolved(text=fetched.text, secret=fetched.secret)
     try:
@@ -200,11 +197,11 @@ def _select(reference: Reference, fetched: Fetched) -> Answer:
     if not isinstance(document, dict):
         return _refused(
             reference,
-            "asks for a JSON key, but the secret is no JSON object: fix the secret or the reference",
+            "selects a JSON key, but the secret is not a JSON object: fix the secret or the reference",
         )
     if reference.json_key not in document:
         return _refused(
-            reference, "asks for a JSON key that the secret does not have: fix the secret or the reference"
+            reference, "selects a JSON key that the secret does not have: fix the secret or the reference"
         )
     return Resolved(text=_as_text(document[reference.json_key]))
 

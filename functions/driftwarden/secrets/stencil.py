@@ -1,7 +1,7 @@
-"""Where secrets stand inside a value, and the masking of whatever stands there in another one.
+"""Track which paths of a recorded value are secret, and mask those paths in live values.
 
-A live value does not line up with the recorded one: lists change their order, maps become lists, a text
-becomes the document it holds. On any doubt the larger part is masked.
+The structures can differ: lists are reordered, maps become lists, and JSON strings become objects. When they
+do not align, the enclosing value is masked.
 """
 
 from __future__ import annotations
@@ -24,10 +24,13 @@ _IDENTITIES: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stencil:
-    """The secret places below one place; a secret place is secret all the way down.
+    """A tree that marks the secret paths of a value.
 
-    `elements` pairs every recorded list element with its own stencil (None: nothing secret in it);
-    `harmless` are the elements that may be shown wherever they turn up in the list.
+    Attributes:
+        secret: Whether the whole value is secret.
+        fields: Masks of the map entries that contain secrets.
+        elements: Each recorded list element with its mask, or None if it contains no secret.
+        safe_elements: Elements that may be displayed at any position in the list.
     """
 
     secret: bool = False
@@ -36,7 +39,7 @@ class Stencil:
     harmless: tuple[Any, ...] = field(default=(), repr=False)
 
     def member(self, name: Any) -> Stencil | None:
-        """The stencil of a member. Its name may be spelled in another case, as AWS reads some of them."""
+        """Return a field's mask, falling back to a case-insensitive match because AWS may change case."""
         found = self.fields.get(name)
         if found is not None or not isinstance(name, str):
             return found
@@ -48,7 +51,7 @@ SECRET: Final = Stencil(secret=True)
 
 
 def list_stencil(elements: list[tuple[Any, Stencil | None]]) -> Stencil | None:
-    """The stencil of a list from its elements and their stencils."""
+    """Build a list's mask from (element, mask) pairs. Return None if no element contains a secret."""
     if not any(stencil for _, stencil in elements):
         return None
     return Stencil(
@@ -57,7 +60,7 @@ def list_stencil(elements: list[tuple[Any, Stencil | None]]) -> Stencil | None:
 
 
 def json_document(text: str) -> Any:
-    """The JSON object or list that a text holds, else ABSENT."""
+    """Parse a JSON object or array. Return ABSENT for any other string."""
     if text.lstrip()[:1] in ("{", "["):
         try:
             document = json.loads(text)
@@ -69,7 +72,7 @@ def json_document(text: str) -> Any:
 
 
 def merged(one: Stencil | None, other: Stencil | None) -> Stencil | None:
-    """Secret wherever either is."""
+    """Return a mask that covers the secret paths of both masks."""
     if one is None or other is None:
         return one or other
     names = {**one.fields, **other.fields}
@@ -83,7 +86,7 @@ def merged(one: Stencil | None, other: Stencil | None) -> Stencil | None:
 
 
 def located(stencil: Stencil | None, path: Path) -> Stencil | None:
-    """The stencil at `path`. A comparison's list positions are not the record's: any element may be meant."""
+    """Return the mask at `path`. A list index selects all elements, because lists may be reordered."""
     for part in path:
         if stencil is None or stencil.secret:
             return stencil
@@ -92,7 +95,7 @@ def located(stencil: Stencil | None, path: Path) -> Stencil | None:
 
 
 def veiled(value: Any, stencil: Stencil | None, kept: frozenset[str] = frozenset()) -> Any:
-    """A copy of `value` with `***` at every secret place, but for texts in `kept` (recorded references)."""
+    """Return a copy with `***` at every secret path, except for the references in `allowed_texts`."""
     if stencil is None or value is ABSENT:
         return value
     if stencil.secret:
@@ -107,7 +110,7 @@ def veiled(value: Any, stencil: Stencil | None, kept: frozenset[str] = frozenset
 
 
 def at(value: Any, path: Path) -> Any:
-    """What stands at `path`, also inside of JSON documents held as text; ABSENT when there is nothing."""
+    """Return the value at `path`, descending into JSON strings. Return ABSENT if there is none."""
     for part in path:
         if isinstance(value, str):
             value = json_document(value)
@@ -125,7 +128,7 @@ def _holds(value: Any, part: str | int) -> bool:
 
 def _step(stencil: Stencil, part: str | int) -> Stencil | None:
     if stencil.fields:
-        # A list position inside of what the record holds as a map: the comparison turned it into a list.
+        # An index into a recorded map means that the structures differ, so mask everything.
         return stencil.member(part) if isinstance(part, str) else SECRET
     if isinstance(part, str):
         named = [s for raw, s in stencil.elements if isinstance(raw, Mapping) and part in _names(raw)]
@@ -143,7 +146,7 @@ def union(stencils: Iterable[Stencil | None]) -> Stencil | None:
 
 
 def _harmless(one: Stencil, other: Stencil) -> tuple[Any, ...]:
-    """What is harmless in both, lest what one list holds as a reference be shown from the other."""
+    """Keep elements that are safe in both masks. One list may contain the other's secret in plaintext."""
     if not one.elements or not other.elements:
         return one.harmless or other.harmless
     return tuple(item for item in one.harmless if item in other.harmless)
@@ -167,7 +170,7 @@ def _veiled_list(values: list[Any] | tuple[Any, ...], stencil: Stencil, kept: fr
 def by_identity(
     elements: tuple[tuple[Any, Stencil | None], ...],
 ) -> tuple[str, dict[str, Stencil | None]] | None:
-    """The field that names every element, and the stencil by name; None when no field does."""
+    """Return a non-secret field that identifies every element and the masks by its value, or None."""
     for name in _IDENTITIES:
         if all(
             isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements

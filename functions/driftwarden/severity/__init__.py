@@ -1,4 +1,4 @@
-"""How bad a difference is, judged from declared rules on both of its sides; pure."""
+"""Assign a severity to each change and deleted resource. This package makes no AWS calls."""
 
 from __future__ import annotations
 
@@ -15,13 +15,17 @@ __all__ = ["judged"]
 def judged(
     report: StackReport, records: Mapping[str, Record], custom: Sequence[FileRule], today: date
 ) -> StackReport:
-    """`report` with a judgement on everything in it. `records` are those of the state, by logical id.
+    """Return a copy of the report with severities assigned.
 
-    `custom` are the rules of a team's own file: they have the last word.
+    Args:
+        report: The stack's scan results.
+        records: The stack's resources by logical id.
+        overrides: Entries of the user's rules file. Its severity rules override the built-in ones.
+        today: The date used to check whether an override has expired.
     """
     if all(f.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not f.appeared for f in report.findings):
         return report
-    # Only here: there are hundreds of rules, and most scans find nothing to judge.
+    # Imported lazily because there are many rules and most scans find no drift.
     from driftwarden.severity.custom import overridden
     from driftwarden.severity.judge import judged_findings
 

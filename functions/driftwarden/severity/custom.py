@@ -1,4 +1,4 @@
-"""A team's own judgements, which have the last word."""
+"""Apply user-defined severity overrides."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from driftwarden.model import Change, Finding, Path, Severity, StackReport
 
 
 def overridden(report: StackReport, rules: Sequence[FileRule], today: date) -> StackReport:
-    """`report` with the levels that the rules give; of several that fit, the last one counts.
+    """Return the report with overridden severity levels. The last matching rule wins.
 
-    An expired rule does nothing; where it would have, the report's warnings say so.
+    A matching rule that has expired adds a warning to the report instead.
     """
     ours = [rule for rule in rules if isinstance(rule, SeverityRule)]
     if not ours:
@@ -41,7 +41,7 @@ def _overridden(
                 continue
             if rule.has_expired(today):
                 ask = f"; ask {rule.owner} to renew or remove it" if rule.owner else "; renew or remove it"
-                expired[f"{rule} expired on {rule.expires} and changes nothing any more{ask}"] = None
+                expired[f"{rule} expired on {rule.expires} and no longer applies{ask}"] = None
                 continue
             severity = replace(
                 original,

@@ -1,4 +1,4 @@
-"""How bad it is that a whole resource is gone: as bad as losing what it guarded."""
+"""Severity of deleted resources by type."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ from typing import Final
 from driftwarden.model import Level, Severity
 
 _GUARDS: Final = (
-    ("CloudTrail::Trail", "L-TRAIL", Level.CRITICAL, "no evidence of anything any more", ("CloudTrail.1",)),
-    ("GuardDuty::Detector", "L-GD", Level.CRITICAL, "attacks are not noticed", ("GuardDuty.1",)),
-    ("KMS::Key", "E-KMS-DEL", Level.CRITICAL, "data becomes unreadable", ("KMS.3",)),
-    ("Backup::BackupVault", "D-VAULT", Level.CRITICAL, "backups are erased", ()),
-    ("SecretsManager::Secret", "D-SECRET", Level.CRITICAL, "the secret is gone", ()),
-    ("WAFv2::*", "P-WAF-OFF", Level.HIGH, "the web filter is gone", ()),
-    ("CloudWatch::*Alarm", "L-ALARM-OFF", Level.HIGH, "nobody is told any more", ()),
-    ("Backup::*", "D-PLAN", Level.HIGH, "backups stop", ()),
-    ("DLM::LifecyclePolicy", "D-PLAN", Level.HIGH, "backups stop", ()),
-    ("*::*Policy", "A-DENY", Level.HIGH, "whatever it denied is allowed again", ()),
-    ("EC2::NetworkAclEntry", "P-NACL", Level.HIGH, "whatever it denied is let through", ()),
-    ("EC2::Route", "P-ROUTE-GONE", Level.MEDIUM, "a connection is lost", ()),
-    ("*::Alias", "G3", Level.MEDIUM, "a name is gone", ()),
-    ("Logs::LogStream", "G3", Level.MEDIUM, "a log stream is gone", ()),
-    ("*", "G3", Level.HIGH, "the resource is gone", ()),
+    ("CloudTrail::Trail", "L-TRAIL", Level.CRITICAL, "API activity is no longer logged", ("CloudTrail.1",)),
+    ("GuardDuty::Detector", "L-GD", Level.CRITICAL, "threat detection is disabled", ("GuardDuty.1",)),
+    ("KMS::Key", "E-KMS-DEL", Level.CRITICAL, "data encrypted with this key becomes unreadable", ("KMS.3",)),
+    ("Backup::BackupVault", "D-VAULT", Level.CRITICAL, "the backup vault was deleted", ()),
+    ("SecretsManager::Secret", "D-SECRET", Level.CRITICAL, "the secret was deleted", ()),
+    ("WAFv2::*", "P-WAF-OFF", Level.HIGH, "WAF protection was removed", ()),
+    ("CloudWatch::*Alarm", "L-ALARM-OFF", Level.HIGH, "the alarm no longer sends notifications", ()),
+    ("Backup::*", "D-PLAN", Level.HIGH, "backups are no longer created", ()),
+    ("DLM::LifecyclePolicy", "D-PLAN", Level.HIGH, "backups are no longer created", ()),
+    ("*::*Policy", "A-DENY", Level.HIGH, "the policy's Deny statements no longer apply", ()),
+    ("EC2::NetworkAclEntry", "P-NACL", Level.HIGH, "traffic it denied may now be allowed", ()),
+    ("EC2::Route", "P-ROUTE-GONE", Level.MEDIUM, "the destination may be unreachable", ()),
+    ("*::Alias", "G3", Level.MEDIUM, "the alias no longer resolves", ()),
+    ("Logs::LogStream", "G3", Level.MEDIUM, "the log stream was deleted", ()),
+    ("*", "G3", Level.HIGH, "the resource was deleted", ()),
 )
 
 
 def judge_deletion(resource_type: str) -> Severity:
-    """The judgement on a resource that AWS says is not there."""
+    """Return the severity of deleting a resource of this type."""
     name = resource_type.removeprefix("AWS::")
     rule, level, reason, controls = next(row[1:] for row in _GUARDS if fnmatchcase(name, row[0]))
     return Severity(level=level, reason=reason, rule=rule, controls=controls)

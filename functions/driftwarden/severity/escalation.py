@@ -1,4 +1,4 @@
-"""Permissions by which a principal can give itself more (pathfinding.cloud; prowler; cloudsplaining)."""
+"""Detect IAM privilege escalation paths (sources: pathfinding.cloud, prowler, cloudsplaining)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ ecs:ExecuteCommand+ecs:DescribeTasks
 ec2:ModifyInstanceAttribute+ec2:StopInstances+ec2:StartInstances
 ec2:CreateLaunchTemplateVersion+ec2:ModifyLaunchTemplate
 """
-# Each with iam:PassRole: what runs code under the role that is passed.
+# Combined with iam:PassRole, these run code under the passed role.
 _WITH_A_ROLE: Final = """
 ec2:RunInstances ec2:RequestSpotInstances lambda:CreateFunction+lambda:InvokeFunction
 lambda:CreateFunction+lambda:CreateEventSourceMapping lambda:CreateFunction+lambda:AddPermission
@@ -48,7 +48,7 @@ SETS: Final = (*_sets(_ALONE), *_sets(_TOGETHER), *_sets(_WITH_A_ROLE, "iam:pass
 
 
 def escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], Level]:
-    """The sets that these statements hold: critical where each action reaches everything, else high."""
+    """Return the allowed escalation paths: critical if every action covers all resources, otherwise high."""
     granting = [one for one in statements if allows(one)]
     denied = [one for one in statements if not allows(one) and on_everything(one) and "Condition" not in one]
     found: dict[tuple[str, ...], Level] = {}
@@ -61,7 +61,7 @@ def escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], Level]
 
 
 def new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> Level | None:
-    """How bad the worst set is that only the second one holds, or holds on more."""
+    """Return the highest level among added or widened escalation paths, or None if there are none."""
     ours, theirs = escalations(before), escalations(after)
     new: Iterable[Level] = (
         level for actions, level in theirs.items() if actions not in ours or ours[actions].rank > level.rank

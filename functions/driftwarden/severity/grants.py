@@ -1,4 +1,4 @@
-"""Judges policies by meaning: what the live statements grant that the recorded ones did not."""
+"""Classify IAM policy changes by the access that they add or remove."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _PUBLIC_CONTROLS: Final = {
     "AWS::KMS::Key": "KMS.5",
     "AWS::Lambda::Permission": "Lambda.1",
 }
-# What lets another account open a bucket again (the list of control S3.6).
+# Actions that let another account change access to a bucket (Security Hub control S3.6).
 _REOPENING: Final = (
     "s3:deletebucketpolicy",
     "s3:putbucketacl",
@@ -49,18 +49,20 @@ _DATA: Final = (
 )
 _SERVICE_GUARDS: Final = frozenset({"aws:sourcearn", "aws:sourceaccount"})
 _TRUST_GUARDS: Final = _SERVICE_GUARDS | {"sts:externalid", "aws:multifactorauthpresent"}
-# AWS managed policies by name, with the rule that they break.
+# AWS managed policy name -> (rule id, level, reason, controls).
 _MANAGED: Final = {
-    "AdministratorAccess": ("A-ADMIN", Level.CRITICAL, "full control", "IAM.1 CIS-1.15"),
-    "IAMFullAccess": ("A-ADMIN", Level.CRITICAL, "full control", "IAM.1 CIS-1.15"),
-    "PowerUserAccess": ("A-POWER", Level.HIGH, "broad access", ""),
+    "AdministratorAccess": ("A-ADMIN", Level.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"),
+    "IAMFullAccess": ("A-ADMIN", Level.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"),
+    "PowerUserAccess": ("A-POWER", Level.HIGH, "power user access is granted", ""),
 }
 
 
 def judge_policies(resource_type: str, path: Path, before: Any, after: Any) -> list[Severity] | None:
-    """Judgements on two values that hold policy statements; None where neither holds any.
+    """Classify the differences between the policy statements in two values.
 
-    An empty list: the statements mean the same, so that something else differs.
+    Returns:
+        The severities. An empty list if the statements are equivalent, or None if neither value contains a
+        statement.
     """
     ours, theirs = statements(before), statements(after)
     if not ours and not theirs:
@@ -77,7 +79,7 @@ def judge_policies(resource_type: str, path: Path, before: Any, after: Any) -> l
 
 
 def judge_managed(resource_type: str, before: Any, after: Any) -> list[Severity]:
-    """Judgements on two lists of the ARNs of managed policies."""
+    """Classify the differences between two lists of managed policy ARNs."""
     ours, theirs = _names(before), _names(after)
     found = []
     for arn in theirs - ours:
@@ -86,7 +88,11 @@ def judge_managed(resource_type: str, before: Any, after: Any) -> list[Severity]
             rule, level, reason, controls = _MANAGED[name]
             found.append(_severity(rule, level, reason, controls))
         elif resource_type == "AWS::IAM::User":
-            found.append(_severity("A-USERPOL", Level.HIGH, "rights attached to a person", "IAM.2 CIS-1.14"))
+            found.append(
+                _severity(
+                    "A-USERPOL", Level.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
+                )
+            )
         else:
             found.append(_WIDER)
     return found or ([_NARROWER] if ours - theirs else [])
@@ -96,25 +102,29 @@ def _severity(rule: str, level: Level, reason: str, controls: str = "") -> Sever
     return Severity(level=level, reason=reason, rule=rule, controls=control_ids(controls))
 
 
-_NARROWER: Final = _severity("A-NARROW", Level.LOW, "fewer rights than deployed: may break the application")
-_WIDER: Final = _severity("A-WIDE", Level.HIGH, "more rights than deployed")
+_NARROWER: Final = _severity(
+    "A-NARROW", Level.LOW, "fewer permissions than deployed: may break the application"
+)
+_WIDER: Final = _severity("A-WIDE", Level.HIGH, "more permissions than deployed")
 
 
 def _identity_policy(
     resource_type: str, ours: Sequence[Statement], theirs: Sequence[Statement], gained: Sequence[Statement]
 ) -> Iterator[Severity]:
     if any(_is_everything(one) for one in gained):
-        yield _severity("A-ADMIN", Level.CRITICAL, "full control", "IAM.1 CIS-1.15")
+        yield _severity("A-ADMIN", Level.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15")
     if level := new_escalation(ours, theirs):
-        yield _severity("A-ESC", level, "the holder can raise its own rights")
+        yield _severity("A-ESC", level, "the policy allows privilege escalation")
     for one in gained:
         if on_everything(one) and any(grants(one, action) for action in _DATA):
             controls = "KMS.1 KMS.2" if grants(one, "kms:decrypt") else ""
-            yield _severity("A-DATA", Level.HIGH, "data can be taken", controls)
+            yield _severity("A-DATA", Level.HIGH, "data can be read from any resource", controls)
         elif any(action.endswith(":*") for action in actions(one)):
-            yield _severity("A-SVCWILD", Level.HIGH, "a whole service", "IAM.21")
+            yield _severity("A-SVCWILD", Level.HIGH, "all actions of a service are allowed", "IAM.21")
         elif resource_type == "AWS::IAM::User":
-            yield _severity("A-USERPOL", Level.HIGH, "rights attached to a person", "IAM.2 CIS-1.14")
+            yield _severity(
+                "A-USERPOL", Level.HIGH, "permissions are attached directly to a user", "IAM.2 CIS-1.14"
+            )
         else:
             yield _WIDER
 
@@ -127,13 +137,13 @@ def _guards_gone(ours: Sequence[Statement], theirs: Sequence[Statement]) -> Iter
     denied = [[one for one in side if not allows(one)] for side in (ours, theirs)]
     lost = only_in(*denied)
     if any(key == "aws:securetransport" for one in lost for key, _ in conditions(one)):
-        yield _severity("P-S3-TLS", Level.MEDIUM, "plain HTTP allowed", "S3.5 CIS-2.1.1")
+        yield _severity("P-S3-TLS", Level.MEDIUM, "unencrypted HTTP requests are allowed", "S3.5 CIS-2.1.1")
         lost = [one for one in lost if not any(key == "aws:securetransport" for key, _ in conditions(one))]
     negated = [
         sum(len({"NotAction", "NotResource", "NotPrincipal"} & {*one}) for one in s) for s in (ours, theirs)
     ]
     if lost or negated[1] > negated[0]:
-        yield _severity("A-DENY", Level.HIGH, "a guard is gone")
+        yield _severity("A-DENY", Level.HIGH, "a policy restriction was removed or weakened")
 
 
 def _resource_policy(
@@ -145,15 +155,17 @@ def _resource_policy(
             yield _public(resource_type, one)
         elif principals_of(one, "Service") and _guard_lost(ours, one, _SERVICE_GUARDS):
             yield _severity(
-                "P-RES-SVC", Level.HIGH, "a service acts for other accounts too (confused deputy)", "Lambda.1"
+                "P-RES-SVC", Level.HIGH, "a source restriction was removed (confused deputy risk)", "Lambda.1"
             )
         elif resource_type == "AWS::S3::BucketPolicy" and any(grants(one, each) for each in _REOPENING):
             if not principals(one) <= known:
-                yield _severity("P-S3-POL-X", Level.HIGH, "another account can open the bucket again", "S3.6")
+                yield _severity(
+                    "P-S3-POL-X", Level.HIGH, "a new principal can change bucket permissions", "S3.6"
+                )
             else:
-                yield _severity("P-RES-X", Level.HIGH, "other people get access")
+                yield _severity("P-RES-X", Level.HIGH, "the resource policy grants additional access")
         else:
-            yield _severity("P-RES-X", Level.HIGH, "other people get access")
+            yield _severity("P-RES-X", Level.HIGH, "the resource policy grants additional access")
 
 
 def _public(resource_type: str, statement: Statement) -> Severity:
@@ -162,10 +174,10 @@ def _public(resource_type: str, statement: Statement) -> Severity:
             grants(statement, action) for action in ("s3:putobject", "s3:deleteobject", "s3:putbucketpolicy")
         )
         if writes:
-            return _severity("P-S3-POL-W", Level.CRITICAL, "anyone can write", "S3.3")
-        return _severity("P-S3-POL-R", Level.CRITICAL, "anyone can read", "S3.2")
+            return _severity("P-S3-POL-W", Level.CRITICAL, "the bucket is publicly writable", "S3.3")
+        return _severity("P-S3-POL-R", Level.CRITICAL, "the bucket is publicly readable", "S3.2")
     controls = _PUBLIC_CONTROLS.get(resource_type, "")
-    return _severity("P-RES-PUB", Level.CRITICAL, "anyone can call it", controls)
+    return _severity("P-RES-PUB", Level.CRITICAL, "the resource policy allows public access", controls)
 
 
 def _trust(
@@ -174,19 +186,19 @@ def _trust(
     for one in gained:
         if is_anybody(one):
             level = Level.HIGH if is_bound(one) else Level.CRITICAL
-            yield _severity("A-TRUST-ANY", level, "anyone can become this role")
+            yield _severity("A-TRUST-ANY", level, "anyone can assume this role")
         elif principals_of(one, "Federated"):
             yield _severity(
-                "A-TRUST-OIDC", Level.CRITICAL, "other repositories or users can become this role"
+                "A-TRUST-OIDC", Level.CRITICAL, "additional federated identities can assume this role"
             )
         elif _guard_lost(ours, one, _TRUST_GUARDS):
-            yield _severity("A-TRUST-COND", Level.HIGH, "a condition on who may become this role is gone")
+            yield _severity("A-TRUST-COND", Level.HIGH, "a trust policy condition was removed")
         else:
-            yield _severity("A-TRUST-ACC", Level.HIGH, "another account or service can become this role")
+            yield _severity("A-TRUST-ACC", Level.HIGH, "another account or service can assume this role")
 
 
 def _guard_lost(ours: Sequence[Statement], gained: Statement, guards: frozenset[str]) -> bool:
-    """Whether the same principals were let in before, under a condition that is no more."""
+    """Return whether the same principals were restricted by one of `condition_keys` and no longer are."""
     kept = {key for key, _ in conditions(gained)}
     return any(
         principals(before) == principals(gained) and ({key for key, _ in conditions(before)} & guards) - kept

@@ -1,4 +1,4 @@
-"""Judges what a scan found: every change, every resource that is gone, and what may hide in the unseen."""
+"""Apply the built-in severity rules to changes, deletions and resources that were not compared."""
 
 from __future__ import annotations
 
@@ -29,7 +29,9 @@ from driftwarden.severity.rules.cosmetic import TAGS
 
 STRICTER: Final = "stricter than the template"
 _UNKNOWN: Final = Severity(level=Level.MEDIUM, reason="behaviour may differ", rule="G5")
-_ACCESS_TAG: Final = Severity(level=Level.HIGH, reason="access or backup follows this tag", rule="C-TAGABAC")
+_ACCESS_TAG: Final = Severity(
+    level=Level.HIGH, reason="access control or backups depend on this tag", rule="C-TAGABAC"
+)
 _RULES_OF_GROUPS: Final = {
     "SecurityGroupIngress": judge_ingress,
     "SecurityGroupEgress": judge_egress,
@@ -48,7 +50,7 @@ _PARTS: Final = frozenset({"Tags", "*", "Key", "Value"})
 
 
 def judged_findings(findings: Iterable[Finding], records: Mapping[str, Record]) -> tuple[Finding, ...]:
-    """`findings` with this package's own judgement on everything in them."""
+    """Return the findings with built-in severities. `records` are the stack's resources by logical id."""
     tags = _access_tags(records.values())
     return tuple(_judged(finding, records.get(finding.logical_id), tags) for finding in findings)
 
@@ -60,9 +62,13 @@ def judge(
     declared: Properties | None = None,
     access_tags: frozenset[str] = frozenset(),
 ) -> Severity:
-    """The judgement on one change: the worst of what it consists of.
+    """Return the highest severity among the parts of a change.
 
-    `declared` are the recorded properties around it; `access_tags` the tag keys that decide on access.
+    Args:
+        change: The change to classify.
+        resource_type: CloudFormation type name.
+        declared: The resource's baseline, needed for standalone security group rules.
+        access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
     found = _by_meaning(change, resource_type, declared or {})
     if found is None:
@@ -73,7 +79,7 @@ def judge(
 
 @cache
 def worst_possible(resource_type: str) -> Level:
-    """What a change of this type can amount to at the most."""
+    """Return the highest level of any property rule for this resource type."""
     return min((rule.level for rule in rules_for(resource_type)), key=lambda level: level.rank)
 
 
@@ -101,7 +107,7 @@ def _judged(finding: Finding, record: Record | None, tags: frozenset[str]) -> Fi
 
 
 def _by_meaning(change: Change, resource_type: str, declared: Properties) -> list[Severity] | None:
-    """Judgements on values that mean more than their parts; None where this is no such value."""
+    """Classify a change to security group rules or policies. Return None for other changes."""
     name = str(change.path[0]) if change.path else ""
     if resource_type == "AWS::EC2::SecurityGroup" and name in _RULES_OF_GROUPS and len(change.path) == 1:
         return _RULES_OF_GROUPS[name](change.state, change.aws)
@@ -120,12 +126,11 @@ def _side(name: str, value: Any) -> dict[str, Any]:
 
 @lru_cache(maxsize=4096)
 def _covering(resource_type: str, path: Path) -> tuple[Rule, ...]:
-    """The rules that speak of a place. Many resources of a stack drift at the same few places."""
     return tuple(rule for rule in rules_for(resource_type) if rule.covers(path))
 
 
 def _leaf(leaf: Leaf, resource_type: str, access_tags: frozenset[str]) -> Severity:
-    """The worst rule that fits; else low, if one fits the other way round; else unknown."""
+    """Return the highest matching severity, low if a rule matches in reverse, or else the default."""
     fitting = _covering(resource_type, leaf.path)
     found = min(
         (rule.severity for rule in fitting if rule.when(leaf.before, leaf.after)), key=_rank, default=None
@@ -140,13 +145,13 @@ def _leaf(leaf: Leaf, resource_type: str, access_tags: frozenset[str]) -> Severi
 
 
 def _names_in(leaf: Leaf) -> set[str]:
-    """The tag keys that a difference in tags is about, as far as it names any."""
+    """Return the strings in a tag change that may be tag keys."""
     named = {str(step) for step in leaf.path if isinstance(step, str)} - _PARTS
     return named | {side for side in (leaf.before, leaf.after) if isinstance(side, str)}
 
 
 def _access_tags(records: Iterable[Record]) -> frozenset[str]:
-    """Tag keys on which a policy of the stack, or a backup selection, decides."""
+    """Return the tag keys used in the stack's policy conditions and backup selections."""
     return frozenset(key for record in records for key in _tags_of(record))
 
 

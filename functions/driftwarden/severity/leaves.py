@@ -1,4 +1,4 @@
-"""A difference as the single places that differ, so that each is judged by what it means."""
+"""Split a nested change into leaf changes that can be classified individually."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _DEEPEST: Final = 40
 
 @dataclass(frozen=True, slots=True)
 class Leaf:
-    """One place, list positions written as `*`, and what stood and stands there."""
+    """The recorded and live value at one leaf path. List indexes are written as `*`."""
 
     path: Path
     before: Any
@@ -24,7 +24,7 @@ class Leaf:
 
 
 def leaves(change: Change) -> list[Leaf]:
-    """Where the two sides of a change differ; the change's own place where only an order or a mask does."""
+    """Return the differing leaves, or the whole change if none differ (reordered or masked values)."""
     before, after = _flat(change.state, change.path), _flat(change.aws, change.path)
     found = [
         Leaf(path, ours, theirs)

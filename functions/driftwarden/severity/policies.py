@@ -1,4 +1,4 @@
-"""Policy statements by what they grant: who is let in, to what, and which of two documents lets in more."""
+"""Inspect IAM policy statements and compare their scope."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from driftwarden.compare.canonical.policy import policy
 
 Statement: TypeAlias = Mapping[str, Any]
 
-# Keys whose fixed value says who or what may call (IAM User Guide, "The meaning of public").
+# Condition keys whose fixed value restricts the caller (IAM User Guide, "The meaning of public").
 _BINDING: Final = frozenset(
     {
         "aws:sourcearn",
@@ -36,7 +36,7 @@ _DEEPEST: Final = 40
 
 
 def statements(value: Any, depth: int = 0) -> list[Statement]:
-    """All statements in a value, canonical: of one document, of a list of them, or of inline policies."""
+    """Return all policy statements nested in a value, in canonical form."""
     value = parsed(value)
     if depth > _DEEPEST:
         return []
@@ -54,13 +54,13 @@ def allows(statement: Statement) -> bool:
 
 
 def only_in(these: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
-    """The statements whose whole effect none of the others has."""
+    """Return the candidates that no single statement in `others` fully covers."""
     others = list(others)
     return [one for one in these if not any(_covers(other, one) for other in others)]
 
 
 def is_public(statement: Statement) -> bool:
-    """Whether anybody at all may use what the statement allows."""
+    """Return whether a statement allows any principal, with no condition that restricts the caller."""
     return allows(statement) and is_anybody(statement) and not is_bound(statement)
 
 
@@ -69,7 +69,7 @@ def is_anybody(statement: Statement) -> bool:
 
 
 def principals(statement: Statement) -> set[str]:
-    """All principals that a statement names, of whatever kind."""
+    """Return a statement's principals of all kinds."""
     by_kind = statement.get("Principal")
     if not isinstance(by_kind, Mapping):
         return set()
@@ -77,13 +77,13 @@ def principals(statement: Statement) -> set[str]:
 
 
 def principals_of(statement: Statement, kind: str) -> set[str]:
-    """The principals of one kind: `AWS`, `Service`, `Federated`."""
+    """Return a statement's principals of one kind: `AWS`, `Service` or `Federated`."""
     by_kind = statement.get("Principal")
     return set(map(str, _listed(by_kind.get(kind, [])))) if isinstance(by_kind, Mapping) else set()
 
 
 def is_bound(statement: Statement) -> bool:
-    """Whether a condition ties the statement to fixed callers."""
+    """Return whether a condition limits the statement to specific callers."""
     return any(
         key in _BINDING and all(_is_fixed(key, value) for value in _listed(values))
         for key, values in conditions(statement, positive=True)
@@ -91,7 +91,10 @@ def is_bound(statement: Statement) -> bool:
 
 
 def conditions(statement: Statement, *, positive: bool = False) -> Iterator[tuple[str, Any]]:
-    """(key, values) of the conditions; `positive`: only those that demand a value of a key that is there."""
+    """Yield each condition's lowercase key and its values.
+
+    With `positive`, skip negated operators and those that match when the key is missing.
+    """
     operators = statement.get("Condition")
     if not isinstance(operators, Mapping):
         return
@@ -111,7 +114,7 @@ def resources(statement: Statement) -> list[str]:
 
 
 def grants(statement: Statement, action: str) -> bool:
-    """Whether a statement's actions take in this one (lower case)."""
+    """Return whether a statement applies to the given lowercase action."""
     if "NotAction" in statement:
         return not any(
             fnmatchcase(action, str(pattern).lower()) for pattern in _listed(statement["NotAction"])
@@ -120,7 +123,7 @@ def grants(statement: Statement, action: str) -> bool:
 
 
 def on_everything(statement: Statement) -> bool:
-    """Whether a statement reaches every resource. One in a resource's own policy names none."""
+    """Return whether a statement has a wildcard `Resource` or uses `NotResource`."""
     return "NotResource" in statement or any(resource.strip("*:/") == "" for resource in resources(statement))
 
 
@@ -137,7 +140,7 @@ def _is_fixed(key: str, value: Any) -> bool:
 
 
 def _covers(wide: Statement, narrow: Statement) -> bool:
-    """Whether `wide` has at least the effect of `narrow`. Errs on the side of no."""
+    """Return whether `wide` applies to everything that `narrow` does. Returns False when uncertain."""
     if wide.get("Effect") != narrow.get("Effect"):
         return False
     return (
@@ -166,7 +169,7 @@ def _principals_take_in(wide: Statement, narrow: Statement) -> bool:
 
 
 def _no_stricter(wide: Any, narrow: Any) -> bool:
-    """Whether the wide side demands nothing that the narrow one does not."""
+    """Return whether `narrow` implies every condition of `wide`."""
     if not isinstance(wide, Mapping) or not isinstance(narrow, Mapping):
         return bool(wide == narrow)
     for operator, keys in wide.items():

@@ -1,4 +1,4 @@
-"""Judges rules of security groups by who can reach what: addresses, ports, groups."""
+"""Classify changes to security group rules by the traffic that they allow."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from driftwarden.model import Level, Severity
 from driftwarden.severity.rule import control_ids, number
 
 _ADMIN_PORTS: Final = (22, 3389)
-# The first two lines are those of control EC2.19; the third holds what is as dangerous to leave open.
+# From Security Hub control EC2.19. _EXTRA_RISKY_PORTS adds similar ports that the control omits.
 _RISKY_PORTS: Final = (
     *(20, 21, 23, 25, 110, 135, 143, 445, 1433, 1434, 3000, 3306, 4333, 5000, 5432, 5500, 5601),
     *(8080, 8088, 8888, 9200, 9300),
@@ -32,7 +32,7 @@ _TEXTS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
 
 @dataclass(frozen=True)
 class Opening:
-    """One rule of a security group: a protocol, a range of ports, and who is on the other side."""
+    """A security group rule: protocol, port range and peer (CIDR, security group or prefix list)."""
 
     protocol: str
     first: float
@@ -71,7 +71,7 @@ class Opening:
         return any(self.first <= port <= self.last for port in ports)
 
     def covers(self, other: Opening) -> bool:
-        """Whether everything that the other one lets through passes here too."""
+        """Return whether this rule allows all traffic that `other` allows."""
         return (
             self.protocol in ("-1", other.protocol)
             and self.first <= other.first
@@ -89,7 +89,7 @@ class Opening:
 
 
 def judge_ingress(before: Any, after: Any) -> list[Severity]:
-    """Judgements on two lists of ingress rules."""
+    """Classify the differences between recorded and live ingress rules."""
     ours, theirs = _openings(before), _openings(after)
     had_anybody = any(one.to_anybody for one in ours)
     found = [_ingress(one, had_anybody) for one in _new(ours, theirs)]
@@ -97,16 +97,16 @@ def judge_ingress(before: Any, after: Any) -> list[Severity]:
 
 
 def judge_egress(before: Any, after: Any) -> list[Severity]:
-    """Judgements on two lists of egress rules."""
+    """Classify the differences between recorded and live egress rules."""
     ours, theirs = _openings(before), _openings(after)
     if _new(ours, theirs):
-        return [_severity("P-SG-OUT", Level.MEDIUM, "data can leave to more places")]
+        return [_severity("P-SG-OUT", Level.MEDIUM, "more outbound traffic is allowed")]
     return _closed(ours, theirs)
 
 
 def _ingress(opening: Opening, had_anybody: bool) -> Severity:
     if not opening.to_anybody:
-        return _severity("P-SG-WIDE", Level.HIGH, "more can connect")
+        return _severity("P-SG-WIDE", Level.HIGH, "more inbound traffic is allowed")
     if opening.every_port or opening.holds(_ADMIN_PORTS):
         controls = "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4"
         return _severity("P-SG-ADMIN", Level.CRITICAL, "admin port open to the internet", controls)
@@ -122,8 +122,8 @@ def _ingress(opening: Opening, had_anybody: bool) -> Severity:
 
 def _closed(ours: Sequence[Opening], theirs: Sequence[Opening]) -> list[Severity]:
     if _new(theirs, ours):
-        return [_severity("P-SG-WIDE", Level.LOW, "stricter than the template: may cut somebody off")]
-    return [_severity("C-TEXT", Level.LOW, "wording only")]
+        return [_severity("P-SG-WIDE", Level.LOW, "stricter than the template: may block clients")]
+    return [_severity("C-TEXT", Level.LOW, "metadata only")]
 
 
 def _new(ours: Sequence[Opening], theirs: Sequence[Opening]) -> list[Opening]:

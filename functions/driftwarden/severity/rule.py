@@ -1,7 +1,7 @@
-"""What a severity rule says, and the conditions that rules are made of.
+"""The built-in severity rule type and its predicates.
 
-A condition takes the recorded and the live value of one place and tells whether the step from the first to
-the second is what the rule means. A side that holds nothing is ABSENT.
+A predicate takes a property's recorded and live values and returns whether the rule applies. A missing value
+is ABSENT.
 """
 
 from __future__ import annotations
@@ -22,11 +22,16 @@ _ON: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"}
 
 @dataclass(frozen=True, kw_only=True)
 class Rule:
-    """One row: what (types and paths), which direction, how bad, why, and which controls ask for it.
+    """Assigns a severity to matching property changes.
 
-    `types` and `paths` are words: types without `AWS::`; paths with dots, `**` for any number of steps. In
-    both `*` stands for any text; list positions are a step named `*`. What goes the other way than `when` is
-    stricter than the template; where that makes no sense, `both_ways` says so.
+    Attributes:
+        types: Space-separated glob patterns of type names, without `AWS::`.
+        paths: Space-separated dotted glob patterns. `*` also matches a list index, and `**` matches any
+            number of segments.
+        when: Predicate on the recorded and live values.
+        reason: The consequence of the change, shown to users.
+        controls: Space-separated Security Hub and CIS control ids.
+        symmetric: If false, the reverse of `when` is classified as low ("stricter than the template").
     """
 
     id: str
@@ -40,7 +45,7 @@ class Rule:
 
     @cached_property
     def severity(self) -> Severity:
-        """The judgement that the rule gives."""
+        """The severity that this rule assigns."""
         return Severity(
             level=self.level, reason=self.reason, rule=self.id, controls=control_ids(self.controls)
         )
@@ -50,17 +55,17 @@ class Rule:
         return tuple(tuple(path.split(".")) for path in self.paths.split())
 
     def concerns(self, resource_type: str) -> bool:
-        """Whether the rule speaks of a type."""
+        """Return whether the rule applies to a resource type."""
         name = resource_type.removeprefix("AWS::")
         return any(fnmatchcase(name, pattern) for pattern in self.types.split())
 
     def covers(self, path: Path) -> bool:
-        """Whether a place is one that the rule names, or below one."""
+        """Return whether a path is at or below one of the rule's paths."""
         return any(_covers(pattern, path) for pattern in self._patterns)
 
 
 def control_ids(words: str) -> tuple[str, ...]:
-    """`EC2.13 CIS-5.3` as shown: Security Hub ids as they are, CIS ones with the benchmark's version."""
+    """Split control ids such as `EC2.13 CIS-5.3`, adding the benchmark version to CIS ids."""
     return tuple(
         f"CIS AWS v5.0.0 {word.removeprefix('CIS-')}" if word.startswith("CIS-") else word
         for word in words.split()
@@ -78,7 +83,7 @@ _CONTROLS_OF: Final = {
 
 
 def controls_for(controls: tuple[str, ...], resource_type: str) -> tuple[str, ...]:
-    """Of the controls of a rule for several services, those that ask it of this type's service."""
+    """Return the CIS controls, and the Security Hub controls for the resource type's service."""
     service = resource_type.removeprefix("AWS::").partition("::")[0]
 
     def asks(control: str) -> bool:
@@ -97,17 +102,17 @@ def _covers(pattern: tuple[str, ...], path: Path) -> bool:
 
 
 def is_on(value: Any) -> bool:
-    """A switch that is on, however the service spells it."""
+    """Return whether a value means enabled, such as `true`, `Enabled` or `1`."""
     return value is True or (isinstance(value, str | int) and str(value).lower() in _ON)
 
 
 def is_nothing(value: Any) -> bool:
-    """No value, or an empty one."""
+    """Return whether a value is missing or empty."""
     return value is ABSENT or value is None or value in ("", [], {})
 
 
 def number(value: Any) -> float | None:
-    """A number, also as text; None for anything else."""
+    """Convert a number or numeric string to a float. Return None for other values."""
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
     try:
@@ -117,68 +122,68 @@ def number(value: Any) -> float | None:
 
 
 def changed(before: Any, after: Any) -> bool:
-    """Any difference at all."""
+    """Match any change."""
     return True
 
 
 def off(before: Any, after: Any) -> bool:
-    """A switch goes off; gone counts as off."""
+    """Match an enabled flag that is disabled or removed."""
     return is_on(before) and not is_on(after)
 
 
 def on(before: Any, after: Any) -> bool:
-    """A switch goes on."""
+    """Match a flag that becomes enabled."""
     return off(after, before)
 
 
 def gone(before: Any, after: Any) -> bool:
-    """What was there is there no more."""
+    """Match a value that becomes missing or empty."""
     return not is_nothing(before) and is_nothing(after)
 
 
 def came(before: Any, after: Any) -> bool:
-    """Something where there was nothing."""
+    """Match a missing or empty value that becomes non-empty."""
     return gone(after, before)
 
 
 def added(before: Any, after: Any) -> bool:
-    """A place that was not there, even if it is empty."""
+    """Match an added key, even if its value is empty."""
     return before is ABSENT and after is not ABSENT
 
 
 def removed(before: Any, after: Any) -> bool:
-    """A place that is not there any more, even if it was empty."""
+    """Match a removed key, even if its value was empty."""
     return added(after, before)
 
 
 def replaced(before: Any, after: Any) -> bool:
-    """One value in place of another."""
+    """Match a change from one non-empty value to another."""
     return not is_nothing(before) and not is_nothing(after)
 
 
 def lower(before: Any, after: Any) -> bool:
-    """A number falls."""
+    """Match a number that decreases."""
     ours, theirs = number(before), number(after)
     return ours is not None and theirs is not None and theirs < ours
 
 
 def higher(before: Any, after: Any) -> bool:
-    """A number rises."""
+    """Match a number that increases."""
     return lower(after, before)
 
 
 def to_zero(before: Any, after: Any) -> bool:
-    """A number becomes nothing."""
+    """Match a value that becomes zero."""
     return number(after) == 0 and number(before) != 0
 
 
 def fell(before: Any, after: Any) -> bool:
-    """A number falls, or is there no more."""
+    """Match a number that decreases, or a non-zero number that is removed."""
     return lower(before, after) or (number(before) not in (None, 0) and is_nothing(after))
 
 
 def becomes(*values: str) -> Condition:
-    """The live side is one of these texts, the recorded one is not."""
+    """Build a predicate that matches a change to one of these values, ignoring case."""
     wanted = frozenset(value.lower() for value in values)
 
     def condition(before: Any, after: Any) -> bool:
@@ -188,18 +193,18 @@ def becomes(*values: str) -> Condition:
 
 
 def leaves(*values: str) -> Condition:
-    """The recorded side is one of these texts, the live one is not."""
+    """Build a predicate that matches a change away from these values, ignoring case."""
     there = becomes(*values)
     return lambda before, after: there(after, before)
 
 
 def either(*conditions: Condition) -> Condition:
-    """Any of the conditions."""
+    """Build a predicate that matches if any of the given predicates does."""
     return lambda before, after: any(condition(before, after) for condition in conditions)
 
 
 def gains(*words: str) -> Condition:
-    """A text that appears and holds one of these words."""
+    """Build a predicate that matches if only the live value contains one of these lowercase substrings."""
     return lambda before, after: _holds(after, words) and not _holds(before, words)
 
 

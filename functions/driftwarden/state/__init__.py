@@ -1,4 +1,4 @@
-"""The recorded state of stacks, as the deploy tool keeps it in S3, and the lock that guards it."""
+"""Access to the stack state and stack locks that cdkd stores in S3."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The state bucket: finding it, and the few calls made on it.
+"""Discovery of the state bucket and S3 operations on it.
 
-Every call names the account that must own the bucket (`ExpectedBucketOwner`), so that a bucket which another
-account created under the expected name is refused.
+Every call sets `ExpectedBucketOwner`, so a bucket that another account created under the same name is
+rejected.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _ELSEWHERE = frozenset({301, 400})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stored:
-    """An object as it was read. `etag` is quoted, as S3 gives it; `last_modified` is ISO 8601."""
+    """An object read from the state bucket. `etag` includes S3's quotes; `last_modified` is ISO 8601."""
 
     key: str
     body: bytes
@@ -43,14 +43,14 @@ class Stored:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Written:
-    """What S3 says about an object after a write."""
+    """The ETag and version id that PutObject returned."""
 
     etag: str
     version_id: str | None
 
 
 class StateBucket:
-    """Calls on one bucket, through clients of the region it lives in. Safe to share between threads."""
+    """Thread-safe access to the state bucket in its own region. S3 errors are raised as StateError."""
 
     def __init__(
         self,
@@ -69,7 +69,7 @@ class StateBucket:
         self._where = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
 
     def get(self, key: str) -> Stored | None:
-        """The object, or None where there is none."""
+        """Return the object at `key`, or None if it does not exist."""
         with self._explained("GetObject", key):
             try:
                 answer = self._reader.get_object(**self._where, Key=key)
@@ -88,7 +88,7 @@ class StateBucket:
         )
 
     def entries(self, prefix: str) -> Iterator[tuple[str, datetime]]:
-        """All keys that start with `prefix` and when each was written last, page after page."""
+        """Yield `(key, last_modified)` for every object under `prefix`."""
         with self._explained("ListObjectsV2", prefix):
             pages = self._reader.get_paginator("list_objects_v2").paginate(**self._where, Prefix=prefix)
             for page in pages:
@@ -99,11 +99,11 @@ class StateBucket:
         return self._put(key, body, IfNoneMatch="*")
 
     def replace(self, key: str, body: bytes, *, etag: str) -> Written:
-        """Write over the object that `etag` names. Raises StateConflict when it is another one, or gone."""
+        """Overwrite an object. Raises StateConflict if it was deleted or its ETag is not `etag`."""
         return self._put(key, body, IfMatch=etag)
 
     def delete(self, key: str, *, etag: str) -> None:
-        """Delete the object that `etag` names. Raises StateConflict when it is another one."""
+        """Delete an object if it exists. Raises StateConflict if its ETag is not `etag`."""
         with self._explained("DeleteObject", key):
             try:
                 self._writer.delete_object(**self._where, Key=key, IfMatch=etag)
@@ -118,9 +118,9 @@ class StateBucket:
                     **self._where, Key=key, Body=body, ContentType="application/json", **condition
                 )
             except ClientError as error:
-                # S3 answers 404, not 412, when If-Match names an object that is gone (PutObject reference).
+                # S3 returns 404, not 412, for If-Match on a deleted object (PutObject reference).
                 if code_of(error) in NO_OBJECT:
-                    raise StateConflict(f"{s3_uri(self.name, key)} is gone.") from error
+                    raise StateConflict(f"{s3_uri(self.name, key)} was deleted.") from error
                 raise
         return Written(etag=answer["ETag"], version_id=answer.get("VersionId"))
 
@@ -149,9 +149,14 @@ class StateBucket:
 
 
 def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
-    """The state bucket: `explicit` as it is, else the default name, else the older default name.
+    """Locate the state bucket with HeadBucket.
 
-    Raises StateBucketError when there is none; the message says what was tried.
+    Args:
+        clients: AWS client factory for the account that must own the bucket.
+        explicit: Bucket name. None tries `cdkd-state-{account}`, then `cdkd-state-{account}-{region}`.
+
+    Raises:
+        StateBucketError: No candidate bucket exists.
     """
     account = clients.account_id
     current, older = f"cdkd-state-{account}", f"cdkd-state-{account}-{clients.region}"
@@ -169,10 +174,10 @@ def _deprecation(older: str, current: str) -> str:
 
 
 def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucket | None:
-    """HeadBucket tells where a bucket lives even to those whom it tells nothing else.
+    """Find the bucket's region, which HeadBucket returns even when access is denied.
 
-    A refusal is no verdict yet: a role that may list only its own stack's prefix is refused here, and every
-    later call checks the owner again.
+    A denial is not fatal: it also happens to roles that may list only one prefix, and every later call checks
+    the owner again.
     """
     confirmed = True
     try:

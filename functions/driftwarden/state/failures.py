@@ -1,4 +1,4 @@
-"""What an S3 error on the state bucket means, in words: one message a kind of failure."""
+"""Translation of S3 errors on the state bucket into actionable messages."""
 
 from __future__ import annotations
 
@@ -59,9 +59,9 @@ _WRITES = frozenset({"PutObject", "DeleteObject"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Attempt:
-    """One call on the state bucket: what was tried, where, and for which account.
+    """An S3 call on the state bucket, as context for an error message.
 
-    `owner_confirmed`: S3 has already said that the bucket belongs to `owner`.
+    `owner_confirmed` is true if S3 has already confirmed that the account `owner` owns the bucket.
     """
 
     operation: str
@@ -78,9 +78,9 @@ class Attempt:
 
     @property
     def aftermath(self) -> str:
-        """What is known about the bucket when no clear answer came."""
+        """A sentence that says whether the failed call may have changed the bucket."""
         if self.operation in _WRITES:
-            return "It is not known whether the write took effect: look before you repeat it."
+            return "It is not known whether the write took effect; check before retrying."
         return "Nothing was changed."
 
     def __str__(self) -> str:
@@ -88,19 +88,18 @@ class Attempt:
 
 
 def explain(error: ClientError | BotoCoreError, attempt: Attempt) -> StateError:
-    """The error to raise in place of `error`."""
+    """Return the StateError to raise in place of a botocore error."""
     if isinstance(error, ClientError):
         return _refused(error, attempt) or _unexpected(error, attempt)
     return _unanswered(error, attempt)
 
 
 def _refused(error: ClientError, attempt: Attempt) -> StateError | None:
-    """The error for a refusal that S3 gives a known code; None for every other code."""
     code = code_of(error)
     if code in DENIED:
         return _denied(error, attempt)
     if code in NOT_THE_SAME:
-        return StateConflict(f"{attempt} was refused, because the object is not the one that was read.")
+        return StateConflict(f"{attempt} failed because the object changed after it was read.")
     if code in MISSING_BUCKET:
         return StateBucketError(
             f"The state bucket {shown(attempt.bucket)} does not exist. {HOW_TO_NAME_A_BUCKET}"
@@ -112,7 +111,7 @@ def _refused(error: ClientError, attempt: Attempt) -> StateError | None:
         )
     if code in _REDIRECTED:
         return StateBucketError(
-            f"{attempt} was sent to {attempt.region}, but S3 says that the bucket lives in another region "
+            f"{attempt} was sent to {attempt.region}, but the bucket is in another region "
             f"({code}). {attempt.action} in that region is needed: check the endpoint and AWS_REGION."
         )
     return None
@@ -122,8 +121,8 @@ def _unexpected(error: ClientError, attempt: Attempt) -> StateError:
     code = code_of(error)
     if code in _BUSY:
         return StateError(
-            f"{attempt} was throttled ({code}) until the retries were used up. Nothing is wrong with "
-            f"{attempt.action}: run again later, or with fewer runs side by side."
+            f"{attempt} ({attempt.action}) was throttled ({code}) on every retry. "
+            "Run again later, or with lower concurrency."
         )
     return StateError(
         f"{attempt} ({attempt.action}) failed: {shown(code)}: {_message(error)}. {attempt.aftermath}"
@@ -137,8 +136,8 @@ def _denied(error: ClientError, attempt: Attempt) -> StateBucketError:
         remedy = f"{action}. A bucket encrypted with a KMS key also needs the permission to use that key."
     else:
         remedy = (
-            f"Either the bucket belongs to another account than {attempt.owner}, and then it is never "
-            f"used, or the permission is missing. {action}, or name another bucket (--state-bucket, "
+            f"Either the bucket is not owned by account {attempt.owner} and cannot be used, "
+            f"or a permission is missing. {action}, or specify another bucket (--state-bucket, "
             "CDKD_STATE_BUCKET)."
         )
     return StateBucketError(f"{attempt} was denied: {_message(error)}. {remedy}")
@@ -147,7 +146,7 @@ def _denied(error: ClientError, attempt: Attempt) -> StateBucketError:
 def _unanswered(error: BotoCoreError, attempt: Attempt) -> StateError:
     if isinstance(error, DamagedAnswer):
         return StateError(
-            f"{attempt} got an answer that is not S3's ({error.what}). Check the endpoint and the proxy. "
+            f"{attempt} returned a malformed response ({error.what}). Check the endpoint and the proxy. "
             f"{attempt.aftermath}"
         )
     reason = shown(error, 500)
@@ -160,7 +159,7 @@ def _unanswered(error: BotoCoreError, attempt: Attempt) -> StateError:
         )
     if isinstance(error, _NO_ANSWER):
         return StateError(
-            f"{attempt} ({attempt.action}) got no answer: {reason}. Check the network and the endpoint, "
+            f"{attempt} ({attempt.action}) got no response: {reason}. Check the network and the endpoint, "
             f"then run again. {attempt.aftermath}"
         )
     return StateError(f"{attempt} ({attempt.action}) failed: {reason}. {attempt.aftermath}")

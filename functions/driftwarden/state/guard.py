@@ -1,4 +1,4 @@
-"""The last look at a state record before it is written: no secret enters it, whoever made the change."""
+"""Final check that a state write does not add a secret to the state."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _NO_RECORD: Final = Record(logical_id="", resource_type="", physical_id="", prop
 def faults(
     before: Mapping[str, Any], after: Mapping[str, Any], records: Mapping[str, Record], redactor: Redactor
 ) -> list[str]:
-    """What of the differences between two state documents may not be written: place and reason, no value."""
+    """Return a `path: reason` message for each change that must not be written. Values are omitted."""
     return [
         f"{redactor.safe_text('.'.join(map(str, path)))}: {reason}"
         for path, held, value in _differences(before, after, ())
@@ -32,7 +32,7 @@ def _fault(path: Path, held: Any, value: Any, records: Mapping[str, Record], red
 
 
 def _differences(before: Any, after: Any, path: Path) -> Iterator[tuple[Path, Any, Any]]:
-    """(path, old, new) at the smallest places that differ; lists go whole, as whoever changes them does."""
+    """Yield `(path, old, new)` for each differing leaf. Lists are compared as a whole."""
     if before == after:
         return
     if isinstance(before, Mapping) and isinstance(after, Mapping):

@@ -1,4 +1,4 @@
-"""Object keys of the state bucket: which object belongs to which stack."""
+"""Object key layout of the state bucket."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _NOT_STACKS = frozenset({"_driftwarden", "_index", "cdkd-bootstrap", "custom-res
 
 
 class StateKeys:
-    """The keys below one prefix. A prefix may have several segments; outer slashes do not count."""
+    """Builds and parses keys under one prefix. Slashes around the prefix are ignored."""
 
     def __init__(self, prefix: str = DEFAULT_PREFIX) -> None:
         stripped = prefix.strip("/")
@@ -21,7 +21,7 @@ class StateKeys:
         return f"{self.folder(ref.name)}{ref.region}/{_STATE_FILE}"
 
     def legacy_state(self, name: str) -> str:
-        """Layout 1, where only the body knows the region."""
+        """Return the key in layout 1, which stores the region only in the object body."""
         return f"{self.folder(name)}{_STATE_FILE}"
 
     def lock(self, ref: StackRef) -> str:
@@ -29,14 +29,14 @@ class StateKeys:
 
     @property
     def ignore_rules(self) -> str:
-        """The rules of this tool that accept differences for a while (see ignore.py)."""
+        """The key of Driftwarden's ignore rules file."""
         return f"{self.root}_driftwarden/ignore.toml"
 
     def folder(self, name: str) -> str:
         return f"{self.root}{name}/"
 
     def parse(self, key: str) -> StackRef | None:
-        """The stack whose state record `key` is (region "" in layout 1), or None for any other object."""
+        """Return the stack of a state file key, or None for other keys. Layout 1 gives an empty region."""
         if not key.startswith(self.root):
             return None
         match key[len(self.root) :].split("/"):

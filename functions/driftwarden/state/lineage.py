@@ -1,4 +1,4 @@
-"""What the stacks around a nested stack read from other regions."""
+"""Cross-region references that a nested stack inherits from its ancestors."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from driftwarden.state.schema import UNKNOWN_REGION, StackBody
 from driftwarden.wording.names import stack_name
 
 Fetch: TypeAlias = Callable[[StackRef], Mapping[str, Any]]
-"""The decoded record of a stack; raises StateError."""
+"""Returns a stack's decoded state document, or raises StateError."""
 
 
 _ONLY_ITSELF: Final = 2
-"""The stack and its parent have been looked at."""
+"""Number of stacks visited when the direct parent is loaded."""
 
 
 def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
-    """`state` with its `foreign_regions` widened by its ancestors'.
+    """Return `state` with its ancestors' regions added to `foreign_regions`.
 
-    A parent hands values down as parameters, so whatever it read elsewhere, and its own region, may stand in
-    the nested stack. An ancestor that exists but cannot be read adds UNKNOWN_REGION; one that is gone adds
-    only a warning.
+    A parent passes values down as parameters, so a nested stack may contain values from any region that an
+    ancestor is in or reads from. An unreadable ancestor adds UNKNOWN_REGION; a deleted one adds only a
+    warning.
     """
     regions = set(state.foreign_regions)
     warnings: list[str] = []
@@ -37,7 +37,7 @@ def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
         except StateNotFound:
             warnings.append(
                 f"{_whose(seen, state)} names a parent stack (parentStack, parentRegion) that has no state, "
-                "so what that stack read is not known."
+                "so its cross-region references are unknown."
             )
             break
         except StateError as error:
@@ -58,7 +58,7 @@ def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
 
 
 def _whose(seen: set[StackRef], state: StackState) -> str:
-    """The record that names a parent. What it names is a value in a file, and is not repeated."""
+    """Describe the stack that refers to a parent. The parent's name is file content and is not echoed."""
     if len(seen) == _ONLY_ITSELF:
         return f"The record of stack {stack_name(state.ref)}"
-    return f"The record of a stack around {stack_name(state.ref)}"
+    return f"The record of an ancestor of {stack_name(state.ref)}"

@@ -1,6 +1,6 @@
-"""The lock of one stack: an object that only one process can create.
+"""The per-stack lock, an S3 object created with a conditional write.
 
-It is the deploy tool's own lock, taken more carefully: whatever is replaced or deleted is named by its ETag.
+It is the same lock that cdkd uses. Every overwrite and delete here is also conditional on the ETag.
 """
 
 import logging
@@ -28,20 +28,20 @@ from driftwarden.state.bucket import StateBucket, Written
 from driftwarden.wording.names import s3_uri, shown, stack_name
 
 TIME_TO_LIVE: Final = 30 * 60.0
-"""Seconds after which a lock that nobody renewed may be taken over."""
+"""Seconds after its last renewal at which a lock may be taken over."""
 
 _logger = logging.getLogger(__name__)
 
 
 class LockOperation(StrEnum):
-    """What a lock is held for."""
+    """The operation recorded in a lock."""
 
     ACCEPT = "drift-accept"
     REVERT = "drift-revert"
 
 
 class LockBody(BaseModel):
-    """The content of `lock.json`; times in Unix milliseconds. Only the expiry decides anything."""
+    """The content of `lock.json`. Times are Unix milliseconds; only `expires_at` is validated."""
 
     model_config = ConfigDict(strict=True, alias_generator=to_camel, defer_build=True)
 
@@ -53,14 +53,14 @@ class LockBody(BaseModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FoundLock:
-    """A lock as it lies in the bucket; `body` is None where it is not readable."""
+    """A lock read from the bucket. `body` is None if the content is malformed."""
 
     etag: str
     body: LockBody | None
 
 
 def read_lock(bucket: StateBucket, key: str) -> FoundLock | None:
-    """The lock that lies at a key; None where there is none. Raises StateError."""
+    """Return the lock at `key`, or None if there is none. Raises StateError if the read fails."""
     stored = bucket.get(key)
     if stored is None:
         return None
@@ -72,10 +72,17 @@ def read_lock(bucket: StateBucket, key: str) -> FoundLock | None:
 
 
 class StackLock:
-    """One attempt to hold a stack's lock; use it in a `with` statement, once.
+    """Single-use context manager that holds a stack's lock.
 
-    While held, a background thread renews it. Call `check` before each write that the lock protects.
-    `clock` gives Unix seconds; `renew_every` is in seconds.
+    A background thread renews the lock. Call `check` before each write that it protects.
+
+    Args:
+        bucket: The state bucket.
+        key: Key of the lock object.
+        ref: The stack to lock.
+        operation: Operation to record in the lock.
+        clock: Returns the Unix time in seconds.
+        renew_every: Renewal interval in seconds.
     """
 
     def __init__(
@@ -125,21 +132,21 @@ class StackLock:
             if found and not self._expired(found):
                 raise self._held(found)
             if found:
-                # Whoever else saw it expire may have been faster: then creating fails below.
+                # If another process takes over the expired lock first, the create below fails.
                 with suppress(StateConflict):
                     self._bucket.delete(self._key, etag=found.etag)
             if not self._create():
                 raise self._held(self._read())
 
     def renew(self) -> None:
-        """Push the expiry out. Raises LockHeld when the lock is not ours any more."""
+        """Extend the expiry time. Raises LockHeld if the lock was lost."""
         with self._mutex:
             if self._etag is None:
                 raise self._lost()
             try:
                 self._replace(self._etag)
             except StateConflict as error:
-                # A renewal whose answer got lost leaves our own lock under an ETag that we never saw.
+                # If a renewal's response was lost, the lock is still ours but has an unknown ETag.
                 found = self._read()
                 if not found or not self._is_ours(found):
                     self._etag = None
@@ -153,7 +160,7 @@ class StackLock:
                 raise self._lost()
 
     def release(self) -> None:
-        """Give the lock back if it is still ours. Never raises a StateError: an unreleased lock expires."""
+        """Release the lock if it is still held. Failures are only logged, because the lock expires."""
         self._stop.set()
         if self._keeper.is_alive():
             self._keeper.join()
@@ -204,7 +211,7 @@ class StackLock:
         self._expires_at = expires_at
 
     def _delete(self) -> None:
-        """Also removes a lock of ours whose ETag we never saw, because the answer to a write got lost."""
+        """Delete our lock, even if a lost response left its ETag unknown."""
         if not self._may_exist:
             return
         if self._etag is not None:
@@ -232,7 +239,7 @@ class StackLock:
         remove = f"aws s3 rm {shlex.quote(s3_uri(self._bucket.name, self._key))}"
         if found.body is None:
             return LockHeld(
-                f"{stack} has a lock that is not readable, so nobody can tell who holds it. "
+                f"{stack} has a lock that is not readable, so its owner is unknown. "
                 f"When no deploy, accept or revert is running, remove it: {remove}"
             )
         body = found.body
@@ -259,7 +266,7 @@ def _user() -> str:
 
 
 def _time_text(milliseconds: float) -> str:
-    """UTC, ISO 8601; a time beyond the calendar as the number it is."""
+    """Format as ISO 8601 in UTC, or as a plain number if out of range."""
     try:
         return datetime.fromtimestamp(milliseconds / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     except (OverflowError, ValueError, OSError):

@@ -1,6 +1,6 @@
-"""What a state record holds: versions 1 to 11 of the deploy tool's format.
+"""Parser for versions 1 to 11 of cdkd's state format.
 
-The models read; a later write changes the parsed document itself, so that fields unknown here survive.
+The models are only used for reading. Writes modify the parsed JSON document, which preserves unknown fields.
 """
 
 from collections.abc import Mapping
@@ -24,7 +24,7 @@ from driftwarden.wording.names import s3_uri, shown, stack_name
 NEWEST_VERSION: Final = 11
 
 UNKNOWN_REGION: Final = "unknown"
-"""Stands in `foreign_regions` for a region that a damaged or unreadable record does not let us tell."""
+"""Placeholder in `foreign_regions` for a region that malformed or unreadable state does not reveal."""
 
 RESOURCES_MAP: Final = "(resources map)"
 """The logical id under which a `resources` value that is not an object is reported."""
@@ -33,7 +33,7 @@ _HOW_TO_REPAIR: Final = "Restore an earlier version of the object, or deploy the
 _FIELDS_OF_11: Final = ("noEchoLeaves", "noEchoAttributeNames")
 
 _NO_VERSION: Final = 1000
-"""From here on a number is no version of the format, and is not repeated: it may be anything."""
+"""Larger numbers are not echoed in messages, because they could be arbitrary data."""
 
 T = TypeVar("T")
 
@@ -58,7 +58,7 @@ Coordinate: TypeAlias = Annotated[list[Segment], Field(min_length=1)]
 
 
 class Stored(BaseModel):
-    """Base of what lies in state: camelCase names, exact types, unknown fields kept."""
+    """Base model for state: camelCase keys, strict types, unknown fields preserved."""
 
     model_config = ConfigDict(
         extra="allow", frozen=True, strict=True, alias_generator=to_camel, defer_build=True
@@ -66,7 +66,7 @@ class Stored(BaseModel):
 
 
 class ResourceRow(Stored):
-    """One entry of `resources`, all versions. A missing `physicalId` is the reader's to report."""
+    """One entry of `resources`. A missing `physicalId` is reported later, when the resource is read."""
 
     physical_id: str | None = None
     resource_type: Annotated[str, Field(min_length=1)]
@@ -105,7 +105,7 @@ CrossStackReads: TypeAlias = Annotated[
 
 
 class StackBody(Stored):
-    """The stack level of a record, all versions; rows of `resources` are validated one by one."""
+    """The top level of a state document. Entries of `resources` are validated separately."""
 
     region: Any = None
     resources: Any = None
@@ -115,26 +115,35 @@ class StackBody(Stored):
     parent_region: Lenient[str] = None
 
     def source_regions(self) -> frozenset[str]:
-        """The regions that the stack read outputs or exports from, its own included."""
+        """Return the regions from which the stack reads outputs or exports."""
         reads = [*(self.imports or ()), *(self.output_reads or ())]
         regions = (UNKNOWN_REGION if read is None else read.source_region for read in reads)
         return frozenset(region for region in regions if region)
 
     def parent(self, region: str) -> StackRef | None:
-        """The stack that this one is nested in; `region` is the own region, for records that name none."""
+        """Return the parent stack, if any. `region` is the default for a missing `parentRegion`."""
         return StackRef(self.parent_stack, self.parent_region or region) if self.parent_stack else None
 
 
 def parse_state(body: bytes, ref: StackRef, origin: StateOrigin) -> StackState:
-    """The stack that `body` records. Raises StateUnreadable; a bad row is an UnreadableRow, never an error.
+    """Parse a `state.json` file.
 
-    `foreign_regions` holds what this record alone tells; the store adds what the ancestors read.
+    Args:
+        body: The file content.
+        ref: The stack that the file belongs to.
+        origin: S3 location and version of the file.
+
+    Returns:
+        The state. Malformed resources are listed in `unreadable`; `foreign_regions` excludes ancestors.
+
+    Raises:
+        StateUnreadable: The file is not a JSON object or has an unsupported version.
     """
     return read_document(decode_document(body, ref, origin), ref, origin)
 
 
 def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str, Any]:
-    """The JSON object of a record whose version is readable. Raises StateUnreadable."""
+    """Decode a state file. Raises StateUnreadable for invalid JSON or an unsupported version."""
     where = f"The state of stack {stack_name(ref)} in {s3_uri(origin.bucket, origin.key)}"
     try:
         document = orjson.loads(body)
@@ -147,7 +156,7 @@ def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str
 
 
 def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigin) -> StackState:
-    """The values of a decoded record."""
+    """Convert a decoded state document to a StackState."""
     body = StackBody.model_validate(document)
     records, unreadable = _rows(body.resources)
     return StackState(
@@ -167,7 +176,7 @@ def version_of(document: Mapping[str, Any]) -> int:
 
 
 def version_to_write(document: Mapping[str, Any], version_read: int) -> int:
-    """The version read, or 11 when a row holds a field of 11: older tools stay able to read the record."""
+    """Keep the version that was read, for older cdkd releases, unless a version 11 field is present."""
     resources = document.get("resources")
     rows = resources.values() if isinstance(resources, dict) else ()
     newer = any(name in row for row in rows if isinstance(row, dict) for name in _FIELDS_OF_11)
@@ -183,7 +192,7 @@ def _check_version(version: Any, where: str) -> None:
             f"{NEWEST_VERSION}. Install a newer scanner."
         )
     raise StateUnreadable(
-        f"{where} holds no version number under version; this scanner reads versions 1 to {NEWEST_VERSION}. "
+        f"{where} has an invalid version field; this scanner reads versions 1 to {NEWEST_VERSION}. "
         f"{_HOW_TO_REPAIR}"
     )
 

@@ -1,4 +1,4 @@
-"""Which stacks a command works on."""
+"""Selection of stacks by command-line name, pattern and region."""
 
 from __future__ import annotations
 
@@ -20,11 +20,20 @@ def select_stacks(
     every: bool = False,
     region: str | None = None,
 ) -> tuple[StackRef, ...]:
-    """The named stacks in the order asked, or every stack in order of name, or the only one there is.
+    """Select the stacks that a command operates on.
 
-    A name may be a pattern (`Shop-*`): it stands for all that match, in order of name, then region. `region`
-    picks one of a stack's records. Raises UsageError where the request does not say enough, StateNotFound
-    where there is nothing of that name.
+    Args:
+        stacks: All stacks in the state bucket.
+        names: Names or glob patterns. If empty, the bucket's only stack is selected.
+        all_stacks: Whether to select every stack (`--all`).
+        region: Restricts the selection to one region.
+
+    Returns:
+        The stacks in the order of `names`. Multiple matches are sorted by name and region.
+
+    Raises:
+        UsageError: The arguments are ambiguous or conflict.
+        StateNotFound: No stack matches.
     """
     if names and every:
         raise UsageError("Stack names and --all exclude each other: give one of them.")
@@ -42,7 +51,7 @@ def select_stacks(
 
 
 def is_pattern(name: str) -> bool:
-    """Whether a name stands for several stacks. No stack's own name has these characters."""
+    """Return whether the name contains glob characters, which stack names cannot contain."""
     return any(char in name for char in "*?[")
 
 
@@ -88,7 +97,7 @@ def _one(stacks: Sequence[StackRef], name: str, region: str | None) -> StackRef:
 
 
 def _may_lie_in(ref: StackRef, region: str) -> bool:
-    """A legacy record that names no region stays selected: loading it says what to do about it."""
+    """Also match legacy state without a region, so that loading it reports how to migrate."""
     return ref.region in {region, ""}
 
 
@@ -97,8 +106,8 @@ def _suggestion(stacks: Sequence[StackRef], name: str) -> str:
 
 
 def suggestion(name: str, names: Collection[str], there_is: str) -> str:
-    """What somebody who typed `name` may have meant, else a few of what there is, as one sentence."""
-    # Only here: a scheduled scan names a stack that there is.
+    """Return a "Did you mean" sentence, or `fallback_label` and a few of `names` if none is similar."""
+    # Imported lazily: scheduled scans do not need it.
     import difflib
 
     by_folded = {one.casefold(): one for one in names}

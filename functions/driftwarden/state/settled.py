@@ -1,4 +1,4 @@
-"""What a deploy did during a scan is no drift: the scan knew the old state, and AWS held the new values."""
+"""Avoids false drift when a deployment runs during a scan and makes the loaded state stale."""
 
 from __future__ import annotations
 
@@ -10,28 +10,37 @@ from driftwarden.model import Outcome, StackReport, StackState
 from driftwarden.state import StateStore
 
 _LOOKS: Final = 3
-"""So many deploys in a row may replace the state during a scan each."""
 
 
 def settled(
     state: StackState, report: StackReport, store: StateStore, look: Callable[[StackState], StackReport]
 ) -> tuple[StackState, StackReport]:
-    """The report and the state that it is on, made anew by `look` where another state was recorded meanwhile.
+    """Scan again if the report has findings and the state changed during the scan.
 
-    `during_deployment` is set where a deploy is under way that has not recorded its values yet. A report that
-    found nothing is believed as it is. Raises StateError where the new state cannot be used.
+    Args:
+        state: The state that was scanned.
+        report: The result of that scan.
+        store: Source of the stack's lock and current state.
+        rescan: Scans a newly loaded state.
+
+    Returns:
+        The final state and its report. `during_deployment` is set if the stack is locked or its state keeps
+        changing.
+
+    Raises:
+        StateError: The new state could not be loaded.
     """
     for _ in range(_LOOKS):
         if not _found_something(report):
             return state, report
-        # The lock before the state: a deploy records its values before it gives the lock back.
+        # Check the lock first: a deployment writes its state before it releases the lock.
         if under_way := store.under_way(state.ref):
             return state, replace(report, during_deployment=under_way)
         if not store.replaced(state):
             return state, report
         state = store.load(state.ref)
         report = look(state)
-    return state, replace(report, during_deployment="its state was replaced during each look at it")
+    return state, replace(report, during_deployment="its state was replaced during every scan attempt")
 
 
 def _found_something(report: StackReport) -> bool:

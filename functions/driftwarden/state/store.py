@@ -1,4 +1,4 @@
-"""The state records of all stacks in one bucket: list, choose, load, save."""
+"""Listing, loading and saving of stack state in a state bucket."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ _REGION: Final = regex(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateDocument:
-    """A stack's state beside the JSON document it came from.
+    """A parsed stack state and its source JSON document.
 
-    To write, change a deep copy of `document` and give it to `StateStore.save`.
+    To write, modify a deep copy of `document` and pass it to `StateStore.save`.
     """
 
     document: Mapping[str, Any]
@@ -42,9 +42,13 @@ class StateDocument:
 
 
 class StateStore:
-    """The state bucket of one account. Finds the bucket at the first call; safe to share between threads.
+    """Thread-safe access to one account's stack state. The bucket is located on first use.
 
-    `bucket` is taken verbatim; None means the default names. `clock` gives Unix seconds.
+    Args:
+        clients: AWS client factory for the account.
+        bucket: Bucket name, or None to try cdkd's default names.
+        prefix: Key prefix of the state files.
+        clock: Returns the Unix time in seconds.
     """
 
     def __init__(
@@ -64,7 +68,7 @@ class StateStore:
 
     @property
     def bucket(self) -> StateBucket:
-        """The bucket. Raises StateBucketError where there is none."""
+        """The state bucket. Raises StateBucketError if it does not exist."""
         with self._finding:
             if self._found is None:
                 self._found = find_bucket(self._clients, self._named)
@@ -72,19 +76,19 @@ class StateStore:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What the user should know about the bucket itself."""
+        """Warnings about the bucket, such as a deprecated name."""
         return self.bucket.warnings
 
     def list_stacks(self) -> tuple[StackRef, ...]:
-        """Every stack with a state record, in order of name and region.
+        """Return every stack that has state, sorted by name and region.
 
-        A legacy record that does not tell its region has the region "", and loading it raises
-        StateUnreadable. It is left out where the stack also has a record under a region: it migrated there.
+        Legacy state without a region is listed with an empty region, and loading it raises StateUnreadable.
+        It is omitted if the stack has been migrated to a regional key.
         """
         return self._list(self._keys.root)
 
     def written(self) -> dict[StackRef, datetime]:
-        """When the record of each stack was written last; without those that do not tell their region."""
+        """Return the last-modified time of each stack's state, excluding legacy keys."""
         return {
             ref: moment
             for key, moment in self.bucket.entries(self._keys.root)
@@ -94,7 +98,7 @@ class StateStore:
     def select(
         self, names: Sequence[str] = (), *, every: bool = False, stack_region: str | None = None
     ) -> tuple[StackRef, ...]:
-        """The stacks that a command line names; see `select_stacks` for the rules and errors."""
+        """Resolve command-line stack names. See `select_stacks` for the rules and errors."""
         if names and not every and not any(map(is_pattern, names)):
             named = tuple(ref for name in dict.fromkeys(names) for ref in self._list_one(name))
             if {ref.name for ref in named} == set(names):
@@ -102,9 +106,11 @@ class StateStore:
         return select_stacks(self.list_stacks(), names=names, every=every, region=stack_region)
 
     def ignore_rules(self) -> tuple[FileRule, ...]:
-        """The ignore rules kept beside the state; none where there is no such file.
+        """Load the rules in `{prefix}/_driftwarden/ignore.toml`, if that file exists.
 
-        Raises ConfigurationError for a bad rule, StateError where the file cannot be read.
+        Raises:
+            ConfigurationError: A rule is invalid.
+            StateError: The file could not be read.
         """
         key = self._keys.ignore_rules
         stored = self.bucket.get(key)
@@ -117,9 +123,10 @@ class StateStore:
             raise ConfigurationError(f"{source} is not UTF-8 text; write the rules again.") from error
 
     def under_way(self, ref: StackRef) -> str:
-        """What is known of a run that changes the stack right now, in words; empty where nothing is.
+        """Describe the stack's active lock, such as "the stack is locked for deploy".
 
-        A lock that expired, that nobody can read, or that this caller may not see, says nothing.
+        Returns:
+            An empty string if the lock is missing, expired, malformed or inaccessible.
         """
         try:
             found = read_lock(self.bucket, self._keys.lock(ref))
@@ -132,16 +139,22 @@ class StateStore:
         return f"the stack is locked{name}"
 
     def replaced(self, state: StackState) -> bool:
-        """Whether the record that a state was read from is another one by now, or gone. Raises StateError."""
+        """Return whether the state file was modified or deleted since `state` was loaded."""
         stored = self.bucket.get(state.origin.key)
         return stored is None or stored.etag != state.origin.etag
 
     def load(self, ref: StackRef) -> StackState:
-        """A stack's state. Raises StateNotFound, StateUnreadable, StateBucketError or StateError."""
+        """Load a stack's state from S3.
+
+        Raises:
+            StateNotFound: The stack has no state.
+            StateUnreadable: The file is malformed or has an unsupported version.
+            StateError: An S3 call failed.
+        """
         return self.load_document(ref).state
 
     def load_document(self, ref: StackRef) -> StateDocument:
-        """A stack's state with its document, for those who write it back. Raises as `load` does."""
+        """Load a stack's state with its JSON document, for use with `save`. Raises like `load`."""
         stored, document = self._fetch(ref)
         state = read_document(document, ref, self._origin(stored))
         return StateDocument(
@@ -149,7 +162,7 @@ class StateStore:
         )
 
     def lock(self, ref: StackRef, operation: LockOperation) -> StackLock:
-        """The stack's lock, not yet taken: use it in a `with` statement."""
+        """Return a context manager that acquires the stack's lock on entry."""
         return StackLock(
             self.bucket, key=self._keys.lock(ref), ref=ref, operation=operation, clock=self._clock
         )
@@ -157,17 +170,27 @@ class StateStore:
     def save(
         self, read: StateDocument, document: Mapping[str, Any], *, lock: StackLock, redactor: Redactor
     ) -> StateOrigin:
-        """Write `document` in place of what was read, under the stack's lock; returns where it lies now.
+        """Replace a stack's state with a conditional write. Legacy state is migrated to the regional key.
 
-        Raises StateConflict when the record changed since it was read, StateError where the change would
-        bring a secret into the record (nothing was written then), LockHeld when the lock is not ours any
-        more. A legacy record goes to the key of the current layout.
+        Args:
+            original: The result of `load_document`.
+            document: The new JSON document.
+            lock: The stack's lock, which must be held.
+            redactor: Holds the secret values that must not be written.
+
+        Returns:
+            The S3 location and version of the new state.
+
+        Raises:
+            StateConflict: The state changed after it was loaded.
+            StateError: The change would add a secret, or the S3 call failed.
+            LockHeld: The lock was lost.
         """
         ref = read.state.ref
         lock.check(ref)
         if found := faults(read.document, document, read.state.records, redactor):
             raise StateError(
-                f"The state of stack {stack_name(ref)} was not written, because a secret would enter it. "
+                f"The state of stack {stack_name(ref)} was not written, because it would contain a secret. "
                 f"{'; '.join(found)}"
             )
         body = self._encode(read.state, document)
@@ -187,9 +210,9 @@ class StateStore:
     def _migrate(self, state: StackState, key: str, body: bytes) -> Written:
         legacy = self.bucket.get(state.origin.key)
         if legacy is None or legacy.etag != state.origin.etag:
-            raise StateConflict("The legacy record is not the one that was read.")
+            raise StateConflict("The legacy record changed after it was read.")
         written = self.bucket.create(key, body)
-        # One that stays behind does no harm: the record under its region's key hides it.
+        # A leftover legacy file is harmless, because the regional key takes precedence.
         with suppress(StateError):
             self.bucket.delete(legacy.key, etag=legacy.etag)
         return written
@@ -241,8 +264,8 @@ class StateStore:
         region = _region_in(document)
         if not region:
             raise StateUnreadable(
-                f"The state of stack {stack_name(ref)} is a legacy record that names no region, so nobody "
-                "can tell where its resources are. Deploy the stack once to migrate the record."
+                f"The state of stack {stack_name(ref)} is a legacy record that names no region, so its "
+                "resources cannot be located. Deploy the stack once to migrate the record."
             )
         if region != ref.region:
             raise self._not_found(ref)
@@ -266,6 +289,6 @@ class StateStore:
 
 
 def _region_in(document: Mapping[str, Any]) -> str:
-    """The region that a legacy record names; "" for what is none, which no message may repeat."""
+    """Return the document's region, or an empty string if invalid, so that messages never echo it."""
     region = document.get("region")
     return region if isinstance(region, str) and _REGION.fullmatch(region) else ""

@@ -1,11 +1,8 @@
-"""A botocore session that checks: where the check hangs, and what becomes of an answer that fails it.
+"""A botocore session that validates every response.
 
-What it relies on in botocore (the tests hold it):
-
-response_parser_factory   the component of a session that makes the parsers of its clients, which keep nothing
-before-parse              an event that knows the operation of the answer that is parsed next
-after-call                an event that is emitted before an error is raised, and may raise
-standard retries          repeat an answer whose error code is RequestTimeout like a broken connection
+The `before-parse` event passes the operation model to a wrapped parser. The parser turns a malformed response
+into a RequestTimeout error, which standard retry mode retries. If the last attempt is also malformed, the
+`after-call` event raises MalformedResponseError.
 """
 
 from __future__ import annotations
@@ -27,18 +24,18 @@ _BAD_GATEWAY: Final = 502
 
 
 class DamagedAnswer(HTTPClientError):  # type: ignore[misc]
-    """What came back is not an answer of AWS: nothing of it is believed, as if the connection had broken."""
+    """The response is truncated, unparsable or not from AWS. Handle it like a connection error."""
 
-    fmt = "{operation} got an answer that is not AWS's: {what}"
+    fmt = "{operation} returned a malformed response: {what}"
 
     @property
     def what(self) -> str:
-        """What the answer has, or lacks."""
+        """What is wrong with the response, such as "an HTML page"."""
         return str(self.kwargs["what"])
 
 
 def checked_session() -> Session:
-    """A botocore session whose clients have every answer checked."""
+    """Create a botocore session whose clients validate every response."""
     session = get_session()
     session.register_component("response_parser_factory", _Parsers())
     session.register("before-parse", _name_the_operation)
@@ -47,7 +44,7 @@ def checked_session() -> Session:
 
 
 class _Parsers(ResponseParserFactory):  # type: ignore[misc]
-    """One parser for each protocol: botocore asks for one whenever an answer comes."""
+    """Caches one stateless parser per protocol; botocore requests a parser for every response."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -62,7 +59,7 @@ class _Parsers(ResponseParserFactory):  # type: ignore[misc]
 
 
 def _moment(value: Any) -> datetime:
-    """What botocore makes of a time; the form that nearly all have is read by Python itself, in no time."""
+    """Parse a timestamp as botocore does, with a fast path for ISO 8601 in UTC."""
     if isinstance(value, str) and value.endswith("Z"):
         try:
             return datetime.fromisoformat(value)
@@ -73,7 +70,7 @@ def _moment(value: Any) -> datetime:
 
 
 class _Parser:
-    """A parser of botocore's whose answers are checked, and that never raises."""
+    """Wraps a botocore parser and returns a retryable error for malformed responses."""
 
     __slots__ = ("_parser",)
 
@@ -96,7 +93,7 @@ class _Parser:
             return fault, {}
         try:
             parsed: dict[str, Any] = self._parser.parse(response, shape)
-        except Exception as error:  # botocore's parsers trust the shape of an answer, and fail in any way
+        except Exception as error:  # botocore's parsers raise arbitrary errors on unexpected input
             return f"an unparsable body ({type(error).__name__})", {}
         if model and response["status_code"] < MIN_ERROR_STATUS:
             fault = check_parsed_response(model, response, parsed)

@@ -1,1 +1,1 @@
-"""From an event in CloudTrail to the resources of watched stacks that somebody wrote to."""
+"""Maps CloudTrail write events to the resources of watched stacks."""

@@ -1,4 +1,7 @@
-"""How events may call the resources of a stack: kept as digests, so that no id leaves the scanner; pure."""
+"""An index of the identifiers that CloudTrail events may use for a stack's resources.
+
+Identifiers are hashed so that physical ids never leave the scanner.
+"""
 
 from __future__ import annotations
 
@@ -17,15 +20,15 @@ from driftwarden.wording.plain_json import dumps
 
 _DIGITS: Final = 16
 _LONGEST_NAME: Final = 2048
-"""Characters of an ARN at the most; longer texts are documents."""
+"""Maximum length of an ARN. Longer strings cannot be identifiers."""
 _BETWEEN: Final = regex(r"[:/]")
 
 Name = frozenset[str]
-"""Digests that an event has to mention, all of them."""
+"""Hashes that must all occur in an event for it to match."""
 
 
 class Named(LenientModel):
-    """One resource: where its events come from, and its names, each as digests that belong together."""
+    """A resource's event source, event region and alternative names, each a list of hashed parts."""
 
     logical_id: str
     source: str
@@ -34,7 +37,7 @@ class Named(LenientModel):
 
 
 class Names(LenientModel):
-    """The names of all resources of one stack, and the function that scans it (an ARN)."""
+    """The hashed resource identifiers of a stack, and the ARN of its scanner function."""
 
     schema_version: Literal[1] = 1
     stack: str
@@ -45,16 +48,22 @@ class Names(LenientModel):
 
     @property
     def stack_id(self) -> StackId:
-        """Which stack it is."""
+        """The account, region and name of the indexed stack."""
         return StackId(account=self.account, region=self.region, name=self.stack)
 
     def json_bytes(self) -> bytes:
-        """As it is stored."""
+        """Serialize to compact UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"))
 
 
 def names_of(state: StackState, *, account: str, scanner: str) -> Names:
-    """The names of all resources of a stack that a scan can look at."""
+    """Index the scannable resources of a stack.
+
+    Args:
+        state: The stack's recorded state.
+        account: Id of the stack's AWS account.
+        scanner: ARN of the Lambda function to invoke when an event matches.
+    """
     records = [record for record in state.records.values() if _is_looked_at(record)]
     own = {record.logical_id: frozenset(_own_names(record)) for record in records}
     by_text = _by_text(records)
@@ -76,12 +85,12 @@ def names_of(state: StackState, *, account: str, scanner: str) -> Names:
 
 
 def digest(text: str) -> str:
-    """What stands for a text in the names of a stack."""
+    """Return the truncated SHA-256 hash that represents an identifier in the index."""
     return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:_DIGITS]
 
 
 def mentioned(value: object) -> frozenset[str]:
-    """Digests of all that a JSON value may call resources by: its texts, and the parts of ARNs and URLs."""
+    """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
     short = [text for text in texts(value) if len(text) <= _LONGEST_NAME]
     return frozenset(digest(part) for text in short for part in (text, *_BETWEEN.split(text)) if part)
 
@@ -91,7 +100,7 @@ def _is_looked_at(record: Record) -> bool:
 
 
 def _own_names(record: Record) -> Iterator[Name]:
-    """Its physical id, all parts of a composite one, its ARNs. No other attribute: some are secret."""
+    """Hash the physical id, its composite parts and the ARNs. Other attributes may be secret."""
     parts = record.physical_id.split("|")
     if len(parts) > 1:
         yield frozenset(digest(part) for part in parts if part)
@@ -107,7 +116,7 @@ def _identifiers(record: Record) -> Iterator[str]:
 
 
 def _by_text(records: list[Record]) -> Mapping[tuple[str, str], str]:
-    """Logical ids by event source and identifier."""
+    """Map each `(event source, identifier)` to a logical id."""
     return {
         (event_source(record.resource_type), text): record.logical_id
         for record in records
@@ -118,10 +127,10 @@ def _by_text(records: list[Record]) -> Mapping[tuple[str, str], str]:
 def _of_wholes(
     record: Record, by_text: Mapping[tuple[str, str], str], own: Mapping[str, frozenset[Name]]
 ) -> Iterator[frozenset[Name]]:
-    """The names of what a resource is a part of: a queue policy is changed by a write to the queue.
+    """Yield the names of parent resources; for example, a write to a queue can change its policy.
 
-    A part is told by its properties naming a sibling of the same service. A composite id says itself what it
-    is a part of.
+    A parent is a resource of the same service that the properties refer to. A composite id already includes
+    its parent.
     """
     if "|" in record.physical_id:
         return

@@ -1,4 +1,4 @@
-"""The queue of changes: what cannot be looked at now goes back to it for a while."""
+"""Postpones scan requests through the change event queue."""
 
 from __future__ import annotations
 
@@ -13,13 +13,22 @@ from driftwarden.refusals import describe
 from driftwarden.reports_bucket.bucket import AWS_FAILURES
 
 PAUSE: Final = timedelta(minutes=5)
-"""SQS delays a message by 15 minutes at the most."""
+"""Must not exceed the maximum SQS delay of 15 minutes."""
 POSTPONED: Final = "postponed"
-"""The member of a message that holds what was put off."""
+"""The message field that contains the postponed scan request."""
 
 
 def postpone(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
-    """Have a scan asked for again after a pause. `queue`: a name. Raises PublishError."""
+    """Enqueue a scan request to run after `POSTPONE_DELAY`.
+
+    Args:
+        clients: Clients for the queue's account and region.
+        queue: Name of the SQS queue.
+        request: A serialized `ScanEvent`.
+
+    Raises:
+        PublishError: sqs:GetQueueUrl or sqs:SendMessage failed.
+    """
     sqs = clients.reader("sqs")
     try:
         sqs.send_message(
@@ -29,6 +38,6 @@ def postpone(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
         )
     except AWS_FAILURES as error:
         raise PublishError(
-            f"SendMessage to the queue {queue} failed ({describe(error)}), so that a change waits for the "
-            "next schedule. Check that the queue exists, and that the role may use it and its KMS key."
+            f"SendMessage to the queue {queue} failed ({describe(error)}), so the change waits for the "
+            "next scheduled scan. Check that the queue exists, and that the role may use it and its KMS key."
         ) from error

@@ -1,6 +1,6 @@
-"""Which resources an event in CloudTrail wrote to; pure.
+"""Matches a CloudTrail event to the resources that it modified.
 
-Nothing of an event is kept but when it was and whether the deploy tool made it.
+Only the event time and whether a deployment principal made the call are retained.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from driftwarden.watching.names import Names, mentioned
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
 class Touch:
-    """A write to one resource. `at` is ISO 8601, UTC; `deployer`: by a principal that deploys."""
+    """A write to a resource at time `at` (ISO 8601). `deployer` is true for a deployment principal."""
 
     logical_id: str
     at: str
@@ -26,7 +26,7 @@ class Touch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Principals:
-    """ARN patterns of the sessions that deploy, and ARNs of the roles with which reverts write."""
+    """ARN patterns of deployment principals, and the ARNs of Driftwarden's revert roles."""
 
     deployers: Sequence[str] = ()
     own: frozenset[str] = frozenset()
@@ -35,9 +35,12 @@ class Principals:
 def touched(
     record: Mapping[str, Any], stacks: Iterable[Names], principals: Principals
 ) -> list[tuple[Names, Touch]]:
-    """What a CloudTrail record wrote to, in all stacks: nothing by a read, a failed call or our own revert.
+    """Find the indexed resources that a CloudTrail record may have modified.
 
-    An event that shares a name with a resource without being about it costs a look, and nothing else.
+    Matching is by name. A false match only causes an extra scan.
+
+    Returns:
+        An `(index, write)` pair per resource; none for reads, failed calls and Driftwarden's own reverts.
     """
     if not wrote(record) or _issuer(record) in principals.own:
         return []
@@ -54,7 +57,7 @@ def touched(
 
 
 def _time(record: Mapping[str, Any]) -> str:
-    """When an event was, as it says; empty where that is no time."""
+    """Return `eventTime`, or an empty string unless it is a valid timestamp with a time zone."""
     text = _text(record, "eventTime")
     try:
         return text if datetime.fromisoformat(text).tzinfo else ""
@@ -63,7 +66,6 @@ def _time(record: Mapping[str, Any]) -> str:
 
 
 def _issuer(record: Mapping[str, Any]) -> str:
-    """The ARN of the role that a session was opened with."""
     return _text(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
 
 

@@ -1,1 +1,1 @@
-"""How names, values, paths and changes are worded, for every output alike."""
+"""Formatting of names, values, paths and changes, shared by all outputs."""

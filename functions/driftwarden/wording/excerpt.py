@@ -1,4 +1,4 @@
-"""Values and names cut to the size of an alert."""
+"""Truncates names and values for alerts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _CONTEXT: Final = 20
 
 
 def shorten(text: str, limit: int) -> str:
-    """`text` on one line without control characters; what is longer than `limit` says how long it was."""
+    """Escape control characters and truncate to `limit` characters, appending the length if truncated."""
     whole = escape_controls(text[: 2 * limit])
     if len(text) <= limit and len(whole) <= limit:
         return whole
@@ -23,23 +23,23 @@ def shorten(text: str, limit: int) -> str:
 
 
 def json_text(value: Any) -> str:
-    """One value as compact JSON."""
+    """Format a value as compact JSON."""
     return dumps(value).decode()
 
 
 def fits(value: Any) -> bool:
-    """Whether a value is short enough to be shown whole."""
+    """Return whether a value's JSON is short enough to show without truncation."""
     raw = _raw(value)
     return len(raw) <= VALUE_LIMIT and len(escape_json(raw)) <= VALUE_LIMIT
 
 
 def excerpt(value: Any) -> str:
-    """One value as short JSON text."""
+    """Format a value as JSON, truncated to `MAX_EXCERPT_LENGTH` characters."""
     return _cut(_raw(value), 0)
 
 
 def excerpts(before: Any, after: Any) -> tuple[str, str]:
-    """Both values as short JSON text. Values that begin alike are shown from where they part."""
+    """Format two values as truncated JSON, starting shortly before their first difference."""
     texts = _raw(before), _raw(after)
     lengths = range(min(map(len, texts)) + 1)
     alike = bisect_left(lengths, True, key=lambda length: texts[0][:length] != texts[1][:length]) - 1
@@ -48,7 +48,7 @@ def excerpts(before: Any, after: Any) -> tuple[str, str]:
 
 
 def _raw(value: Any) -> str:
-    """JSON text with invisible characters: escaping megabytes of which a line is shown takes seconds."""
+    """Serialize without escaping, which takes seconds for large values and is done after truncation."""
     return orjson.dumps(plain(value)).decode()
 
 

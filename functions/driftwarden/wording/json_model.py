@@ -1,7 +1,7 @@
-"""What all JSON documents and events of Driftwarden have in common.
+"""Pydantic base classes for Driftwarden's JSON documents and events.
 
-Modules of the scanner that define such models do without `from __future__ import annotations`: it makes texts
-of annotations, each of which Pydantic compiles whenever a function starts.
+Scanner modules that define models avoid `from __future__ import annotations`, because Pydantic would compile
+each string annotation on every cold start.
 """
 
 from typing import Any
@@ -13,27 +13,27 @@ from driftwarden.wording.plain_json import dumps
 
 
 class JsonModel(BaseModel):
-    """Names in camel case outside, in snake case inside; nothing unknown; never changed once made."""
+    """An immutable model with camelCase JSON keys that rejects unknown fields."""
 
-    # Built on first use: most of these classes are only ever validated as a part of another one.
+    # Defer schema building: most models are only validated as part of another model.
     model_config = ConfigDict(
         frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True, defer_build=True
     )
 
 
 class LenientModel(JsonModel):
-    """The same for what a later version may have written, which may know more."""
+    """A model that ignores unknown fields, for documents that a newer version may have written."""
 
     model_config = ConfigDict(extra="ignore")
 
 
 class StoredModel(JsonModel):
-    """What was never set is no part of the JSON, so that a later version knows an earlier one's text."""
+    """A model that omits unset fields, so adding a field does not change the JSON of older documents."""
 
     def json_bytes(self) -> bytes:
-        """As it is stored: indented, for people open it in a browser."""
+        """Serialize to indented UTF-8 JSON."""
         return dumps(self.plain(), indent=True)
 
     def plain(self) -> dict[str, Any]:
-        """As JSON values."""
+        """Return the fields that are set as JSON values with camelCase keys."""
         return self.model_dump(mode="json", by_alias=True, exclude_unset=True)

@@ -1,4 +1,4 @@
-"""Styled lines for people, and one difference as such lines. No markup: every name and value is escaped."""
+"""Formats property changes as styled terminal lines, with control characters escaped."""
 
 from __future__ import annotations
 
@@ -12,9 +12,7 @@ from driftwarden.wording.plain_json import dumps
 from driftwarden.wording.plain_text import escape_controls
 
 LONGEST_VALUE: Final = 400
-"""Characters of one value; the JSON report has the whole of it."""
 MOST_LINES: Final = 24
-"""Lines of one value that is folded."""
 
 Style: TypeAlias = Literal["", "good", "bad", "warn", "added", "removed", "dim", "title", "critical"]
 
@@ -23,17 +21,20 @@ _SIDES: Final = "          "
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line of the report and what it is."""
+    """A line of terminal output and the name of its style."""
 
     text: str
     style: Style = ""
 
 
 def change_lines(path: str, before: Any, after: Any, width: int = 0) -> Iterator[Line]:
-    """One difference, indented below its resource's name; a side that holds nothing is ABSENT.
+    """Yield the indented diff lines for one property.
 
-    `width`: of the terminal, in characters. An object that does not fit takes several lines; 0 for one line
-    each.
+    Args:
+        path: Dotted property path.
+        before: Old value, or `ABSENT`.
+        after: New value, or `ABSENT`.
+        width: Terminal width in characters. Wider objects span several lines; 0 disables wrapping.
     """
     name = escape_controls(path)
     if before is ABSENT:
@@ -57,7 +58,7 @@ def _replacement(name: str, before: Any, after: Any, width: int, note: str = "")
 
 
 def _list_change(name: str, before: list[Any], after: list[Any], width: int) -> Iterator[Line]:
-    """Only the elements that one side alone has; where there are none, the order is what differs."""
+    """Yield the removed and added elements, or both lists if only the order differs."""
     removed, added = one_sided(before, after)
     if not removed and not added:
         yield from _replacement(name, before, after, width, " (order)")
@@ -70,7 +71,7 @@ def _list_change(name: str, before: list[Any], after: list[Any], width: int) -> 
 
 
 def _value_lines(lead: str, value: Any, style: Style, width: int) -> Iterator[Line]:
-    """A value after its sign; an object that does not fit the line is folded below it."""
+    """Yield the value after `prefix`, pretty-printing an object or list that exceeds `width`."""
     compact = lead + _value(value)
     if not width or len(compact) <= width or not isinstance(value, dict | list):
         yield Line(compact, style)
@@ -80,7 +81,7 @@ def _value_lines(lead: str, value: Any, style: Style, width: int) -> Iterator[Li
     indent = " " * (len(lead) - len(lead.lstrip()) + 2)
     yield from (Line(indent + text, style) for text in rest[:MOST_LINES])
     if len(rest) > MOST_LINES:
-        yield Line(f"{indent}… ({len(rest) - MOST_LINES:,} more lines; the JSON report has them)", "dim")
+        yield Line(f"{indent}… ({len(rest) - MOST_LINES:,} more lines; see the JSON report)", "dim")
 
 
 def _value(value: Any) -> str:

@@ -1,4 +1,4 @@
-"""Two lists that differ: what only one of them holds."""
+"""Order-insensitive list comparison for display."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from typing import Any
 
 
 def one_sided(state: Iterable[Any], aws: Iterable[Any]) -> tuple[list[Any], list[Any]]:
-    """(removed, added): the elements that only the recorded, and only the live list holds, in their order.
+    """Compare a recorded list with a live list, counting duplicates and ignoring order.
 
-    Both are empty where nothing but the order differs.
+    Returns:
+        The `(removed, added)` elements, in their original order.
     """
     state, aws = list(state), list(aws)
     return _without(state, aws), _without(aws, state)

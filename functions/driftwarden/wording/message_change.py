@@ -1,4 +1,4 @@
-"""One change as a message tells it, short enough for SNS: a JSON entry, and the lines of text made of it."""
+"""Summarizes a property change compactly enough for an SNS message."""
 
 from __future__ import annotations
 
@@ -13,10 +13,16 @@ _ABSENT: Final = "(nothing)"
 
 
 def change_entry(path: str, sides: Mapping[str, Any], *, most: int) -> dict[str, Any]:
-    """`sides` are the values under `from` and `to`; one that holds nothing is left out.
+    """Build a size-limited JSON summary of a change.
 
-    `shortened`: the sides are excerpts of their JSON text. Of two lists that are too long to show, only the
-    elements of one side alone are, at most `most` of each: `removed` and `added`.
+    Args:
+        path: Dotted property path.
+        sides: The values under `from` and `to`; an absent side is omitted.
+        max_elements: Maximum number of removed, and of added, list elements.
+
+    Returns:
+        `{path, from, to}`. Long values become JSON excerpts, flagged by `shortened`. Long lists are
+        summarized as `removed` and `added`, with `removedMore` and `addedMore` counting the rest.
     """
     entry = {"path": shorten(path, _PATH)}
     if all(map(fits, sides.values())):
@@ -31,7 +37,7 @@ def change_entry(path: str, sides: Mapping[str, Any], *, most: int) -> dict[str,
 
 
 def change_text(entry: Mapping[str, Any]) -> Iterator[str]:
-    """The lines of an entry that `change_entry` made, indented below the resource's name."""
+    """Yield indented text lines for a summary from `summarize_change`."""
     if not {"removed", "added"} & set(entry):
         yield f"    {entry['path']}: {_side(entry, 'from')} -> {_side(entry, 'to')}"
         return
@@ -43,7 +49,6 @@ def change_text(entry: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _elements(name: str, elements: list[Any], most: int) -> dict[str, Any]:
-    """The first elements as short JSON text; `...More` counts the rest."""
     shown = {name: [excerpt(element) for element in elements[:most]]} if elements else {}
     return {**shown, **({f"{name}More": more} if (more := len(elements) - most) > 0 else {})}
 

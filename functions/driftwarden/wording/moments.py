@@ -1,4 +1,4 @@
-"""Moments as every document writes them."""
+"""The timestamp format used in all stored documents."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from datetime import datetime
 
 
 def timestamp(moment: datetime) -> str:
-    """`2025-01-31T08:15:00Z`."""
+    """Format a UTC datetime as `2025-01-31T08:15:00Z`."""
     return f"{moment:%Y-%m-%dT%H:%M:%SZ}"
 
 
 def parsed_time(text: str) -> datetime:
-    """`2025-01-31T08:15:00Z`."""
+    """Parse an ISO 8601 timestamp such as `2025-01-31T08:15:00Z`."""
     return datetime.fromisoformat(text)

@@ -1,4 +1,4 @@
-"""How messages call stacks and objects; names and values in state are untrusted text."""
+"""Formats untrusted names from the state bucket for use in messages."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ _LONGEST_KEY = 1024
 
 
 def shown(value: object, limit: int = 200) -> str:
-    """`value` as one plain line of about `limit` characters at most."""
+    """Convert a value to a string, truncate it to `limit` characters and escape control characters."""
     text = str(value)
     return escape_controls(text if len(text) <= limit else f"{text[:limit]}...")
 
 
 def stack_name(ref: StackRef) -> str:
-    """The stack's name and, where one is known, its region."""
+    """Format `name (region)`, or only the name if the region is unknown."""
     return f"{shown(ref.name)} ({shown(ref.region)})" if ref.region else shown(ref.name)
 
 
 def s3_uri(bucket: str, key: str = "") -> str:
-    """`s3://bucket/key`, or only the bucket's."""
+    """Format `s3://bucket/key` for display, or `s3://bucket` without a key."""
     return f"s3://{shown(bucket)}" + (f"/{shown(key, _LONGEST_KEY)}" if key else "")

@@ -1,4 +1,4 @@
-"""Paths as people read them."""
+"""Formats property paths for display."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from driftwarden.model import Path
 
 
 def dotted(path: Path) -> str:
-    """`("Tags", 0, "Key")` -> `Tags[0].Key`. For display only: a map key may hold dots itself."""
+    """Format `("Tags", 0, "Key")` as `Tags[0].Key`. Not reversible, because keys can contain dots."""
     text = ""
     for segment in path:
         if isinstance(segment, int):

@@ -1,4 +1,4 @@
-"""JSON text that is safe to print anywhere, and values reduced to what JSON can hold."""
+"""JSON serialization that accepts any value and produces output that is safe to print."""
 
 from __future__ import annotations
 
@@ -15,24 +15,25 @@ from driftwarden.model import SecretText
 from driftwarden.wording.plain_text import escape_json
 
 MAX_DEPTH: Final = 100
-"""Deeper nesting is cut: no service takes it, and the encoder refuses it at 254 levels."""
+"""Deeper values are replaced by a placeholder. No service accepts them, and orjson fails at 254 levels."""
 
 _MAX_INTEGER_BITS: Final = 63
 _MASK: Final = "***"
 
 
 def dumps(value: Any, *, indent: bool = False) -> bytes:
-    """UTF-8 JSON in which every control, format and line-separator character is a `\\uXXXX` escape.
+    """Serialize to UTF-8 JSON, escaping control, format and line separator characters.
 
-    Never fails: a value that JSON cannot hold is replaced by a text that says what it was.
+    Values that JSON cannot represent are replaced by a descriptive string instead of raising an error.
     """
     raw: bytes = orjson.dumps(plain(value), option=orjson.OPT_INDENT_2 if indent else 0)
     return escape_json(raw.decode()).encode()
 
 
 def array(values: Iterable[Any]) -> Iterator[bytes]:
-    """The text of an indented array, element by element. One that breaks off is no JSON, so that nobody takes
-    it for the whole.
+    """Yield an indented JSON array one element at a time.
+
+    Interrupted output is invalid JSON, so it cannot be mistaken for a complete result.
     """
     lead = b"["
     for value in values:
@@ -42,7 +43,7 @@ def array(values: Iterable[Any]) -> Iterator[bytes]:
 
 
 def plain(value: Any, depth: int = 0) -> Any:
-    """`value` reduced to JSON values. Secrets become `***`; an unknown object is named by its type alone."""
+    """Convert a value to JSON types. Secrets become `***` and unknown objects become `<TypeName>`."""
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, (Mapping, list, tuple, set, frozenset)):
@@ -78,7 +79,7 @@ def _text(value: str) -> str:
     if isinstance(value, SecretText):
         return _MASK
     text = str(value)
-    # Half a surrogate pair is legal in JSON's escapes and in no encoding.
+    # JSON escapes can produce lone surrogates, which UTF-8 cannot encode.
     return text if text.isascii() else text.encode("utf-8", "replace").decode()
 
 

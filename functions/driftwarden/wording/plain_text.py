@@ -1,7 +1,7 @@
-"""Hostile text made plain: no character can move the cursor, reorder a line, hide or start a new one.
+"""Escapes control and invisible characters in untrusted text.
 
-Names and values come from AWS and from a bucket; whoever can write there must not be able to forge a line,
-a colour or a link in a terminal, a log, an alert or a JSON document.
+Names and values come from AWS and the state bucket. An attacker with write access to either must not be able
+to inject lines, colours or links into a terminal, log, alert or JSON document.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Final
 
 _UNSAFE: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
 
-# Letters and marks that draw nothing (Unicode's Default_Ignorable_Code_Point), yet are no format characters.
+# Invisible letters and marks outside the format category (Unicode Default_Ignorable_Code_Point).
 _INVISIBLE: Final = frozenset(
     map(
         chr,
@@ -21,16 +21,15 @@ _INVISIBLE: Final = frozenset(
 
 _ASTRAL: Final = 0x10000
 _FEWEST: Final = 2
-"""Letters and digits of a text that says something; two Chinese characters can be a sentence."""
+"""Kept low because two Chinese characters can form a sentence."""
 
 
 def escape_controls(text: str) -> str:
-    """`text` with every character that is not plainly visible written as `\\uXXXX`, as JSON spells it.
+    r"""Replace non-printing characters with JSON-style `\uXXXX` escapes.
 
-    Covers control characters (line ends and tabs too), format characters (bidi, zero width), line and
-    paragraph separators, surrogates, private and unassigned ones, and letters that draw nothing. One
-    outside of the basic plane becomes a pair of escapes. Everything else stays, so the result of a second
-    call is the same.
+    Covers control characters (including newlines and tabs), format characters (bidi, zero width), line and
+    paragraph separators, surrogates, private-use and unassigned code points, and invisible letters. Code
+    points above U+FFFF become surrogate pairs. The function is idempotent.
     """
     if text.isprintable() and (text.isascii() or _INVISIBLE.isdisjoint(text)):
         return text
@@ -38,12 +37,12 @@ def escape_controls(text: str) -> str:
 
 
 def says_something(text: str) -> bool:
-    """Whether it has words or figures to read: not blank, `...`, dashes or invisible characters."""
+    """Return whether the text contains at least two visible letters or digits."""
     return sum(char.isalnum() and char not in _INVISIBLE for char in text) >= _FEWEST
 
 
 def escape_json(document: str) -> str:
-    """The same for a serialised JSON document, whose own line ends stay; its meaning does not change."""
+    """Escape non-printing characters in serialized JSON, preserving its newlines and meaning."""
     if document.isascii() and document.replace("\n", "").isprintable():
         return document
     return "\n".join(map(escape_controls, document.split("\n")))

@@ -1,4 +1,4 @@
-"""The approval gate in memory: two queues, their state, and handlers called as the machines call them."""
+"""A test harness that invokes the gate's handlers against a mocked stack of two queues."""
 
 from __future__ import annotations
 
@@ -34,16 +34,16 @@ WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
 
 
 class Calls:
-    """Watches the API calls of all clients, and makes some of them fail."""
+    """Records the API calls of all clients and injects failures."""
 
     def __init__(self) -> None:
-        self.made: list[tuple[str, dict[str, Any]]] = []
+        self.recorded: list[tuple[str, dict[str, Any]]] = []
         self.failures: list[tuple[Callable[[str, dict[str, Any]], bool], Exception]] = []
         self.states = StepFunctions()
         self.trail: dict[str, str] = {}
 
     def fail(self, operation: str, code: str = "InternalError", *, key: str = "", times: int = 1000) -> None:
-        """Let an operation fail; of S3 only under a key."""
+        """Make an operation fail, optionally only for S3 keys that start with `key`."""
         left = [times]
 
         def applies(name: str, arguments: dict[str, Any]) -> bool:
@@ -59,7 +59,7 @@ class Calls:
         self.failures.append((applies, ClientError(answer, operation)))
 
     def recover(self) -> None:
-        """Let everything work again."""
+        """Remove all injected failures."""
         self.failures.clear()
 
     @property
@@ -67,13 +67,13 @@ class Calls:
         """Requests that change a watched resource, as `Operation queue`."""
         return [
             f"{name} {arguments['QueueUrl'].rpartition('/')[2]}"
-            for name, arguments in self.made
+            for name, arguments in self.recorded
             if name in WRITES
         ]
 
     def before(self, operation: str, arguments: dict[str, Any]) -> Any:
-        """Note a call; an answer of its own for the one that moto does not know."""
-        self.made.append((operation, arguments))
+        """Record a call. Return a fake response, or None to pass the call to moto."""
+        self.recorded.append((operation, arguments))
         for applies, error in self.failures:
             if applies(operation, arguments):
                 raise error
@@ -88,7 +88,7 @@ class Calls:
 
 
 class Gate:
-    """The state machine's part, played by the tests."""
+    """Invokes the handlers in place of the state machines."""
 
     def __init__(self, world: Any, calls: Calls) -> None:
         self.world = world
@@ -101,7 +101,7 @@ class Gate:
         return str(sqs.create_queue(QueueName=name, Attributes={"VisibilityTimeout": "30"})["QueueUrl"])
 
     def record(self, stack: str = "Shop", **observed: Any) -> None:
-        """Write the state of a stack, as a deploy leaves it."""
+        """Write a stack's state, as cdkd would."""
         rows = {
             name: {
                 "physicalId": url,
@@ -122,15 +122,15 @@ class Gate:
         self.world.s3.put_object(Bucket="state", Key=key, Body=json.dumps(state))
 
     def drift(self, *names: str, seconds: int = 120) -> None:
-        """Change live queues by hand."""
+        """Change the visibility timeout of live queues."""
         for name in names or tuple(self.queues):
             self.world.sqs.set_queue_attributes(
                 QueueUrl=self.queues[name], Attributes={"VisibilityTimeout": str(seconds)}
             )
-        self.calls.made.clear()
+        self.calls.recorded.clear()
 
-    def remember(self) -> Callable[[], None]:
-        """What leads back to this moment, as often as it is called: all that the functions find of it."""
+    def snapshot(self) -> Callable[[], None]:
+        """Snapshot the buckets, queues and executions, and return a function that restores them."""
         documents = {bucket: self._stored(bucket) for bucket in ("state", "reports")}
         seconds = {name: self.live(name) for name in self.queues}
         states = deepcopy(self.states)
@@ -141,7 +141,7 @@ class Gate:
             for name, then in seconds.items():
                 self.drift(name, seconds=then)
             self.calls.states = deepcopy(states)
-            self.calls.made.clear()
+            self.calls.recorded.clear()
 
         return go_back
 
@@ -155,7 +155,6 @@ class Gate:
         return {**kept, "Body": answer["Body"].read(), "ETag": answer["ETag"]}
 
     def _store_only(self, bucket: str, kept: dict[str, Any]) -> None:
-        """Leave in a bucket these objects, as they were, and no other."""
         found = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
         tags = {one["Key"]: one["ETag"] for one in found}
         for key in tags.keys() - kept.keys():
@@ -166,7 +165,7 @@ class Gate:
                 self.world.s3.put_object(Bucket=bucket, Key=key, **put)
 
     def live(self, name: str) -> int:
-        """The visibility timeout of a live queue."""
+        """Return a queue's live visibility timeout."""
         answer = self.world.sqs.get_queue_attributes(
             QueueUrl=self.queues[name], AttributeNames=["VisibilityTimeout"]
         )
@@ -174,27 +173,27 @@ class Gate:
 
     @property
     def is_locked(self) -> bool:
-        """Whether somebody holds the lock of the stack, or left it behind."""
+        """Whether the stack's lock object exists."""
         return bool(self.world.s3.list_objects_v2(Bucket="state", Prefix=LOCK)["KeyCount"])
 
-    def outlive_the_lock(self) -> None:
-        """A lock that was left behind expires."""
+    def expire_lock(self) -> None:
+        """Expire any leftover lock."""
         if self.is_locked:
             left = json.loads(self.world.s3.get_object(Bucket="state", Key=LOCK)["Body"].read())
             self.world.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps({**left, "expiresAt": 1}))
 
     @property
     def states(self) -> StepFunctions:
-        """Step Functions as the functions find it."""
+        """The fake Step Functions service."""
         return self.calls.states
 
     def request(self, given: dict[str, Any]) -> str:
-        """An execution of `revert` that somebody started."""
+        """Start a `revert` execution and return its ARN."""
         started = [arn for arn in self.states.executions if arn.startswith(f"{REVERT}:")]
         return self.states.start(f"{REVERT}:request-{len(started) + 1}", given)
 
     def plan(self, **request: Any) -> dict[str, Any]:
-        """What the planner answers to a request; a plan to ask for is opened as a run."""
+        """Invoke the planner, open a run if approval is needed, and return the planner's response."""
         given = {"stack": "Shop", "region": "us-east-1", "reason": "undo", **request}
         execution = self.request(given)
         answer: dict[str, Any] = self.call(plan_revert.handler, {"step": "plan", "execution": execution})
@@ -203,24 +202,24 @@ class Gate:
         return answer
 
     def run(self, plan: dict[str, Any]) -> dict[str, Any]:
-        """What the run of a plan is started with."""
+        """Return the input of a plan's run."""
         own = {"planId": plan["planId"], "number": plan["number"], "requestedBy": plan["requestedBy"]}
         return {"stack": "Shop", "region": "us-east-1", "reason": "undo", **own}
 
-    def again(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
-        """Another run of the same plan."""
+    def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
+        """Open another run of the same plan."""
         made = {**plan, "number": number, "name": f"{plan['planId']}-{number}"}
         execution = self.request({"stack": "Shop", "region": "us-east-1", "reason": "undo"})
         self._open(execution, made)
         return made
 
     def _open(self, request: str, plan: dict[str, Any]) -> None:
-        """What the machine `revert` does with a plan."""
+        """Start a run, as the `revert` state machine does."""
         self.states.enter(request, "Open", plan=plan)
         by = {"request": request, "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request}
         self.states.start(f"{RUN}:{plan['name']}", {**self.run(plan), **by})
 
-    def ask(self, plan: dict[str, Any], *, token: str = "", asked_at: datetime = LATER) -> Any:
+    def request_approval(self, plan: dict[str, Any], *, token: str = "", asked_at: datetime = LATER) -> Any:
         token = token or "token-1"
         execution = f"{RUN}:{plan['name']}"
         self.states.enter(execution, "WaitForApproval", asked_at)
@@ -243,10 +242,10 @@ class Gate:
         return self.call(execute_revert.handler, event)
 
     def identify(self, plan: dict[str, Any], *who: str) -> Any:
-        """What the recorder says of the users who asked and approved, the last approval first."""
+        """Run the identify step. `users` are the requester, the last approver, then earlier approvers."""
         carried = self.states.carried(f"{RUN}:{plan['name']}")
         asked, decided = carried["request"], carried["decision"]["execution"]
-        known = [one for one in self.documents("decisions") if one["execution"] == decided]
+        known = [one for one in self.list_documents("decisions") if one["execution"] == decided]
         votes = {vote: None for one in known for vote in one.get("votes", [])}
         self.calls.trail = dict(zip((asked, decided, *votes), who, strict=False))
         return self._at("Identify", plan, record_decision.handler, "identify")
@@ -254,22 +253,22 @@ class Gate:
     def verify(self, plan: dict[str, Any]) -> Any:
         return self._at("Verify", plan, plan_revert.handler, "verify")
 
-    def tell(self, plan: dict[str, Any], ending: str = "executed", **more: Any) -> Any:
+    def notify(self, plan: dict[str, Any], ending: str = "executed", **more: Any) -> Any:
         state = "NotifyOutcome" if ending == "executed" else f"Notify{ending.capitalize()}"
         return self._at(state, plan, request_approval.handler, "tell", **more)
 
     def fail(self, given: dict[str, Any], error: dict[str, Any]) -> Any:
-        """A request that failed before there was a plan."""
+        """Report a request that failed before a plan was created."""
         execution = self.request(given)
         self.states.enter(execution, "NotifyFailed", error=error)
         return self.call(request_approval.handler, {"step": "tell", "execution": execution})
 
     def stop(self, plan: dict[str, Any], **more: Any) -> Any:
-        """Somebody stops the run, and EventBridge says so."""
+        """Abort the run and deliver the EventBridge event."""
         self.states.end(f"{RUN}:{plan['name']}", "ABORTED", **more)
-        return self.event_of_stop(plan)
+        return self.send_stop_event(plan)
 
-    def event_of_stop(self, plan: dict[str, Any]) -> Any:
+    def send_stop_event(self, plan: dict[str, Any]) -> Any:
         event = {"step": "stopped", "execution": f"{RUN}:{plan['name']}"}
         return self.call(request_approval.handler, event)
 
@@ -286,20 +285,20 @@ class Gate:
         return self.call(module, {"step": step, "execution": execution})
 
     def approved(self, *resources: str) -> dict[str, Any]:
-        """A plan that somebody approved."""
+        """Create and approve a plan."""
         plan = self.plan()
-        self.ask(plan)
+        self.request_approval(plan)
         self.decide(plan, resources=list(resources) or None)
         self.world.alerts()
         return plan
 
-    def documents(self, kind: str, plan_id: str = "") -> list[dict[str, Any]]:
-        """What is stored under a prefix, of one plan where it is named."""
+    def list_documents(self, kind: str, plan_id: str = "") -> list[dict[str, Any]]:
+        """Return the documents under a prefix, optionally only those of one plan."""
         stored = self.world.stored()
         return [self.world.report(key) for key in stored if key.startswith(f"{kind}/") and plan_id in key]
 
     def call(self, module: Any, event: dict[str, Any]) -> Any:
-        """Call a function as anybody who may invoke it can."""
+        """Invoke a handler directly."""
         context: Any = SimpleNamespace(
             function_name="driftwarden-gate",
             memory_limit_in_mb=1024,

@@ -1,6 +1,6 @@
-"""The gate's state machines in moto's Step Functions interpreter, which calls Python functions as Lambdas.
+"""Runs the gate's state machines in moto's interpreter, with Python callables as Lambda functions.
 
-An error that a function raises has its class's name, as on AWS; time between two tries does not pass.
+As on AWS, an error is named after its exception class. Retry delays are skipped.
 """
 
 from __future__ import annotations
@@ -43,11 +43,11 @@ _PATIENCE: Final = 60.0
 Function = Callable[[dict[str, Any]], Any]
 
 _READ_ONCE: Final = SimpleNamespace(parse=cache(AmazonStateLanguageParser.parse))
-"""Parses the same definitions for those who only look at them, which each new machine has done twice."""
+"""Parse cache for moto's read-only consumers, which parse each new definition twice."""
 
 
 def _program(definition: str) -> Any:
-    """What an execution works through: its own, of the definition that was parsed once."""
+    """Build a separate program for one execution from the cached parse tree."""
     _, tree = _READ_ONCE.parse(definition)
     return Preprocessor().visit(tree), tree
 
@@ -57,7 +57,7 @@ def machine_arn(name: str) -> str:
 
 
 class Interpreter:
-    """The four machines; `functions` are called by the names in FUNCTIONS, `calls` says by which steps."""
+    """The four state machines. `functions` is keyed by FUNCTIONS; `calls` records the invoked steps."""
 
     def __init__(
         self, monkeypatch: pytest.MonkeyPatch, *, approval_seconds: int = 3600, four_eyes: bool = False
@@ -78,18 +78,18 @@ class Interpreter:
             )
 
     def start(self, machine: str, given: dict[str, Any], name: str = "") -> str:
-        """Start an execution; moto gives none a name of its own."""
+        """Start an execution. moto does not generate names, so one is always passed."""
         arn, name = machine_arn(machine), name or str(uuid.uuid4())
         made = self.client.start_execution(stateMachineArn=arn, input=json.dumps(given), name=name)
         return str(made["executionArn"])
 
     def finished(self, execution: str) -> dict[str, Any]:
-        """Wait until an execution is over."""
+        """Wait for an execution to end and return its description."""
         found: dict[str, Any] = self.until(lambda: self._over(execution))
         return found
 
     def stop(self) -> None:
-        """Stop whatever still runs, so that it calls nothing in another test."""
+        """Stop all running executions so that they cannot affect other tests."""
         for machine in self.client.list_state_machines()["stateMachines"]:
             found = self.client.list_executions(
                 stateMachineArn=machine["stateMachineArn"], statusFilter="RUNNING"
@@ -98,7 +98,7 @@ class Interpreter:
                 self.until(partial(self._is_stopped, execution["executionArn"]))
 
     def _is_stopped(self, execution: str) -> bool:
-        """Tell moto to stop an execution, which it cannot before the execution's own thread has begun."""
+        """Try to stop an execution. moto fails until the execution's thread has started."""
         try:
             self.client.stop_execution(executionArn=execution)
         except AttributeError:
@@ -109,12 +109,12 @@ class Interpreter:
         end = time.monotonic() + _PATIENCE
         while not (found := look()):
             if time.monotonic() > end:
-                raise AssertionError(f"it did not come to that: {self.calls}")
+                raise AssertionError(f"Timed out after these steps: {self.calls}")
             time.sleep(0.02)
         return found
 
     def states(self, execution: str) -> list[str]:
-        """The states that an execution entered, in order."""
+        """Return the states that an execution entered, in order."""
         events = self.client.get_execution_history(executionArn=execution, maxResults=1000)["events"]
         return [e["stateEnteredEventDetails"]["name"] for e in events if "stateEnteredEventDetails" in e]
 
@@ -140,7 +140,7 @@ def _start_execution(
     normalised_parameters: dict[str, Any],
     state_credentials: Any,
 ) -> None:
-    """As Step Functions does it: moto takes and gives the members' names in boto's spelling."""
+    """Use PascalCase fields as Step Functions does. moto uses boto3's camelCase."""
     client = boto3.client("stepfunctions", region_name=resource_runtime_part.region)
     given = {name[0].lower() + name[1:]: value for name, value in normalised_parameters.items()}
     made = client.start_execution(**given)

@@ -1,4 +1,4 @@
-"""Whatever a function is called with: a refusal in words, nothing written, and not too much memory."""
+"""Property tests: invalid events get a clear error, cause no writes and use bounded memory."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ values = st.recursive(
 
 @st.composite
 def typed_over(draw: st.DrawFn, event: dict[str, Any]) -> Any:
-    """An event with some members replaced, missing or added; or something else altogether."""
+    """Draw the event with fields replaced, removed or added, or an arbitrary JSON value."""
     if draw(st.integers(0, 9)) == 0:
         return draw(values)
     names = [*event, "unknown"]
@@ -72,7 +72,7 @@ def typed_over(draw: st.DrawFn, event: dict[str, Any]) -> Any:
 
 @settings(max_examples=80, deadline=None)
 @given(typed_over(SCAN))
-def test_any_event_is_a_scan_request_or_refused_in_words(event: Any) -> None:
+def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
     named = named_stack(event)
     try:
         parsed = parse_event(event, ENVIRONMENT)
@@ -88,11 +88,11 @@ def test_any_event_is_a_scan_request_or_refused_in_words(event: Any) -> None:
     st.sampled_from([RevertRequest, DecisionInput, Cancellation]),
     typed_over({"stack": "Shop", "region": "us-east-1", "reason": "r", "planId": "p", "decision": "approve"}),
 )
-def test_any_input_of_the_gate_is_taken_or_refused_in_words(model: Any, given: Any) -> None:
+def test_any_gate_input_is_parsed_or_rejected(model: Any, given: Any) -> None:
     try:
         parse(model, given, "an input")
     except UsageError as error:
-        assert str(error).startswith("This is not an input")
+        assert str(error).startswith("The input is not an input")
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
@@ -101,13 +101,13 @@ def test_any_input_of_the_gate_is_taken_or_refused_in_words(model: Any, given: A
     typed_over({"step": "plan", "execution": "arn:aws:states:us-east-1:1:execution:x:y", "taskToken": "t"}),
     st.sampled_from(STEPS),
 )
-def test_any_call_of_the_gate_is_refused_in_words_and_writes_nothing(
+def test_any_unverified_invocation_is_rejected_without_writes(
     gate: Any, module: Any, event: Any, step: str
 ) -> None:
     if isinstance(event, dict) and event.get("step") == "plan":
         event["step"] = step
     before = gate.world.stored()
-    gate.calls.made.clear()
+    gate.calls.recorded.clear()
     with pytest.raises(DriftwardenError):
         gate.call(module, event)
     assert gate.calls.writes == []
@@ -115,7 +115,7 @@ def test_any_call_of_the_gate_is_refused_in_words_and_writes_nothing(
 
 
 @pytest.mark.parametrize("name", ["stack", "scheduledTime", "more"])
-def test_an_event_takes_no_more_than_twenty_times_its_size(name: str) -> None:
+def test_parsing_memory_is_bounded(name: str) -> None:
     event = {**SCAN, name: ["x" * 100] * 20_000 if name == "more" else "x" * 2_000_000}
     size = len(json.dumps(event))
     tracemalloc.start()

@@ -1,4 +1,4 @@
-"""Whoever may invoke the functions, start the machines or write to the bucket, and wants more than that."""
+"""Attacks by principals that can invoke the functions, start executions or write to the bucket."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def plan(gate: Any) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
     made: dict[str, Any] = gate.plan()
-    gate.ask(made)
+    gate.request_approval(made)
     gate.world.alerts()
     return made
 
@@ -43,12 +43,11 @@ def decision_of(plan: dict[str, Any], *resources: str, by: str = "d-1") -> dict[
 
 
 def forge(gate: Any, key: str, document: dict[str, Any]) -> None:
-    """Write to the bucket as somebody whom its policy does not stop."""
+    """Write to the bucket as a principal that bypasses its policy."""
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
 
 
 def told(gate: Any) -> list[str]:
-    """The kinds of notices since the last look."""
     return [json.loads(notice["Message"])["kind"] for notice in gate.world.alerts()]
 
 
@@ -57,8 +56,6 @@ def nothing_happened(gate: Any) -> bool:
 
 
 class TestTheRecorderCalledDirectly:
-    """What is decided is the input of a running execution of `decide`, and nothing else."""
-
     def call(self, gate: Any, plan: dict[str, Any], execution: str, **more: Any) -> Any:
         forged = {"planId": plan["planId"], "decision": "approve", "reason": "forged", "decidedBy": "boss"}
         event = {"step": "decide", "execution": execution, "decision": forged, **more}
@@ -68,36 +65,32 @@ class TestTheRecorderCalledDirectly:
         "execution",
         [f"{DECIDE}:never-started", "arn:aws:states:us-east-1:123456789012:execution:Mine:x", "x", "../"],
     )
-    def test_an_approval_in_the_name_of_no_execution_is_refused_and_told(
+    def test_unknown_execution_is_rejected_and_reported(
         self, gate: Any, plan: dict[str, Any], execution: str
     ) -> None:
         with pytest.raises(ForgedCall):
             self.call(gate, plan, execution)
-        assert (gate.calls.tokens, gate.documents("decisions")) == ([], [])
+        assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
         assert told(gate) == ["callRefused"]
 
-    def test_an_approval_in_the_name_of_an_execution_that_is_over_is_refused(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_ended_execution_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         over = gate.states.start(f"{DECIDE}:old", {"planId": plan["planId"], "decision": "approve"})
         gate.states.end(over, "SUCCEEDED")
         with pytest.raises(ForgedCall, match="not running"):
             self.call(gate, plan, over)
-        assert gate.documents("decisions") == []
+        assert gate.list_documents("decisions") == []
 
-    def test_an_approval_in_the_name_of_a_request_is_refused(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_revert_execution_cannot_approve(self, gate: Any, plan: dict[str, Any]) -> None:
         asking = gate.request({"planId": plan["planId"], "decision": "approve", "reason": "let me"})
         with pytest.raises(ForgedCall):
             self.call(gate, plan, asking)
 
-    def test_in_the_name_of_a_running_rejection_only_that_rejection_is_taken(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_execution_input_overrides_event(self, gate: Any, plan: dict[str, Any]) -> None:
         running = gate.states.start(
             f"{DECIDE}:no", {"planId": plan["planId"], "decision": "reject", "reason": "not now"}
         )
         self.call(gate, plan, running)
-        (decision,) = gate.documents("decisions")
+        (decision,) = gate.list_documents("decisions")
         assert (decision["decision"], decision["reason"], decision["decidedBy"]) == (
             "reject",
             "not now",
@@ -106,42 +99,32 @@ class TestTheRecorderCalledDirectly:
 
 
 class TestTheExecutorCalledDirectly:
-    """It writes what Step Functions says was approved, while Step Functions says so."""
-
-    def test_a_forged_decision_in_the_bucket_executes_nothing_while_the_run_waits(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_forged_decision_is_rejected_while_run_waits(self, gate: Any, plan: dict[str, Any]) -> None:
         forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
         run = {**gate.run(plan), "decision": {"decision": "approve", "execution": "x", "digest": "0" * 64}}
-        with pytest.raises(ForgedCall, match="is not at Execute"):
+        with pytest.raises(ForgedCall, match="is not in state Execute"):
             gate.execute(plan, run=run)
         assert nothing_happened(gate)
         assert told(gate) == ["callRefused"]
 
-    def test_a_decision_overwritten_while_the_run_waits_for_a_lock_executes_nothing(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_widened_decision_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
-        (recorded,) = gate.documents("decisions")
+        (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "resources": ["Orders", "Returns"]})
-        with pytest.raises(ForgedCall, match="not the one that was handed to the run"):
+        with pytest.raises(ForgedCall, match="does not match the one that the run received"):
             gate.execute(plan)
         assert nothing_happened(gate)
         assert told(gate) == ["callRefused"]
 
-    def test_a_rejection_overwritten_with_an_approval_executes_nothing(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_overwritten_rejection_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
         forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
         with pytest.raises(ForgedCall):
             gate.execute(plan)
         assert nothing_happened(gate)
 
-    def test_a_decision_that_no_approver_made_executes_nothing_whatever_its_digest(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
-        """As with a stolen task token: the run carries the digest, and yet nobody decided so."""
+    def test_matching_digest_without_approver_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+        """Simulates a stolen task token."""
         from driftwarden.remedy.digest import digest_of
 
         forged = decision_of(plan, by="d-9")
@@ -153,22 +136,18 @@ class TestTheExecutorCalledDirectly:
             gate.execute(plan)
         assert nothing_happened(gate)
 
-    def test_a_true_approval_of_an_earlier_run_of_the_plan_executes_nothing(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_approval_of_earlier_run_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
-        (recorded,) = gate.documents("decisions")
+        (recorded,) = gate.list_documents("decisions")
         said = gate.states.executions[recorded["execution"]]
         said["startDate"] -= timedelta(days=1)
-        with pytest.raises(ForgedCall, match="is not what"):
+        with pytest.raises(ForgedCall, match="does not match the input of"):
             gate.execute(plan)
         assert nothing_happened(gate)
 
     @pytest.mark.parametrize("which", ["run", "decision", "request"])
-    def test_what_had_ended_and_was_set_going_again_executes_nothing(
-        self, gate: Any, plan: dict[str, Any], which: str
-    ) -> None:
-        """Step Functions lets people redrive an execution that failed or was stopped, days later."""
+    def test_redriven_execution_is_rejected(self, gate: Any, plan: dict[str, Any], which: str) -> None:
+        """A failed or stopped execution can be redriven days later."""
         gate.decide(plan)
         run = f"{RUN}:{plan['name']}"
         carried = gate.states.carried(run)
@@ -178,15 +157,15 @@ class TestTheExecutorCalledDirectly:
             gate.execute(plan)
         assert nothing_happened(gate)
 
-    def test_where_two_have_to_be_known_the_executor_takes_nobodys_word(
+    def test_executor_enforces_four_eyes(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """The state that identifies people is one that an administrator of the machine can take out."""
+        """An administrator could remove the Identify state from the state machine."""
         monkeypatch.setenv("FOUR_EYES", "true")
         gate.decide(plan)
         request = gate.states.carried(f"{RUN}:{plan['name']}")["request"]
         gate.calls.trail = {request: "ann", f"{DECIDE}:d-1": "ann"}
-        with pytest.raises(NotAllowed, match="takes two"):
+        with pytest.raises(NotAllowed, match="may be the same person"):
             gate.execute(plan)
         assert nothing_happened(gate)
 
@@ -207,54 +186,48 @@ class TestTheExecutorCalledDirectly:
             gate.execute(plan)
         assert nothing_happened(gate)
 
-    def test_once_the_work_is_done_it_is_not_begun_again(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_completed_run_is_not_executed_again(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.verify(plan)
         gate.drift()
-        with pytest.raises(ForgedCall, match="is not at Execute"):
+        with pytest.raises(ForgedCall, match="is not in state Execute"):
             gate.execute(plan)
         assert nothing_happened(gate)
 
 
 class TestADecisionForARunThatIsOver:
-    """A decision is taken for a run that can still act on it."""
-
     def test_after_the_run_was_stopped_nothing_is_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
-        with pytest.raises(ApprovalExpired, match=r"is over \(ABORTED\)"):
+        with pytest.raises(ApprovalExpired, match=r"has ended \(ABORTED\)"):
             gate.decide(plan)
-        assert (gate.calls.tokens, gate.documents("decisions")) == ([], [])
+        assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_an_old_approval_that_is_tried_again_is_none_of_the_next_run(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_retried_approval_does_not_apply_to_next_run(self, gate: Any, plan: dict[str, Any]) -> None:
         given = {"planId": plan["planId"], "decision": "approve", "reason": "looked at it"}
         old = gate.states.start(f"{DECIDE}:old", given)
         gate.states.executions[old]["startDate"] -= timedelta(minutes=5)
         with pytest.raises(ApprovalExpired, match="an earlier request"):
             gate.call(record_decision.handler, {"step": "decide", "execution": old})
-        assert (gate.calls.tokens, gate.documents("decisions")) == ([], [])
+        assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_a_number_that_was_decided_on_is_never_used_again(self, gate: Any, plan: dict[str, Any]) -> None:
-        """Step Functions forgets an execution after ninety days; the record of it stays."""
+    def test_decided_run_number_is_not_reused(self, gate: Any, plan: dict[str, Any]) -> None:
+        """Stored decisions outlive the 90-day execution history."""
         gate.decide(plan, resources=["Orders"])
         del gate.states.executions[f"{RUN}:{plan['name']}"]
         assert gate.plan()["number"] == 2
 
 
 class TestRunsThatNobodyOpened:
-    """Planning and running are two machines, and only the first one starts the second."""
-
     @pytest.mark.parametrize("field", ["planId", "number", "decision", "request", "plan"])
     def test_a_request_with_the_fields_of_a_run_is_refused(self, gate: Any, field: str) -> None:
         gate.drift()
         with pytest.raises(UsageError, match=f"not a request for a revert: {field}"):
             gate.plan(**{field: "x"})
-        assert gate.documents("plans") == []
+        assert gate.list_documents("plans") == []
 
     def own_run(self, gate: Any, plan: dict[str, Any], request: str) -> dict[str, Any]:
-        """A run that an insider started, of a plan that exists."""
+        """Start a run of an existing plan directly, bypassing `revert`."""
         mine = {**plan, "number": 2, "name": f"{plan['planId']}-2"}
         decision = {"decision": "approve", "execution": f"{DECIDE}:d-1", "digest": "0" * 64}
         given = {**gate.run(mine), "request": request, "decision": decision}
@@ -262,119 +235,103 @@ class TestRunsThatNobodyOpened:
         return mine
 
     @pytest.mark.parametrize("request_", ["", "x", f"{REVERT}:request-1", f"{REVERT}:none", f"{DECIDE}:d-1"])
-    def test_nobody_is_asked_about_it_and_nothing_of_it_executed(
+    def test_forged_run_is_neither_announced_nor_executed(
         self, gate: Any, plan: dict[str, Any], request_: str
     ) -> None:
         mine = self.own_run(gate, plan, request_)
         with pytest.raises(ForgedCall):
-            gate.ask(mine, token="mine")
+            gate.request_approval(mine, token="mine")
         gate.states.enter(f"{RUN}:{mine['name']}", "Execute")
         with pytest.raises(ForgedCall):
             gate.execute(mine)
         assert nothing_happened(gate)
-        assert len(gate.documents("approvals")) == 1
+        assert len(gate.list_documents("approvals")) == 1
         assert told(gate) == ["callRefused", "callRefused"]
 
-    def test_a_run_with_other_contents_than_were_opened_is_refused(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_modified_run_input_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         execution = f"{RUN}:{plan['name']}"
         carried = json.loads(gate.states.executions[execution]["input"])
         gate.states.executions[execution]["input"] = json.dumps({**carried, "reason": "something else"})
-        with pytest.raises(ForgedCall, match="was not opened by"):
-            gate.ask(plan)
+        with pytest.raises(ForgedCall, match="was not started by"):
+            gate.request_approval(plan)
 
-    def test_a_forged_question_is_not_decided_on(self, gate: Any, plan: dict[str, Any]) -> None:
-        (asked,) = gate.documents("approvals")
+    def test_approval_request_of_forged_run_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
+        (asked,) = gate.list_documents("approvals")
         mine = self.own_run(gate, plan, "x")
         forged = {**asked, "number": 2, "execution": f"{RUN}:{mine['name']}", "taskToken": "mine"}
         forge(gate, f"approvals/{plan['planId']}/2-x.json", forged)
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_a_forged_question_about_another_execution_is_passed_over(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
-        (asked,) = gate.documents("approvals")
+    def test_approval_request_with_wrong_execution_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
+        (asked,) = gate.list_documents("approvals")
         forge(gate, f"approvals/{plan['planId']}/9-x.json", {**asked, "number": 9, "taskToken": "mine"})
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_without_a_real_question_nothing_waits(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decision_requires_valid_approval_request(self, gate: Any, plan: dict[str, Any]) -> None:
         (key,) = [key for key in gate.world.stored() if key.startswith("approvals/")]
         forge(gate, key, {**gate.world.report(key), "number": 9})
-        with pytest.raises(UnknownPlan, match="names no run"):
+        with pytest.raises(UnknownPlan, match="no valid run"):
             gate.decide(plan)
 
 
 class TestTheOthersCalledDirectly:
-    """Nobody writes to the record, or to the approvers, through a function."""
-
-    def test_no_false_outcome_is_told(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_forged_outcome_is_not_published(self, gate: Any, plan: dict[str, Any]) -> None:
         event = {"step": "tell", "ending": "executed", "execution": f"{RUN}:{plan['name']}"}
-        with pytest.raises(ForgedCall, match="is not at Notify"):
+        with pytest.raises(ForgedCall, match="is not in state Notify"):
             gate.call(request_approval.handler, event)
-        assert (gate.documents("outcomes"), told(gate)) == ([], ["callRefused"])
+        assert (gate.list_documents("outcomes"), told(gate)) == ([], ["callRefused"])
 
-    def test_a_run_that_goes_on_is_not_told_as_stopped(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_running_execution_is_not_reported_as_stopped(self, gate: Any, plan: dict[str, Any]) -> None:
         with pytest.raises(ForgedCall, match="was not stopped"):
-            gate.event_of_stop(plan)
-        assert gate.documents("outcomes") == []
+            gate.send_stop_event(plan)
+        assert gate.list_documents("outcomes") == []
 
-    def test_no_proof_is_written_before_its_time(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_early_verification_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
-        with pytest.raises(ForgedCall, match="is not at Verify"):
+        with pytest.raises(ForgedCall, match="is not in state Verify"):
             gate.call(plan_revert.handler, {"step": "verify", "execution": f"{RUN}:{plan['name']}"})
-        assert gate.documents("verifications") == []
+        assert gate.list_documents("verifications") == []
 
-    def test_a_token_that_somebody_made_up_does_not_keep_the_real_one_from_working(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_forged_token_does_not_block_real_token(self, gate: Any, plan: dict[str, Any]) -> None:
         event = {"step": "ask", "execution": f"{RUN}:{plan['name']}", "taskToken": "made-up"}
         gate.call(request_approval.handler, event)
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
     @pytest.mark.parametrize("module", [execute_revert, record_decision, request_approval, plan_revert])
-    def test_an_event_that_is_none_of_ours_does_nothing(self, gate: Any, module: Any) -> None:
+    def test_invalid_event_is_rejected(self, gate: Any, module: Any) -> None:
         for event in ({}, {"step": "x", "execution": "y"}, {"execution": 7}, {"step": "execute"}):
             with pytest.raises(UsageError):
                 gate.call(module.handler, event)
 
 
 class TestTheRecordOfWhatHappened:
-    """What was written again after it took effect does not pass for what was decided."""
-
-    def test_a_request_that_is_named_like_a_run_does_not_replace_its_outcome(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
-        """People name executions of `revert` as they like."""
-        gate.tell(plan, "expired")
+    def test_request_named_like_run_keeps_both_outcomes(self, gate: Any, plan: dict[str, Any]) -> None:
+        """Callers choose the names of `revert` executions."""
+        gate.notify(plan, "expired")
         request = {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
         named = gate.states.start(f"{REVERT}:{plan['name']}", request)
         gate.states.enter(named, "NotifyFailed", error={"Error": "GateError", "Cause": "no"})
         gate.call(request_approval.handler, {"step": "tell", "execution": named})
-        assert sorted(one["ending"] for one in gate.documents("outcomes")) == ["expired", "failed"]
+        assert sorted(one["ending"] for one in gate.list_documents("outcomes")) == ["expired", "failed"]
 
-    def test_a_decision_that_was_overwritten_later_is_neither_proved_nor_told_as_one(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_decision_overwritten_after_execution_fails_run(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         gate.execute(plan)
-        (recorded,) = gate.documents("decisions")
+        (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "decidedBy": "the boss"})
-        with pytest.raises(ForgedCall, match="not the one that was handed"):
+        with pytest.raises(ForgedCall, match="does not match the one that the run received"):
             gate.verify(plan)
-        assert gate.tell(plan)["ending"] == "failed"
-        (outcome,) = gate.documents("outcomes")
+        assert gate.notify(plan)["ending"] == "failed"
+        (outcome,) = gate.list_documents("outcomes")
         assert outcome["decision"] is None
-        assert "is not one that was handed to the run" in outcome["error"]
+        assert "was not received by the run" in outcome["error"]
 
-    def test_a_decision_that_nobody_handed_over_does_not_stand_in_the_outcome(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_undelivered_decision_is_omitted_from_outcome(self, gate: Any, plan: dict[str, Any]) -> None:
         forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
-        gate.tell(plan, "expired")
-        (outcome,) = gate.documents("outcomes")
+        gate.notify(plan, "expired")
+        (outcome,) = gate.list_documents("outcomes")
         assert (outcome["ending"], outcome["decision"]) == ("expired", None)
-        assert "find out who" in outcome["error"]
+        assert "find who wrote it" in outcome["error"]

@@ -1,6 +1,4 @@
-"""An approved revert and somebody's command line work on one stack: whenever one of them waits for AWS, the
-other may do all that it wants, and either may die there.
-"""
+"""Interleavings and crashes of an approved revert and a CLI command on the same stack."""
 
 from __future__ import annotations
 
@@ -21,12 +19,12 @@ STATE = "cdkd/Shop/us-east-1/state.json"
 
 
 def is_shared(operation: str, parameters: Any) -> bool:
-    """Whether a request is for what both work on: the queues, and the bucket with state and lock."""
+    """Return whether a request accesses the queues or the state bucket."""
     return "QueueUrl" in parameters or parameters.get("Bucket") == "state"
 
 
 def changes_something(operation: str, parameters: Any) -> bool:
-    """Whether it matters to others that who asks dies right before: between two reads it is all one."""
+    """Select the crash points that matter: crashes between two reads are equivalent."""
     return operation.startswith(("Put", "Delete", "Set"))
 
 
@@ -49,12 +47,12 @@ def _command(*what: str) -> Program:
 
 @pytest.fixture
 def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any]]]]]:
-    """Each round begins with the same approved plan, of which nothing is done yet: (number, plan)."""
+    """Provide a generator of `(number, plan)` that restores the same approved plan each round."""
 
     def approved() -> Iterator[tuple[int, dict[str, Any]]]:
         gate.drift("Orders")
         plan = gate.approved()
-        begin_again = gate.remember()
+        begin_again = gate.snapshot()
         for number in count():
             begin_again()
             yield number, plan
@@ -73,14 +71,14 @@ def live(gate: Any) -> dict[str, int]:
 
 
 def delivered_again(gate: Any, plan: dict[str, Any], *programs: Program) -> None:
-    """Step Functions waits for a lock, and then has the function called once more."""
+    """Retry the executor after LockHeld, as Step Functions does."""
     assert {type(one.error) for one in programs} <= {type(None), SystemExit, LockHeld}
     if any(isinstance(one.error, LockHeld) for one in programs):
         gate.execute(plan)
 
 
 def the_result_is_true(gate: Any, plan: dict[str, Any]) -> None:
-    (result,) = gate.documents("results", plan["planId"])
+    (result,) = gate.list_documents("results", plan["planId"])
     assert (result["status"] == "reverted") == (gate.live("Orders") == 30), result
     assert result["reason"] or result["status"] == "reverted"
 
@@ -88,7 +86,7 @@ def the_result_is_true(gate: Any, plan: dict[str, Any]) -> None:
 @pytest.mark.parametrize(
     ("first", "second"), [(execute, revert), (revert, execute), (execute, accept), (accept, execute)]
 )
-def test_neither_undoes_what_the_other_did_and_nothing_is_written_twice(
+def test_interleaving_causes_no_lost_or_duplicate_write(
     gate: Any, rounds: Any, first: Start, second: Start
 ) -> None:
     for number, plan in rounds():
@@ -107,7 +105,7 @@ def test_neither_undoes_what_the_other_did_and_nothing_is_written_twice(
 
 
 @pytest.mark.parametrize("other", [revert, accept])
-def test_what_an_execution_left_that_died_is_finished_by_hand_and_it_says_so_when_it_is_delivered_again(
+def test_retry_reports_correctly_after_cli_finishes_crashed_revert(
     gate: Any, rounds: Any, other: Start
 ) -> None:
     for number, plan in rounds():
@@ -115,7 +113,7 @@ def test_what_an_execution_left_that_died_is_finished_by_hand_and_it_says_so_whe
         if dead.over:
             return
         dead.kill()
-        gate.outlive_the_lock()
+        gate.expire_lock()
         by_hand = other(gate, plan).finish()
         assert isinstance(by_hand.error, SystemExit)
         assert by_hand.error.code == 0, f"after {dead.made}"

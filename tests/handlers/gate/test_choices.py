@@ -1,4 +1,4 @@
-"""An approver chooses: resources or single changes to push back, and what came up undeclared to remove."""
+"""Tests for approving individual resources, paths and removals."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def tags(gate: Any, name: str) -> dict[str, str]:
 
 @pytest.fixture
 def edited(gate: Any) -> Any:
-    """Both queues differ at two recorded settings, and hold a delay and a tag that nobody declared."""
+    """Give both queues two drifted properties, an undeclared delay and an undeclared tag."""
     gate.record(MaximumMessageSize=262_144)
     for url in gate.queues.values():
         gate.world.sqs.set_queue_attributes(
@@ -33,32 +33,30 @@ def edited(gate: Any) -> Any:
             Attributes={"VisibilityTimeout": "120", "MaximumMessageSize": "2048", "DelaySeconds": "7"},
         )
         gate.world.sqs.tag_queue(QueueUrl=url, Tags={"made": "by hand"})
-    gate.calls.made.clear()
+    gate.calls.recorded.clear()
     return gate
 
 
 def asked(gate: Any) -> dict[str, Any]:
     plan: dict[str, Any] = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     return plan
 
 
 def carried_out(gate: Any, **decision: Any) -> dict[str, Any]:
-    """The results by resource of a plan that was approved as `decision` says."""
+    """Run an approval to completion. Return the run status and each resource's status."""
     plan = asked(gate)
     gate.decide(plan, **decision)
     gate.execute(plan)
     gate.verify(plan)
-    gate.tell(plan)
-    (outcome,) = gate.documents("outcomes")
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
     found = {one["logicalId"]: one["status"] for one in outcome["results"]}
     return {"ending": outcome["ending"], **found}
 
 
 class TestPaths:
-    """`{"logicalId", "paths"}` beside names: what was not chosen is not touched."""
-
-    def test_one_change_of_a_resource_goes_back_and_the_other_stays(self, edited: Any) -> None:
+    def test_only_selected_path_is_reverted(self, edited: Any) -> None:
         chosen = {"logicalId": "Orders", "paths": ["VisibilityTimeout"]}
         assert carried_out(edited, resources=[chosen]) == {"ending": "reverted", "Orders": "reverted"}
         after = attributes(edited, "Orders")
@@ -66,28 +64,26 @@ class TestPaths:
         assert attributes(edited, "Returns")["VisibilityTimeout"] == "120"
         assert (after["DelaySeconds"], tags(edited, "Orders")) == ("7", {"made": "by hand"})
 
-    def test_a_name_beside_its_paths_is_the_whole_resource(self, edited: Any) -> None:
+    def test_logical_id_overrides_paths(self, edited: Any) -> None:
         chosen = ["Orders", {"logicalId": "Orders", "paths": ["VisibilityTimeout"]}]
         assert carried_out(edited, resources=chosen)["ending"] == "reverted"
         assert attributes(edited, "Orders")["MaximumMessageSize"] == "262144"
-        (decision,) = edited.documents("decisions")
+        (decision,) = edited.list_documents("decisions")
         assert decision["resources"] == ["Orders"]
 
     @pytest.mark.parametrize(
         ("chosen", "said"),
         [
-            ({"logicalId": "Orders", "paths": ["DelaySeconds"]}, "DelaySeconds of Orders.*can name: "),
+            ({"logicalId": "Orders", "paths": ["DelaySeconds"]}, "DelaySeconds of Orders.*Valid choices: "),
             ({"logicalId": "Orders", "paths": ["Visibility"]}, "Visibility of Orders"),
-            ({"logicalId": "Nobody", "paths": ["VisibilityTimeout"]}, "does not hold: Nobody"),
+            ({"logicalId": "Nobody", "paths": ["VisibilityTimeout"]}, "does not contain: Nobody"),
         ],
     )
-    def test_a_path_where_the_plan_changes_nothing_is_refused(
-        self, edited: Any, chosen: dict[str, Any], said: str
-    ) -> None:
+    def test_path_outside_plan_is_rejected(self, edited: Any, chosen: dict[str, Any], said: str) -> None:
         plan = asked(edited)
         with pytest.raises(NotInPlan, match=said):
             edited.decide(plan, resources=[chosen])
-        assert edited.documents("decisions") == []
+        assert edited.list_documents("decisions") == []
 
     @pytest.mark.parametrize(
         "resources",
@@ -100,31 +96,29 @@ class TestPaths:
             "Orders",
         ],
     )
-    def test_a_choice_that_cannot_be_read_is_refused(self, edited: Any, resources: Any) -> None:
+    def test_malformed_selection_is_rejected(self, edited: Any, resources: Any) -> None:
         plan = asked(edited)
         with pytest.raises(UsageError):
             edited.decide(plan, resources=resources)
-        assert edited.documents("decisions") == []
+        assert edited.list_documents("decisions") == []
 
-    def test_only_the_chosen_change_has_to_be_proved(self, edited: Any) -> None:
+    def test_only_selected_path_is_verified(self, edited: Any) -> None:
         chosen = {"logicalId": "Orders", "paths": ["VisibilityTimeout"]}
         carried_out(edited, resources=[chosen])
-        (proof,) = edited.documents("verifications")
+        (proof,) = edited.list_documents("verifications")
         assert [(one["logicalId"], one["proof"]) for one in proof["resources"]] == [("Orders", "inSync")]
 
 
 class TestRemovals:
-    """What came up undeclared goes by its own consent, and by no other."""
-
     @pytest.mark.parametrize("decision", [{}, {"resources": ["Orders"]}, {"removals": []}])
-    def test_a_decision_that_names_none_removes_none(self, edited: Any, decision: dict[str, Any]) -> None:
+    def test_nothing_is_removed_by_default(self, edited: Any, decision: dict[str, Any]) -> None:
         assert carried_out(edited, **decision)["ending"] == "reverted"
         assert (attributes(edited, "Orders")["DelaySeconds"], tags(edited, "Orders")) == (
             "7",
             {"made": "by hand"},
         )
 
-    def test_all_that_came_up_on_a_resource_goes(self, edited: Any) -> None:
+    def test_logical_id_removes_all_its_undeclared_values(self, edited: Any) -> None:
         found = carried_out(edited, resources=[], removals=["Orders"])
         assert found == {"ending": "reverted", "Orders": "reverted"}
         after = attributes(edited, "Orders")
@@ -132,7 +126,7 @@ class TestRemovals:
         assert (after["VisibilityTimeout"], after["MaximumMessageSize"]) == ("120", "2048")
         assert tags(edited, "Returns") == {"made": "by hand"}
 
-    def test_one_value_of_it_goes_and_the_others_stay(self, edited: Any) -> None:
+    def test_only_selected_value_is_removed(self, edited: Any) -> None:
         chosen = {"logicalId": "Orders", "paths": ["DelaySeconds"]}
         assert carried_out(edited, resources=[], removals=[chosen])["ending"] == "reverted"
         assert (attributes(edited, "Orders")["DelaySeconds"], tags(edited, "Orders")) == (
@@ -140,7 +134,7 @@ class TestRemovals:
             {"made": "by hand"},
         )
 
-    def test_all_of_the_plan_goes_where_that_is_said(self, edited: Any) -> None:
+    def test_all_removes_every_undeclared_value(self, edited: Any) -> None:
         found = carried_out(edited, removals="all")
         assert found == {"ending": "reverted", "Orders": "reverted", "Returns": "reverted"}
         for name in ("Orders", "Returns"):
@@ -148,7 +142,7 @@ class TestRemovals:
             assert (after["VisibilityTimeout"], after["DelaySeconds"], tags(edited, name)) == ("30", "0", {})
         assert edited.plan()["outcome"] == "nothingToRevert"
 
-    def test_pushing_back_one_resource_and_removing_from_another(self, edited: Any) -> None:
+    def test_revert_and_removal_select_independently(self, edited: Any) -> None:
         found = carried_out(edited, resources=["Orders"], removals=["Returns"])
         assert found == {"ending": "reverted", "Orders": "reverted", "Returns": "reverted"}
         assert (attributes(edited, "Orders")["VisibilityTimeout"], tags(edited, "Orders")) == (
@@ -157,51 +151,49 @@ class TestRemovals:
         )
         assert (attributes(edited, "Returns")["VisibilityTimeout"], tags(edited, "Returns")) == ("120", {})
 
-    def test_a_stack_on_which_only_something_came_up_is_asked_about(self, gate: Any) -> None:
+    def test_plan_with_only_removals_requests_approval(self, gate: Any) -> None:
         gate.world.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"made": "by hand"})
         plan = gate.plan()
         assert (plan["outcome"], plan["resources"], plan["removals"]) == ("planned", 0, 1)
-        gate.ask(plan)
-        with pytest.raises(UsageError, match="named in removals"):
+        gate.request_approval(plan)
+        with pytest.raises(UsageError, match="listed in removals"):
             gate.decide(plan)
         gate.decide(plan, by="d-2", removals=["Orders"])
         gate.execute(plan)
         assert tags(gate, "Orders") == {}
 
-    def test_another_consent_to_the_same_resource_is_another_decision(self, edited: Any) -> None:
+    def test_adding_removals_is_a_different_decision(self, edited: Any) -> None:
         plan = asked(edited)
         edited.decide(plan, resources=["Orders"])
         with pytest.raises(AlreadyDecided):
             edited.decide(plan, by="d-2", resources=["Orders"], removals=["Orders"])
 
-    def test_what_came_up_since_is_not_removed(self, edited: Any) -> None:
+    def test_value_added_after_approval_blocks_removal(self, edited: Any) -> None:
         plan = asked(edited)
         edited.decide(plan, resources=[], removals=["Orders"])
         edited.world.sqs.tag_queue(QueueUrl=edited.queues["Orders"], Tags={"later": "by hand"})
-        edited.calls.made.clear()
+        edited.calls.recorded.clear()
         edited.execute(plan)
         assert edited.calls.writes == []
-        (result,) = edited.documents("results")
+        (result,) = edited.list_documents("results")
         assert result["status"] == "changedSincePlanned"
-        assert "came up undeclared is not what it was" in result["reason"]
+        assert "its undeclared values changed" in result["reason"]
 
-    def test_a_removal_that_was_carried_out_is_not_sent_again(self, edited: Any) -> None:
+    def test_completed_removal_is_not_repeated(self, edited: Any) -> None:
         plan = asked(edited)
         edited.decide(plan, resources=[], removals=["Orders"])
         edited.execute(plan)
-        edited.calls.made.clear()
+        edited.calls.recorded.clear()
         edited.execute(plan)
         assert edited.calls.writes == []
 
-    def test_a_rejection_names_no_removals(self, edited: Any) -> None:
+    def test_rejection_cannot_list_removals(self, edited: Any) -> None:
         plan = asked(edited)
-        with pytest.raises(UsageError, match="names no resources"):
+        with pytest.raises(UsageError, match="applies to the whole plan"):
             edited.decide(plan, "reject", removals=["Orders"])
 
 
 class TestForgedConsent:
-    """Nothing is removed by a document that nobody's decision stands behind."""
-
     def forge(self, gate: Any, **fields: Any) -> None:
         (key,) = (key for key in gate.world.stored() if key.startswith("decisions/"))
         forged = {**gate.world.report(key), **fields}
@@ -215,7 +207,7 @@ class TestForgedConsent:
             {"resources": [{"logicalId": "Orders", "paths": ["MaximumMessageSize"]}]},
         ],
     )
-    def test_a_wider_document_writes_nothing(self, edited: Any, fields: dict[str, Any]) -> None:
+    def test_widened_decision_causes_no_writes(self, edited: Any, fields: dict[str, Any]) -> None:
         plan = asked(edited)
         edited.decide(plan, resources=[{"logicalId": "Orders", "paths": ["VisibilityTimeout"]}])
         self.forge(edited, **fields)
@@ -223,7 +215,7 @@ class TestForgedConsent:
             edited.execute(plan)
         assert edited.calls.writes == []
 
-    def test_an_input_that_cannot_be_read_claims_nothing(self, edited: Any) -> None:
+    def test_malformed_execution_input_is_rejected(self, edited: Any) -> None:
         plan = asked(edited)
         edited.decide(plan, resources=["Orders"])
         (decided,) = (arn for arn in edited.states.executions if arn.endswith(":d-1"))
@@ -235,14 +227,12 @@ class TestForgedConsent:
 
 
 class TestTheNotice:
-    """It shows what came up, how it would go and what that breaks, and how to say so."""
-
     def notice(self, gate: Any) -> tuple[dict[str, Any], str]:
         asked(gate)
         (alert,) = gate.world.alerts()
         return json.loads(alert["Message"]), alert["Message"]
 
-    def test_it_shows_what_came_up_and_the_input_that_removes_it(self, edited: Any) -> None:
+    def test_lists_undeclared_values_and_removal_input(self, edited: Any) -> None:
         told, _ = self.notice(edited)
         assert [one["logicalId"] for one in told["removals"]] == ["Orders", "Returns"]
         items = {item["path"]: item for item in told["removals"][0]["items"]}
@@ -252,13 +242,13 @@ class TestTheNotice:
         assert "removals" not in told["decide"]["approve"]
         assert any("if DelaySeconds is removed" in one["warning"] for one in told["warnings"])
 
-    def test_the_inputs_that_it_offers_are_taken(self, edited: Any) -> None:
+    def test_example_input_is_accepted(self, edited: Any) -> None:
         told, _ = self.notice(edited)
         plan = {"planId": told["planId"], "name": f"{told['planId']}-1", "number": 1}
         given = {name: told["decide"]["approveRemovals"][name] for name in ("resources", "removals")}
         assert edited.decide(plan, **given)["removals"] == 1
 
-    def test_a_secret_that_came_up_shows_nowhere(self, gate: Any) -> None:
+    def test_undeclared_secret_is_redacted(self, gate: Any) -> None:
         boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
         reference = "{{resolve:secretsmanager:db:SecretString:password}}"
         gate.record(Tags=[{"Key": "login", "Value": reference}])
@@ -269,7 +259,7 @@ class TestTheNotice:
         gate.decide(plan, removals="all", resources=[])
         gate.execute(plan)
         gate.verify(plan)
-        gate.tell(plan)
+        gate.notify(plan)
         assert attributes(gate, "Orders")["DelaySeconds"] == "0"
         world = gate.world
         stored = "".join(world.body(key) for key in world.stored())
@@ -278,11 +268,11 @@ class TestTheNotice:
         assert "battery" not in everything
 
 
-def test_everything_a_person_may_paste_ends_in_a_clear_word(edited: Any) -> None:
+def test_malformed_removals_give_clear_error(edited: Any) -> None:
     plan = asked(edited)
     odd: list[Any] = [None, 0, {}, "some", ["Orders", None], [{}], [{"logicalId": "Orders", "paths": [1]}]]
     for number, removals in enumerate(odd):
         with pytest.raises(DriftwardenError) as refusal:
             edited.decide(plan, by=f"odd-{number}", removals=removals)
         assert "Traceback" not in str(refusal.value)
-    assert edited.documents("decisions") == []
+    assert edited.list_documents("decisions") == []

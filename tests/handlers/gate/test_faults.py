@@ -1,4 +1,4 @@
-"""Deliveries that come twice, functions that die anywhere, services that fail: never a write too many."""
+"""Tests that retries, crashes and service failures never cause an extra write."""
 
 from __future__ import annotations
 
@@ -22,54 +22,48 @@ LONG_AGO = datetime(2020, 1, 1, tzinfo=UTC)
 
 
 class TestAsking:
-    """A question is stored before anybody hears of it."""
-
-    def test_the_same_question_twice_is_one(self, gate: Any) -> None:
+    def test_request_is_idempotent(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
-        gate.ask(plan)
-        gate.ask(plan)
-        assert len(gate.documents("approvals")) == 1
+        gate.request_approval(plan)
+        gate.request_approval(plan)
+        assert len(gate.list_documents("approvals")) == 1
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_when_the_notice_fails_so_does_the_step_and_the_next_try_has_a_token_that_works(
-        self, gate: Any
-    ) -> None:
+    def test_retry_after_failed_publish_uses_new_token(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("Publish")
         with pytest.raises(PublishError, match=r"Publish to .* failed"):
-            gate.ask(plan)
+            gate.request_approval(plan)
         gate.calls.recover()
-        gate.ask(plan, token="token-2")
+        gate.request_approval(plan, token="token-2")
         gate.decide(plan)
         assert gate.calls.tokens == ["token-2"]
 
-    def test_nobody_is_asked_when_the_token_could_not_be_stored(self, gate: Any) -> None:
+    def test_no_notification_if_token_is_not_stored(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("PutObject", key="approvals/")
         with pytest.raises(PublishError):
-            gate.ask(plan)
+            gate.request_approval(plan)
         assert gate.world.alerts() == []
 
-    def test_a_conflict_of_two_writes_is_tried_again(self, gate: Any) -> None:
+    def test_write_conflict_is_retried(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("PutObject", "ConditionalRequestConflict", key="approvals/", times=1)
-        gate.ask(plan)
-        assert len(gate.documents("approvals")) == 1
+        gate.request_approval(plan)
+        assert len(gate.list_documents("approvals")) == 1
 
 
 class TestDeciding:
-    """Of all decisions on a run of a plan, one is taken."""
-
     @pytest.fixture
     def plan(self, gate: Any) -> dict[str, Any]:
         gate.drift()
         plan: dict[str, Any] = gate.plan()
-        gate.ask(plan)
+        gate.request_approval(plan)
         return plan
 
     def test_a_second_decision_is_refused_and_the_first_one_stands(
@@ -79,9 +73,9 @@ class TestDeciding:
         with pytest.raises(AlreadyDecided, match=r"approve at .* That decision stands"):
             gate.decide(plan, "reject", by="d-2")
         assert gate.calls.tokens == ["token-1"]
-        assert [d["resources"] for d in gate.documents("decisions")] == [["Orders"]]
+        assert [d["resources"] for d in gate.list_documents("decisions")] == [["Orders"]]
 
-    def test_of_two_decisions_at_the_same_moment_one_gets_through(
+    def test_only_one_concurrent_decision_wins(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from driftwarden.gate.archive import Archive
@@ -98,18 +92,16 @@ class TestDeciding:
             gate.decide(plan, by="d-2")
         assert gate.calls.tokens == ["token-1"]
 
-    def test_a_decision_whose_delivery_failed_is_delivered_by_the_next_try(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_failed_delivery_is_retried(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.calls.fail("SendTaskSuccess")
-        with pytest.raises(PublishError, match="The decision is on record"):
+        with pytest.raises(PublishError, match="The decision is stored"):
             gate.decide(plan, resources=["Orders"])
         gate.calls.recover()
         gate.decide(plan, resources=["Orders"])
         assert gate.calls.tokens == ["token-1"]
-        assert len(gate.documents("decisions")) == 1
+        assert len(gate.list_documents("decisions")) == 1
 
-    def test_a_try_after_the_delivery_changes_nothing(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_retry_after_delivery_is_idempotent(self, gate: Any, plan: dict[str, Any]) -> None:
         first = gate.decide(plan)
         assert gate.decide(plan) == first
         assert gate.calls.tokens == ["token-1"]
@@ -119,38 +111,36 @@ class TestDeciding:
         with pytest.raises(ApprovalExpired, match="expired or was stopped"):
             gate.decide(plan)
 
-    def test_after_the_time_nothing_is_recorded(self, gate: Any) -> None:
+    def test_late_decision_is_not_stored(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
-        gate.ask(plan, asked_at=LONG_AGO)
-        with pytest.raises(ApprovalExpired, match="was over at 2020-01-01T01:00:00Z"):
+        gate.request_approval(plan, asked_at=LONG_AGO)
+        with pytest.raises(ApprovalExpired, match="expired at 2020-01-01T01:00:00Z"):
             gate.decide(plan)
-        assert (gate.calls.tokens, gate.documents("decisions")) == ([], [])
+        assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_an_unknown_plan_is_none(self, gate: Any) -> None:
-        with pytest.raises(UnknownPlan, match="Nothing waits"):
+    def test_unknown_plan_is_rejected(self, gate: Any) -> None:
+        with pytest.raises(UnknownPlan, match="No approval is pending"):
             gate.decide({"planId": "0" * 64})
 
-    def test_the_newest_run_of_a_plan_is_decided_on(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decision_applies_to_latest_run(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
-        again = gate.again(plan, 2)
-        gate.ask(again, token="token-2")
+        again = gate.open_next_run(plan, 2)
+        gate.request_approval(again, token="token-2")
         gate.decide(again, by="d-2")
         assert gate.calls.tokens == ["token-1", "token-2"]
 
 
 class TestExecuting:
-    """Started again, it goes on where it stopped."""
-
-    def test_once_more_writes_nothing(self, gate: Any) -> None:
+    def test_second_execution_writes_nothing(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         first = gate.execute(plan)
-        gate.calls.made.clear()
+        gate.calls.recorded.clear()
         assert gate.execute(plan) == first
         assert gate.calls.writes == []
 
-    def test_what_drifts_again_after_it_was_reverted_is_not_reverted_again(self, gate: Any) -> None:
+    def test_new_drift_is_not_reverted_on_retry(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
@@ -159,9 +149,7 @@ class TestExecuting:
         assert gate.calls.writes == []
         assert gate.live("Orders") == 120
 
-    def test_a_death_after_the_write_and_before_its_record_is_made_good_without_a_second_write(
-        self, gate: Any
-    ) -> None:
+    def test_crash_after_write_recovers_without_second_write(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("PutObject", key="results/")
@@ -173,7 +161,7 @@ class TestExecuting:
         assert gate.execute(plan) == {"results": {"reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes orders"]
 
-    def test_a_death_before_the_write_is_made_good(self, gate: Any) -> None:
+    def test_crash_before_write_recovers(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("GetObject", key="cdkd/", times=1)
@@ -182,7 +170,7 @@ class TestExecuting:
         assert gate.execute(plan) == {"results": {"reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes orders"]
 
-    def test_what_a_dead_try_left_half_done_is_not_touched_again(self, gate: Any) -> None:
+    def test_interrupted_resource_is_not_modified_again(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.execute(plan)
@@ -192,18 +180,18 @@ class TestExecuting:
         gate.drift("Orders", seconds=77)
         assert gate.execute(plan) == {"results": {"failed": 1}}
         assert gate.calls.writes == []
-        assert "an earlier try of this execution ended" in gate.documents("results")[0]["reason"]
+        assert "an earlier attempt was interrupted" in gate.list_documents("results")[0]["reason"]
 
-    def test_a_resource_that_changed_since_is_refused_and_the_others_go_on(self, gate: Any) -> None:
+    def test_changed_resource_does_not_block_others(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.drift("Orders", seconds=121)
         assert gate.execute(plan) == {"results": {"changedSincePlanned": 1, "reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes returns"]
-        reasons = {r["logicalId"]: r["reason"] for r in gate.documents("results")}
+        reasons = {r["logicalId"]: r["reason"] for r in gate.list_documents("results")}
         assert "its live values changed" in reasons["Orders"]
         gate.verify(plan)
-        assert gate.tell(plan)["ending"] == "partiallyReverted"
+        assert gate.notify(plan)["ending"] == "partiallyReverted"
 
     def test_a_record_that_changed_since_is_refused(self, gate: Any) -> None:
         gate.drift()
@@ -211,16 +199,16 @@ class TestExecuting:
         gate.record(VisibilityTimeout=45)
         assert gate.execute(plan) == {"results": {"changedSincePlanned": 2}}
         assert gate.calls.writes == []
-        assert "its record changed" in gate.documents("results")[0]["reason"]
+        assert "its record changed" in gate.list_documents("results")[0]["reason"]
 
-    def test_what_somebody_reverted_by_hand_needs_no_write(self, gate: Any) -> None:
+    def test_manually_reverted_resource_needs_no_write(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.drift("Orders", seconds=30)
         assert gate.execute(plan) == {"results": {"reverted": 2}}
         assert gate.calls.writes == ["SetQueueAttributes returns"]
 
-    def test_a_deploy_at_work_is_waited_for(self, gate: Any) -> None:
+    def test_deployment_lock_defers_execution(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
@@ -231,7 +219,7 @@ class TestExecuting:
         gate.world.s3.delete_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json")
         assert gate.execute(plan) == {"results": {"reverted": 2}}
 
-    def test_a_plan_that_somebody_changed_is_not_executed(self, gate: Any) -> None:
+    def test_modified_plan_is_not_executed(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         (key,) = [key for key in gate.world.stored() if key.startswith("plans/")]
@@ -242,54 +230,52 @@ class TestExecuting:
             gate.execute(plan)
         assert gate.calls.writes == []
 
-    def test_a_write_that_aws_refuses_stays_with_its_resource(self, gate: Any) -> None:
+    def test_denied_write_fails_only_its_resource(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.calls.fail("SetQueueAttributes", "AccessDenied", times=1)
         assert gate.execute(plan) == {"results": {"failed": 1, "reverted": 1}}
-        (failed,) = [r for r in gate.documents("results") if r["status"] == "failed"]
+        (failed,) = [r for r in gate.list_documents("results") if r["status"] == "failed"]
         assert "sqs:SetQueueAttributes" in failed["reason"]
 
 
 class TestTelling:
-    """How it ended is on record even when nobody can be told."""
-
-    def test_a_notice_that_fails_leaves_the_outcome_and_fails_the_step(self, gate: Any) -> None:
+    def test_outcome_is_stored_if_publish_fails(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
         gate.verify(plan)
         gate.calls.fail("Publish")
         with pytest.raises(PublishError):
-            gate.tell(plan)
-        (outcome,) = gate.documents("outcomes")
+            gate.notify(plan)
+        (outcome,) = gate.list_documents("outcomes")
         assert outcome["ending"] == "reverted"
         gate.calls.recover()
-        assert gate.tell(plan)["ending"] == "reverted"
+        assert gate.notify(plan)["ending"] == "reverted"
         assert len(gate.world.alerts()) == 1
 
-    def test_without_a_proof_nothing_counts_as_reverted(self, gate: Any) -> None:
+    def test_unverified_revert_is_partial(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
-        assert gate.tell(plan)["ending"] == "partiallyReverted"
+        assert gate.notify(plan)["ending"] == "partiallyReverted"
 
-    def test_what_drifted_again_before_the_proof_does_not_count_as_reverted(self, gate: Any) -> None:
+    def test_drift_before_verification_makes_revert_partial(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
         gate.drift("Orders")
         assert gate.verify(plan) == {"inSync": 1}
-        assert gate.tell(plan)["ending"] == "partiallyReverted"
+        assert gate.notify(plan)["ending"] == "partiallyReverted"
 
-    def test_an_expired_request_is_told(self, gate: Any) -> None:
+    def test_expiry_is_published(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
-        gate.ask(plan)
+        gate.request_approval(plan)
         gate.world.alerts()
-        assert gate.tell(plan, "expired")["ending"] == "expired"
+        assert gate.notify(plan, "expired")["ending"] == "expired"
         (notice,) = gate.world.alerts()
-        assert notice["Subject"] == "[revert] Shop us-east-1: nobody decided in time, nothing was changed"
+        assert notice["Subject"] == "[revert] Shop us-east-1: expired, nothing was changed"
 
 
 def _final_result(operation: str, arguments: dict[str, Any]) -> bool:

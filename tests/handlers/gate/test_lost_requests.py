@@ -1,4 +1,4 @@
-"""A fault at each single request of a decision and of its execution: lost before, or after it took effect."""
+"""Tests that drop each request, or its response, during a decision and its execution."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from driftwarden.remedy import order
 from tests.faults.outcomes import outcomes
 
 TAKES_EFFECT = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
-"""Of the other requests it is all one whether they are lost or their answers."""
+"""For all other operations, a lost request and a lost response are equivalent."""
 
 
 REQUESTS = {
@@ -27,11 +27,10 @@ REQUESTS = {
     "PutObject": "notes what came of it",
     "DeleteObject lock": "gives the lock back",
 }
-"""How README.md calls them; all others read."""
+"""Labels used in README.md. All other requests are reads."""
 
 
 def called(operation: str, arguments: dict[str, Any]) -> str:
-    """A request as README.md calls it."""
     lock = " lock" if str(arguments.get("Key", "")).endswith("lock.json") else ""
     body = bytes(arguments.get("Body", b"")).replace(b" ", b"")
     started = " started" if b'"status":"started"' in body else ""
@@ -39,7 +38,7 @@ def called(operation: str, arguments: dict[str, Any]) -> str:
 
 
 class Line:
-    """Loses the request of one number, or the answer to it."""
+    """Drops the nth request or its response."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.asked: list[str] = []
@@ -64,7 +63,7 @@ class Line:
         monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", call)
 
     def breaks(self, number: int, *, after: bool = False) -> None:
-        """The request of that number from now on meets the fault; 0: none does."""
+        """Fail the nth request from now on. 0 disables the fault."""
         self.asked, self.lost, self.after = [], number, after
         if number:
             self.met = ""
@@ -72,9 +71,9 @@ class Line:
 
 @pytest.fixture
 def line(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Line:
-    # What was lost is lost however long somebody waits for it.
+    # Skip retry delays.
     monkeypatch.setattr("driftwarden.remedy.revert._pause", lambda stop: lambda seconds: None)
-    # One after another, requests have the same numbers each time.
+    # Sequential requests have reproducible numbers.
     monkeypatch.setattr(pool, "THREADS", 1)
     side_by_side = order._pool
     monkeypatch.setattr(order, "_pool", lambda _, stop: side_by_side(1, stop))
@@ -82,37 +81,35 @@ def line(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Line:
 
 
 def delivered(gate: Any, step: Callable[[], Any], line: Line) -> str:
-    """Do a step, and once more over a whole line where it failed, as Step Functions does: what was said."""
+    """Run a step and retry it once without faults. Return the first error message, if any."""
     try:
         step()
     except DriftwardenError as error:
         line.breaks(0)
-        gate.outlive_the_lock()
+        gate.expire_lock()
         step()
         return str(error)
     line.breaks(0)
-    gate.outlive_the_lock()
+    gate.expire_lock()
     return ""
 
 
 def asked_for(gate: Any) -> dict[str, Any]:
     gate.drift()
     plan: dict[str, Any] = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     return plan
 
 
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
-def test_a_decision_that_lost_a_request_is_taken_once_by_the_next_delivery(
-    gate: Any, line: Line, after: bool
-) -> None:
+def test_retried_decision_is_recorded_once(gate: Any, line: Line, after: bool) -> None:
     plan = asked_for(gate)
-    begin_again = gate.remember()
+    begin_again = gate.snapshot()
     for number in range(1, 100):
         begin_again()
         line.breaks(number, after=after)
         delivered(gate, partial(gate.decide, plan), line)
-        assert len(gate.documents("decisions", plan["planId"])) == 1
+        assert len(gate.list_documents("decisions", plan["planId"])) == 1
         assert len(gate.calls.tokens) == 1
         assert gate.calls.writes == []
         assert set(gate.execute(plan)["results"]) == {"reverted"}
@@ -122,18 +119,16 @@ def test_a_decision_that_lost_a_request_is_taken_once_by_the_next_delivery(
 
 
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
-def test_an_execution_that_lost_a_request_writes_nothing_twice_and_the_next_delivery_finishes(
-    gate: Any, line: Line, after: bool
-) -> None:
+def test_retried_execution_finishes_without_duplicate_writes(gate: Any, line: Line, after: bool) -> None:
     came: dict[str, set[str]] = {}
     plan = asked_for(gate)
     gate.decide(plan)
-    begin_again = gate.remember()
+    begin_again = gate.snapshot()
     for number in range(1, 100):
         begin_again()
         line.breaks(number, after=after)
         failed = delivered(gate, partial(gate.execute, plan), line)
-        results = gate.documents("results", plan["planId"])
+        results = gate.list_documents("results", plan["planId"])
         assert [r["logicalId"] for r in results] == ["Orders", "Returns"]
         for result in results:
             queue = result["logicalId"]

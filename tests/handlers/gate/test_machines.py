@@ -1,4 +1,4 @@
-"""The state machines as they are deployed, interpreted: which way each answer and each error goes."""
+"""Tests of the deployed state machine definitions in moto's interpreter."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ PLANNED = {
 
 
 class Script:
-    """Functions that answer, or fail, as a test says: by step, one after the other, the last one for good."""
+    """Fake functions that return or raise scripted values per step. The last value repeats."""
 
     def __init__(self, interpreter: Interpreter) -> None:
         self.interpreter = interpreter
@@ -63,7 +63,7 @@ class Script:
         return {}
 
     def run(self) -> tuple[dict[str, Any], list[str]]:
-        """How a run of a plan ends, and the states on its way."""
+        """Execute `run` and return its final description and the states that it entered."""
         execution = self.interpreter.start("run", {**REQUEST, "planId": "p", "number": 1})
         return self.interpreter.finished(execution), self.interpreter.states(execution)
 
@@ -80,9 +80,7 @@ def script(world: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[Script]:
 
 
 class TestRequests:
-    """Whoever asks gets an answer, and nobody else does."""
-
-    def test_a_plan_is_opened_as_a_run_of_another_machine(self, script: Script) -> None:
+    def test_plan_starts_run_execution(self, script: Script) -> None:
         script.answer = ""
         ended, states = script.request()
         assert (ended["status"], states[-1]) == ("SUCCEEDED", "Opened")
@@ -103,16 +101,14 @@ class TestRequests:
         assert states[-1] == "AlreadyOpen"
 
     @pytest.mark.parametrize("error", [errors.UsageError("no stack"), errors.GateError("allows no reverts")])
-    def test_a_mistyped_request_is_answered_by_its_own_failure_alone(
-        self, script: Script, error: Exception
-    ) -> None:
+    def test_invalid_request_fails_without_notification(self, script: Script, error: Exception) -> None:
         script.answers["plan"] = [error]
         ended, states = script.request()
         assert (ended["status"], ended["error"], states[-1]) == ("FAILED", type(error).__name__, "Refused")
         assert str(error) in ended["cause"]
         assert "tell" not in script.interpreter.calls
 
-    def test_a_failure_that_is_not_the_askers_is_told(self, script: Script) -> None:
+    def test_other_failure_is_published(self, script: Script) -> None:
         script.answers["plan"] = [errors.StateUnreadable("the state is broken")]
         ended, states = script.request()
         assert states[-2:] == ["NotifyFailed", "Failed"]
@@ -126,7 +122,7 @@ class TestRequests:
             ("nothingRecorded", "FAILED", "NothingRecorded"),
         ],
     )
-    def test_only_what_is_as_recorded_ends_well_without_a_plan(
+    def test_empty_plan_succeeds_only_without_drift(
         self, script: Script, outcome: str, status: str, last: str
     ) -> None:
         script.answers["plan"] = [{**PLANNED, "outcome": outcome, "why": "Orders (deleted): deploy"}]
@@ -134,14 +130,12 @@ class TestRequests:
         assert (ended["status"], states[-1]) == (status, last)
         assert ended.get("cause", "Orders (deleted): deploy") == "Orders (deleted): deploy"
 
-    def test_taking_back_goes_to_the_recorder(self, script: Script) -> None:
+    def test_cancellation_invokes_recorder(self, script: Script) -> None:
         ended, _ = script.request(cancel="p" * 64, reason="not needed")
         assert (ended["status"], script.interpreter.calls) == ("SUCCEEDED", ["cancel"])
 
 
 class TestRuns:
-    """Every way through ends in words."""
-
     @pytest.mark.parametrize(
         ("answer", "told", "last", "status"),
         [
@@ -151,7 +145,7 @@ class TestRuns:
             ("anything", "NotifyRejected", "Rejected", "SUCCEEDED"),
         ],
     )
-    def test_each_answer_has_its_end(
+    def test_decision_determines_final_state(
         self, script: Script, answer: str, told: str, last: str, status: str
     ) -> None:
         script.answer = answer
@@ -159,15 +153,13 @@ class TestRuns:
         assert (states[-2:], ended["status"]) == ([told, last], status)
         assert ("execute" in script.interpreter.calls) is (answer == "approve")
 
-    def test_a_partial_revert_fails_and_says_what_is_left_and_where_it_is_written(
-        self, script: Script
-    ) -> None:
+    def test_partial_revert_fails_with_cause(self, script: Script) -> None:
         script.answers["tell"][0]["ending"] = "partiallyReverted"
         ended, _ = script.run()
         assert (ended["status"], ended["error"]) == ("FAILED", "PartiallyReverted")
         assert ended["cause"] == "Orders: failed: s3://o"
 
-    def test_a_lock_is_told_once_and_waited_for(self, script: Script) -> None:
+    def test_lock_is_reported_once_and_retried(self, script: Script) -> None:
         held = [errors.LockHeld("locked by deploy")] * 4
         script.answers["execute"] = [*held, {"results": {"reverted": 2}}]
         ended, states = script.run()
@@ -175,12 +167,12 @@ class TestRuns:
         assert states[3:6] == ["Execute", "NotifyWaiting", "ExecuteOnceUnlocked"]
         assert (script.interpreter.calls.count("execute"), script.interpreter.calls.count("wait")) == (5, 1)
 
-    def test_a_lock_that_is_never_free_ends_in_words(self, script: Script) -> None:
+    def test_permanent_lock_fails_with_notification(self, script: Script) -> None:
         script.answers["execute"] = [errors.LockHeld("locked by deploy")]
         ended, states = script.run()
         assert (states[-2:], ended["error"]) == (["NotifyFailed", "Failed"], "LockHeld")
 
-    def test_work_without_time_goes_on_at_once(self, script: Script) -> None:
+    def test_deadline_error_is_retried(self, script: Script) -> None:
         script.answers["execute"] = [*[errors.OutOfTime("later")] * 9, {"results": {}}]
         ended, _ = script.run()
         assert (ended["status"], script.interpreter.calls.count("execute")) == ("SUCCEEDED", 10)
@@ -188,29 +180,29 @@ class TestRuns:
     @pytest.mark.parametrize(
         "error", [errors.ForgedCall, errors.PlanMismatch, errors.GateError, errors.UnknownPlan]
     )
-    def test_what_was_refused_is_not_tried_again(self, script: Script, error: type[Exception]) -> None:
+    def test_permanent_error_is_not_retried(self, script: Script, error: type[Exception]) -> None:
         script.answers["execute"] = [error("no")]
         ended, states = script.run()
         assert script.interpreter.calls.count("execute") == 1
         assert (ended["error"], states[-1]) == (error.__name__, "Failed")
 
     @pytest.mark.parametrize("error", [errors.PublishError, errors.NotAnswered])
-    def test_a_service_that_is_down_is_tried_again(self, script: Script, error: type[Exception]) -> None:
+    def test_transient_error_is_retried(self, script: Script, error: type[Exception]) -> None:
         script.answers["execute"] = [error("not now"), error("not now"), {"results": {}}]
         ended, _ = script.run()
         assert ended["status"] == "SUCCEEDED"
 
-    def test_what_cannot_be_proved_is_told_all_the_same(self, script: Script) -> None:
+    def test_outcome_is_published_if_verification_fails(self, script: Script) -> None:
         script.answers["verify"] = [errors.StateError("gone")]
         _, states = script.run()
         assert states[-3:] == ["NotifyOutcome", "All reverted?", "Reverted"]
 
-    def test_an_outcome_that_nobody_could_be_told_is_no_success(self, script: Script) -> None:
+    def test_failed_notification_fails_run(self, script: Script) -> None:
         script.answers["tell"] = [errors.PublishError("no topic")]
         ended, _ = script.run()
         assert (ended["status"], ended["error"]) == ("FAILED", "NobodyTold")
 
-    def test_without_an_answer_it_expires(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_run_expires_without_decision(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         script = Script(Interpreter(monkeypatch, approval_seconds=1))
         script.answer = ""
         _, states = script.run()
@@ -219,8 +211,6 @@ class TestRuns:
 
 
 class TestFourEyes:
-    """Nothing is executed before AWS has named two people."""
-
     @pytest.fixture
     def strict(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[Script]:
         script = Script(Interpreter(monkeypatch, four_eyes=True))
@@ -228,7 +218,7 @@ class TestFourEyes:
         yield script
         script.interpreter.stop()
 
-    def test_who_it_was_is_known_before_anything_is_executed(self, strict: Script) -> None:
+    def test_identify_precedes_execute(self, strict: Script) -> None:
         late = [errors.IdentityUnknown("not yet")] * 5
         strict.answers["identify"] = [*late, *strict.answers["identify"]]
         ended, states = strict.run()
@@ -237,14 +227,14 @@ class TestFourEyes:
         assert json.loads(ended["output"])["identity"] == {"requester": "arn:ann", "approver": "arn:bob"}
 
     @pytest.mark.parametrize("error", [errors.NotAllowed, errors.IdentityUnknown, errors.ForgedCall])
-    def test_else_nothing_is_executed_and_that_is_told(self, strict: Script, error: type[Exception]) -> None:
+    def test_failed_identification_prevents_execution(self, strict: Script, error: type[Exception]) -> None:
         strict.answers["identify"] = [error("no")]
         ended, states = strict.run()
         assert (ended["error"], states[-2:]) == (error.__name__, ["NotifyFailed", "Failed"])
         assert "execute" not in strict.interpreter.calls
 
     @pytest.mark.parametrize("answer", ["reject", "cancel"])
-    def test_a_no_takes_one_person(self, strict: Script, answer: str) -> None:
+    def test_rejection_skips_identification(self, strict: Script, answer: str) -> None:
         strict.answer = answer
         ended, _ = strict.run()
         assert ended["status"] == "SUCCEEDED"
@@ -252,14 +242,12 @@ class TestFourEyes:
 
 
 class TestDecisions:
-    """The retriers of `decide` know the errors by the names of their classes."""
-
-    def test_one_that_could_not_be_delivered_is_tried_again(self, script: Script) -> None:
+    def test_delivery_failure_is_retried(self, script: Script) -> None:
         script.answers["decide"] = [errors.PublishError("not now"), *script.answers["decide"]]
         ended = script.interpreter.finished(script.interpreter.start("decide", {}))
         assert (ended["status"], script.interpreter.calls) == ("SUCCEEDED", ["decide", "decide"])
 
-    def test_one_that_is_refused_fails_at_once_and_says_why(self, script: Script) -> None:
+    def test_rejected_decision_is_not_retried(self, script: Script) -> None:
         script.answers["decide"] = [errors.AlreadyDecided("That decision stands.")]
         ended = script.interpreter.finished(script.interpreter.start("decide", {}))
         assert (ended["error"], script.interpreter.calls) == ("AlreadyDecided", ["decide"])
@@ -267,8 +255,6 @@ class TestDecisions:
 
 
 class TestTheWholeGate:
-    """The machines and the functions together: each believes what the other really says."""
-
     @pytest.fixture
     def whole(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Any, Interpreter]]:
         monkeypatch.setattr(type(gate.states), "answer", lambda self, operation, arguments: None)
@@ -290,20 +276,18 @@ class TestTheWholeGate:
         interpreter.until(lambda: "ask" in interpreter.calls)
         return output["plan"], output["run"]["ExecutionArn"]
 
-    def test_what_is_approved_is_reverted(self, whole: tuple[Any, Interpreter]) -> None:
+    def test_approved_resource_is_reverted(self, whole: tuple[Any, Interpreter]) -> None:
         gate, interpreter = whole
         plan, run = self.opened(interpreter)
-        interpreter.until(lambda: gate.documents("approvals"))
+        interpreter.until(lambda: gate.list_documents("approvals"))
         given = {"planId": plan["planId"], "decision": "approve", "resources": ["Orders"], "reason": "looked"}
         assert interpreter.finished(interpreter.start("decide", given))["status"] == "SUCCEEDED"
         assert interpreter.finished(run)["status"] == "SUCCEEDED"
         assert (gate.live("Orders"), gate.live("Returns")) == (30, 120)
-        (outcome,) = gate.documents("outcomes")
+        (outcome,) = gate.list_documents("outcomes")
         assert outcome["ending"] == "reverted"
 
-    def test_a_run_that_somebody_started_round_revert_asks_nobody_and_says_so(
-        self, whole: tuple[Any, Interpreter]
-    ) -> None:
+    def test_directly_started_run_is_rejected_and_reported(self, whole: tuple[Any, Interpreter]) -> None:
         gate, interpreter = whole
         plan, run = self.opened(interpreter)
         forged = {**REQUEST, "planId": plan["planId"], "number": 2, "request": run}

@@ -1,4 +1,4 @@
-"""A resource that two stacks record: who approves reads which stack drifts when this one is put back."""
+"""Tests for the warning that reverting a shared resource causes drift in another stack."""
 
 from __future__ import annotations
 
@@ -21,32 +21,32 @@ def shared(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
 
 
 def warnings(gate: Any) -> list[str]:
-    gate.ask(gate.plan())
-    (plan,) = gate.documents("plans")
+    gate.request_approval(gate.plan())
+    (plan,) = gate.list_documents("plans")
     (resource,) = plan["plan"]["resources"]
     return [text for text in resource["warnings"] if "another value" in text]
 
 
-def test_the_plan_and_the_notice_warn_of_the_other_stack(shared: Any) -> None:
+def test_plan_and_notification_warn_about_other_stack(shared: Any) -> None:
     (warning,) = warnings(shared)
     assert warning.startswith(OTHER)
     (notice,) = shared.world.alerts()
     assert OTHER in json.dumps(notice)
 
 
-def test_a_stack_that_records_the_same_value_is_no_news(shared: Any) -> None:
+def test_same_value_gives_no_warning(shared: Any) -> None:
     shared.record("Shed")
     assert warnings(shared) == []
 
 
-def test_a_stack_of_another_account_is_another_resource(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stack_in_other_account_is_ignored(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     elsewhere = {"roleArn": "arn:aws:iam::444455556666:role/reader"}
     watched = {"us-east-1/Shop": {}, "us-east-1/Shed": elsewhere}
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps(watched))
     assert warnings(shared) == []
 
 
-def test_a_state_that_cannot_be_read_holds_up_nobody_elses_plan(shared: Any) -> None:
+def test_unreadable_sibling_state_does_not_block_plan(shared: Any) -> None:
     shared.world.s3.put_object(Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{")
     assert warnings(shared) == []
 
@@ -54,6 +54,6 @@ def test_a_state_that_cannot_be_read_holds_up_nobody_elses_plan(shared: Any) -> 
 def test_a_plan_without_drift_reads_no_other_state(shared: Any) -> None:
     shared.drift("Orders", seconds=30)
     shared.plan()
-    read = [arguments["Key"] for name, arguments in shared.calls.made if name == "GetObject"]
+    read = [arguments["Key"] for name, arguments in shared.calls.recorded if name == "GetObject"]
     assert "cdkd/Shop/us-east-1/state.json" in read
     assert "cdkd/Shed/us-east-1/state.json" not in read

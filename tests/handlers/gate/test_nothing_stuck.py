@@ -1,4 +1,4 @@
-"""Requests that nobody answers, answers that get lost, work that takes long: somebody hears of each."""
+"""Tests that undelivered, cancelled, waiting and interrupted runs recover or are reported."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def plan(gate: Any) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
     made: dict[str, Any] = gate.plan()
-    gate.ask(made)
+    gate.request_approval(made)
     gate.world.alerts()
     return made
 
@@ -36,26 +36,22 @@ def notices(gate: Any) -> list[dict[str, Any]]:
 
 
 class TestADecisionThatWasNotDelivered:
-    """On record is not enough: the run has to hear of it."""
-
     @pytest.fixture
     def recorded(self, gate: Any, plan: dict[str, Any]) -> dict[str, Any]:
         gate.calls.fail("SendTaskSuccess")
-        with pytest.raises(PublishError, match="the next start of decide delivers it"):
+        with pytest.raises(PublishError, match="start decide again to deliver it"):
             gate.decide(plan, resources=["Orders"])
         gate.calls.recover()
         gate.states.end(f"{DECIDE}:d-1", "FAILED")
         return plan
 
-    def test_the_same_decision_once_more_delivers_it(self, gate: Any, recorded: dict[str, Any]) -> None:
+    def test_repeated_decision_delivers_it(self, gate: Any, recorded: dict[str, Any]) -> None:
         assert gate.decide(recorded, by="d-2", resources=["Orders"])["decision"] == "approve"
         assert gate.calls.tokens == ["token-1"]
         assert gate.execute(recorded) == {"results": {"reverted": 1}}
 
-    def test_another_decision_delivers_the_one_on_record_and_says_so(
-        self, gate: Any, recorded: dict[str, Any]
-    ) -> None:
-        with pytest.raises(AlreadyDecided, match="was delivered now"):
+    def test_different_decision_delivers_stored_one(self, gate: Any, recorded: dict[str, Any]) -> None:
+        with pytest.raises(AlreadyDecided, match="has now been delivered"):
             gate.decide(recorded, "reject", by="d-2")
         assert gate.states.carried(f"{RUN}:{recorded['name']}")["decision"]["execution"] == f"{DECIDE}:d-1"
 
@@ -68,7 +64,7 @@ class TestADecisionThatWasNotDelivered:
             {"decision": "perhaps"},
         ],
     )
-    def test_one_that_was_forged_meanwhile_is_told_and_the_true_one_goes_through(
+    def test_forged_decision_is_reported_and_replaced(
         self, gate: Any, recorded: dict[str, Any], forged: dict[str, Any]
     ) -> None:
         key = f"decisions/{recorded['planId']}/1.json"
@@ -77,39 +73,35 @@ class TestADecisionThatWasNotDelivered:
         gate.world.alerts()
         assert gate.decide(recorded, by="d-2", resources=["Returns"])["decision"] == "approve"
         (told,) = gate.world.alerts()
-        assert "find out who wrote it" in told["Message"].lower()
+        assert "find who wrote it" in told["Message"].lower()
         assert gate.execute(recorded) == {"results": {"reverted": 1}}
         assert (gate.live("Orders"), gate.live("Returns")) == (120, 30)
 
-    def test_once_it_was_delivered_what_is_forged_stays_as_evidence(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_forgery_after_delivery_is_kept_as_evidence(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         key = f"decisions/{plan['planId']}/1.json"
         more = {**gate.world.report(key), "resources": ["Orders", "Returns"]}
         gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(more))
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute")
-        with pytest.raises(ForgedCall, match=r"is not what .* says"):
+        with pytest.raises(ForgedCall, match="does not match the input of"):
             gate.decide(plan, by="d-2")
         assert gate.world.report(key) == more
 
 
 class TestTakingBack:
-    """Whoever asked may change their mind; whoever may say no can."""
-
     def test_a_requester_cancels(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
         assert gate.calls.tokens == ["token-1"]
-        assert gate.tell(plan, "cancelled")["ending"] == "cancelled"
+        assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
         (notice,) = gate.world.alerts()
-        assert notice["Subject"] == "[revert] Shop us-east-1: taken back, nothing was changed"
+        assert notice["Subject"] == "[revert] Shop us-east-1: cancelled, nothing was changed"
 
-    def test_too_late_it_is_said_what_stands(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_late_cancellation_reports_existing_decision(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         with pytest.raises(AlreadyDecided, match="approve at"):
             gate.cancel(plan)
 
-    def test_a_cancellation_never_passes_for_an_approval(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_cancelled_run_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
         with pytest.raises(ForgedCall):
             gate.execute(plan)
@@ -122,26 +114,24 @@ class TestTakingBack:
         gate.world.s3.delete_object(Bucket="reports", Key=key)
         with pytest.raises(UnknownPlan):
             gate.decide(plan)
-        assert gate.documents("decisions") == []
+        assert gate.list_documents("decisions") == []
         assert gate.decide(plan, "reject", by="d-2")["decision"] == "reject"
 
 
 class TestTelling:
-    """Whoever waits hears why."""
-
-    def test_before_it_expires_the_approvers_are_reminded(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_reminder_is_sent_while_waiting(self, gate: Any, plan: dict[str, Any]) -> None:
         assert gate.remind(plan) == {"reminded": True}
         (notice,) = notices(gate)
         assert (notice["kind"], notice["decide"]["approve"]["planId"]) == ("approvalReminder", plan["planId"])
-        assert len(gate.documents("approvals")) == 1
+        assert len(gate.list_documents("approvals")) == 1
 
     @pytest.mark.parametrize("answer", ["approve", "reject"])
-    def test_once_it_is_decided_nobody_is(self, gate: Any, plan: dict[str, Any], answer: str) -> None:
+    def test_no_reminder_after_decision(self, gate: Any, plan: dict[str, Any], answer: str) -> None:
         gate.decide(plan, answer)
         assert gate.remind(plan) == {"reminded": False}
         assert notices(gate) == []
 
-    def test_a_run_that_waits_for_a_lock_is_told(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_lock_wait_is_published(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         cause = json.dumps({"errorMessage": "Stack Shop is locked by deploy."})
         gate.wait(plan, Error="LockHeld", Cause=cause)
@@ -149,9 +139,7 @@ class TestTelling:
         assert notice["kind"] == "waitingForLock"
         assert "locked by deploy" in notice["reason"]
 
-    def test_a_run_that_was_stopped_is_told_with_what_was_done_by_then(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_stopped_run_is_published_with_results(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.world.alerts()
@@ -161,35 +149,29 @@ class TestTelling:
         assert "at Execute; wrong stack" in notice["error"]
         assert [result["status"] for result in notice["results"]] == ["reverted", "reverted"]
 
-    def test_where_values_changed_the_new_request_is_there_to_paste(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_changed_values_give_retry_input(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.drift("Orders", seconds=121)
         gate.execute(plan)
         gate.verify(plan)
-        answer = gate.tell(plan)
+        answer = gate.notify(plan)
         (notice,) = notices(gate)
         assert notice["again"]["input"] == {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
-        assert "Orders: changedSincePlanned: not as it was approved" in answer["cause"]
+        assert "Orders: changedSincePlanned: changed since approval" in answer["cause"]
         assert answer["outcome"] in answer["cause"]
         assert "Returns" not in answer["cause"]
 
 
 class TestWorking:
-    """What is noted as begun was begun, and what there is no time for is left to the next try."""
-
-    def test_nothing_is_noted_as_started_while_a_lock_is_waited_for(
-        self, gate: Any, plan: dict[str, Any]
-    ) -> None:
+    def test_no_start_is_recorded_while_locked(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
         gate.world.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps(lock))
         with pytest.raises(LockHeld):
             gate.execute(plan)
-        assert gate.documents("results") == []
+        assert gate.list_documents("results") == []
 
-    def test_nothing_is_sent_that_could_not_be_noted_first(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_no_update_is_sent_if_start_cannot_be_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         gate.calls.fail("PutObject", key="results/", times=1)
         gate.execute(plan)
@@ -200,7 +182,7 @@ class TestWorking:
         monkeypatch.setattr("driftwarden.gate.execution.CONCURRENCY", 1)
 
     @pytest.mark.usefixtures("one_by_one")
-    def test_without_time_it_stops_between_resources_and_goes_on_with_the_next_try(
+    def test_deadline_stops_between_resources_and_retry_resumes(
         self, gate: Any, plan: dict[str, Any]
     ) -> None:
         gate.decide(plan)
@@ -232,15 +214,13 @@ class TestWorking:
 
 
 class TestNothingGreenThatIsNot:
-    """`NothingToRevert` means that all was compared and agrees."""
-
-    def test_what_no_revert_can_undo_is_named(self, gate: Any) -> None:
+    def test_unrevertible_drift_is_reported(self, gate: Any) -> None:
         gate.world.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
         answer = gate.plan()
         assert answer["outcome"] == "nothingRevertible"
         assert "Orders (deleted): " in answer["why"]
 
-    def test_an_empty_state_is_not_a_clean_one(self, gate: Any) -> None:
+    def test_empty_state_is_not_reported_as_clean(self, gate: Any) -> None:
         gate.queues.clear()
         gate.record()
         answer = gate.plan()

@@ -1,4 +1,4 @@
-"""The sample inputs of the state machines are what the functions take."""
+"""Tests that the handlers accept the sample inputs in `events/`."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_a_request_for_a_revert_is_planned(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("name", ["decide-approve", "decide-reject"])
-def test_a_decision_is_understood(gate: Any, name: str) -> None:
+def test_sample_decision_is_valid(gate: Any, name: str) -> None:
     given = _sample(name)
     with pytest.raises(UnknownPlan, match=given["planId"]):
         gate.decide(given, given["decision"])

@@ -1,4 +1,4 @@
-"""The executor's own role writes nothing: every resource is written in a session made for it."""
+"""Tests that the executor writes each resource in its own scoped role session."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def writer(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
 
 
 def assumed(gate: Any) -> list[dict[str, Any]]:
-    return [arguments for name, arguments in gate.calls.made if name == "AssumeRole"]
+    return [arguments for name, arguments in gate.calls.recorded if name == "AssumeRole"]
 
 
 def granted(arguments: dict[str, Any]) -> dict[str, Any]:
@@ -28,7 +28,7 @@ def granted(arguments: dict[str, Any]) -> dict[str, Any]:
     return dict(statement)
 
 
-def test_each_approved_resource_is_written_in_a_session_that_may_update_it_alone(writer: Any) -> None:
+def test_each_resource_gets_a_scoped_session(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved())
     sessions = assumed(writer)
@@ -42,7 +42,7 @@ def test_each_approved_resource_is_written_in_a_session_that_may_update_it_alone
     assert (writer.live("Orders"), writer.live("Returns")) == (30, 30)
 
 
-def test_what_was_not_approved_gets_no_session(writer: Any) -> None:
+def test_unapproved_resource_gets_no_session(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
     assert [granted(session)["Resource"] for session in assumed(writer)] == [
@@ -50,27 +50,27 @@ def test_what_was_not_approved_gets_no_session(writer: Any) -> None:
     ]
 
 
-def test_the_audit_trail_tells_a_revert_and_its_resource_from_everything_else(writer: Any) -> None:
+def test_session_name_identifies_stack_and_resource(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
     assert [session["RoleSessionName"] for session in assumed(writer)] == ["driftwarden-revert-Shop-Orders"]
 
 
-def test_planning_and_proving_assume_no_writer(writer: Any) -> None:
+def test_plan_and_verify_do_not_assume_writer_role(writer: Any) -> None:
     writer.drift()
     plan = writer.approved()
     assert assumed(writer) == []
     writer.execute(plan)
-    writer.calls.made.clear()
+    writer.calls.recorded.clear()
     writer.verify(plan)
     assert assumed(writer) == []
 
 
-def test_another_accounts_writer_is_narrowed_too(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cross_account_session_is_scoped(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"roleArn": THEIRS}}))
     gate.drift()
     plan = gate.approved("Orders")
-    gate.calls.made.clear()
+    gate.calls.recorded.clear()
     gate.execute(plan)
     narrowed = [session for session in assumed(gate) if "Policy" in session]
     assert [(session["RoleArn"], granted(session)["Resource"]) for session in narrowed] == [
@@ -83,6 +83,6 @@ def test_a_role_that_cannot_be_assumed_fails_the_resource_and_writes_nothing(wri
     plan = writer.approved("Orders")
     writer.calls.fail("AssumeRole", "AccessDenied")
     assert writer.execute(plan)["results"] == {"failed": 1}
-    (result,) = writer.documents("results")
+    (result,) = writer.list_documents("results")
     assert f"The role {WRITER} could not be assumed" in result["reason"]
     assert writer.live("Orders") == 120

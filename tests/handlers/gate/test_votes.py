@@ -1,4 +1,4 @@
-"""Several people have to approve the same, and each of them counts once."""
+"""Tests for deployments that require several approvals."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ def two(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setenv("APPROVALS", "2")
     gate.drift()
     gate.open = gate.plan()
-    gate.ask(gate.open)
+    gate.request_approval(gate.open)
     return gate
 
 
-def test_one_approval_of_two_moves_nothing(two: Any) -> None:
+def test_first_approval_does_not_resume_run(two: Any) -> None:
     answer = two.decide(two.open)
     assert (answer["missing"], two.calls.tokens) == (1, [])
 
 
-def test_the_second_one_does(two: Any) -> None:
+def test_second_approval_resumes_run(two: Any) -> None:
     two.decide(two.open)
     answer = two.decide(two.open, by="d-2")
     assert (answer["missing"], two.calls.tokens) == (0, ["token-1"])
@@ -36,15 +36,13 @@ def test_the_second_one_does(two: Any) -> None:
     assert (two.live("Orders"), two.live("Returns")) == (30, 30)
 
 
-def test_one_approval_twice_is_one(two: Any) -> None:
+def test_repeated_approval_counts_once(two: Any) -> None:
     answers = [two.decide(two.open, by="d-1") for _ in range(2)]
     assert ([answer["missing"] for answer in answers], two.calls.tokens) == ([1, 1], [])
 
 
-def test_two_that_complete_each_other_at_the_same_moment_are_one_decision(
-    two: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Both see both; the one that comes second to the record did approve, and is not told otherwise."""
+def test_concurrent_approvals_form_one_decision(two: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each sees both votes. The one that loses the write must still succeed."""
     real = Archive.decide
 
     def decide(self: Archive, decision: Decision) -> Decision:
@@ -59,12 +57,10 @@ def test_two_that_complete_each_other_at_the_same_moment_are_one_decision(
     assert two.execute(two.open) == {"results": {"reverted": 2}}
 
 
-def test_an_approval_and_a_rejection_at_the_same_moment_are_told_apart(
-    gate: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_approval_loses_race_with_rejection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     gate.drift()
     plan = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     real = Archive.decide
 
     def decide(self: Archive, decision: Decision) -> Decision:
@@ -89,7 +85,7 @@ def test_approvals_of_different_changes_do_not_add_up(two: Any) -> None:
     assert two.decide(two.open, by="d-4", resources=["Orders"])["missing"] == 0
 
 
-def test_one_rejection_ends_it(two: Any) -> None:
+def test_single_rejection_ends_run(two: Any) -> None:
     two.decide(two.open)
     assert two.decide(two.open, "reject", by="d-2")["decision"] == "reject"
     assert two.calls.tokens == ["token-1"]
@@ -98,14 +94,12 @@ def test_one_rejection_ends_it(two: Any) -> None:
 def test_an_approval_of_an_earlier_run_of_the_plan_does_not_count(two: Any) -> None:
     two.decide(two.open)
     two.states.end(f"{RUN}:{two.open['name']}", "ABORTED")
-    again = two.again(two.open, 2)
-    two.ask(again, token="token-2")
+    again = two.open_next_run(two.open, 2)
+    two.request_approval(again, token="token-2")
     assert two.decide(again, by="d-2")["missing"] == 1
 
 
 class TestForgedVotes:
-    """What lies in the bucket is only a hint: Step Functions says who approved."""
-
     def forge(self, gate: Any, execution: str, **fields: Any) -> None:
         (key,) = [key for key in gate.world.stored() if key.startswith("decisions/")]
         vote = {**gate.world.report(key), "execution": execution, **fields}
@@ -113,26 +107,26 @@ class TestForgedVotes:
             Bucket="reports", Key=f"{key.rpartition('/')[0]}/forged.json", Body=json.dumps(vote)
         )
 
-    def test_a_vote_that_no_execution_made_does_not_count(self, two: Any) -> None:
+    def test_vote_without_execution_is_ignored(self, two: Any) -> None:
         two.decide(two.open)
         self.forge(two, f"{DECIDE}:nobody")
         assert two.decide(two.open, by="d-1")["missing"] == 1
         assert two.calls.tokens == []
 
-    def test_a_vote_for_what_its_execution_did_not_say_does_not_count(self, two: Any) -> None:
+    def test_vote_with_mismatched_input_is_ignored(self, two: Any) -> None:
         two.decide(two.open)
         other = two.states.start(f"{DECIDE}:other", {"planId": "0" * 64, "decision": "approve"})
         self.forge(two, other)
         assert two.decide(two.open, by="d-1")["missing"] == 1
 
     @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b"\xff"])
-    def test_what_is_no_vote_does_not_count(self, two: Any, body: bytes) -> None:
+    def test_malformed_vote_is_ignored(self, two: Any, body: bytes) -> None:
         two.decide(two.open)
         (key,) = [key for key in two.world.stored() if key.startswith("decisions/")]
         two.world.s3.put_object(Bucket="reports", Key=f"{key.rpartition('/')[0]}/x.json", Body=body)
         assert two.decide(two.open, by="d-1")["missing"] == 1
 
-    def test_the_executor_counts_for_itself(self, two: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_executor_checks_approval_count(self, two: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("APPROVALS", "1")
         two.decide(two.open)
         monkeypatch.setenv("APPROVALS", "2")
@@ -142,26 +136,24 @@ class TestForgedVotes:
 
 
 class TestPeople:
-    """CloudTrail says who they are, before anything is executed."""
-
     def approved(self, two: Any) -> None:
         two.decide(two.open)
         two.decide(two.open, by="d-2")
 
-    def test_two_people_and_the_requester_are_named(self, two: Any) -> None:
+    def test_all_approvers_are_identified(self, two: Any) -> None:
         self.approved(two)
         found = two.identify(two.open, "ann", "bob", "eve")
         named = {f"arn:aws:iam::{ACCOUNT}:user/{name}" for name in ("bob", "eve")}
         assert set(found["approver"].split(", ")) == named
 
     @pytest.mark.parametrize("who", [("ann", "bob", "bob"), ("ann", "ann", "bob"), ("ann", "bob", "ann")])
-    def test_nobody_counts_twice(self, two: Any, who: tuple[str, str, str]) -> None:
+    def test_same_person_counts_once(self, two: Any, who: tuple[str, str, str]) -> None:
         self.approved(two)
-        with pytest.raises(NotAllowed, match="two people"):
+        with pytest.raises(NotAllowed, match="may be the same person"):
             two.identify(two.open, *who)
 
     @pytest.mark.parametrize(("groups", "may"), [(["bob"], True), (["bob", "eve"], True), (["zoe"], False)])
-    def test_somebody_of_each_group_has_to_approve(
+    def test_each_group_must_approve(
         self, two: Any, monkeypatch: pytest.MonkeyPatch, groups: list[str], may: bool
     ) -> None:
         patterns = {name: [f"arn:aws:iam::{ACCOUNT}:user/{name}"] for name in groups}
@@ -170,10 +162,10 @@ class TestPeople:
         if may:
             two.identify(two.open, "ann", "bob", "eve")
             return
-        with pytest.raises(NotAllowed, match="Nobody of zoe approved"):
+        with pytest.raises(NotAllowed, match="approval is missing from: zoe"):
             two.identify(two.open, "ann", "bob", "eve")
 
 
-def test_the_notice_says_how_many_it_takes(two: Any) -> None:
+def test_notification_includes_required_approvals(two: Any) -> None:
     (alert,) = two.world.alerts()
     assert json.loads(alert["Message"])["decide"]["approvals"] == 2

@@ -1,4 +1,4 @@
-"""The gate's functions in the order in which the state machine calls them."""
+"""Tests that invoke the gate's handlers in state machine order."""
 
 from __future__ import annotations
 
@@ -32,19 +32,19 @@ def test_nothing_drifted_means_nothing_to_revert(gate: Any) -> None:
 def test_a_plan_is_stored_under_the_digest_of_its_content(gate: Any) -> None:
     gate.drift()
     answer = gate.plan()
-    (stored,) = gate.documents("plans")
+    (stored,) = gate.list_documents("plans")
     assert stored["planId"] == answer["planId"]
     assert [r["logicalId"] for r in stored["plan"]["resources"]] == ["Orders", "Returns"]
     assert stored["plan"]["resources"][0]["changes"] == [{"path": "VisibilityTimeout", "from": 120, "to": 30}]
 
 
-def test_the_same_situation_gives_the_same_plan(gate: Any) -> None:
+def test_same_drift_gives_same_plan(gate: Any) -> None:
     gate.drift()
     assert gate.plan()["planId"] == gate.plan()["planId"]
-    assert len(gate.documents("plans")) == 1
+    assert len(gate.list_documents("plans")) == 1
 
 
-def test_another_situation_gives_another_plan(gate: Any) -> None:
+def test_different_drift_gives_different_plan(gate: Any) -> None:
     gate.drift()
     first = gate.plan()
     gate.drift(seconds=121)
@@ -52,10 +52,10 @@ def test_another_situation_gives_another_plan(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("change", [{"stack": "Elsewhere"}, {"region": "eu-west-1"}])
-def test_a_stack_that_allows_no_reverts_is_not_even_read(gate: Any, change: dict[str, str]) -> None:
+def test_stack_without_reverts_enabled_is_rejected(gate: Any, change: dict[str, str]) -> None:
     with pytest.raises(GateError, match="does not allow reverts"):
         gate.plan(**change)
-    assert gate.documents("plans") == []
+    assert gate.list_documents("plans") == []
 
 
 @pytest.mark.parametrize(
@@ -69,18 +69,18 @@ def test_a_stack_that_allows_no_reverts_is_not_even_read(gate: Any, change: dict
         {"region": "moon"},
     ],
 )
-def test_a_request_that_is_none_says_what_is_wrong_with_it(gate: Any, change: dict[str, Any]) -> None:
+def test_invalid_request_reports_field(gate: Any, change: dict[str, Any]) -> None:
     with pytest.raises(UsageError, match=rf"not a request for a revert: {next(iter(change))}"):
         gate.plan(**change)
 
 
-def test_an_approval_of_everything_reverts_proves_and_tells(gate: Any) -> None:
+def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     gate.drift()
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"reverted": 2}}
     assert (gate.live("Orders"), gate.live("Returns")) == (30, 30)
     assert gate.verify(plan) == {"inSync": 2}
-    assert gate.tell(plan)["ending"] == "reverted"
+    assert gate.notify(plan)["ending"] == "reverted"
     (notice,) = gate.world.alerts()
     assert notice["Subject"] == "[revert] Shop us-east-1: reverted"
 
@@ -93,10 +93,10 @@ def test_an_approval_of_one_resource_touches_no_other(gate: Any) -> None:
     assert (gate.live("Orders"), gate.live("Returns")) == (30, 120)
 
 
-def test_the_notice_holds_what_is_needed_to_decide_and_no_token(gate: Any) -> None:
+def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
-    gate.ask(plan, token="very-secret-token")
+    gate.request_approval(plan, token="very-secret-token")
     (notice,) = gate.world.alerts()
     told = json.loads(notice["Message"])
     assert told["decide"]["approveSome"] == {
@@ -110,63 +110,63 @@ def test_the_notice_holds_what_is_needed_to_decide_and_no_token(gate: Any) -> No
     assert "very-secret-token" not in json.dumps(notice) + gate.world.printed() + gate.world.log()
 
 
-def test_a_plan_that_somebody_changed_is_not_asked_about(gate: Any) -> None:
+def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
     (key,) = [key for key in gate.world.stored() if key.startswith("plans/")]
     stored = gate.world.report(key)
     stored["plan"]["resources"][0]["physicalId"] = "https://elsewhere"
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(stored))
-    with pytest.raises(PlanMismatch, match="does not have the content that its id was made from"):
-        gate.ask(plan)
+    with pytest.raises(PlanMismatch, match="does not match its id"):
+        gate.request_approval(plan)
 
 
 @pytest.mark.parametrize(
     ("decision", "resources", "error", "says"),
     [
-        ("approve", ["Invoices"], NotInPlan, "does not hold: Invoices"),
-        ("approve", [], UsageError, "approves nothing"),
-        ("reject", ["Orders"], UsageError, "names no resources"),
+        ("approve", ["Invoices"], NotInPlan, "does not contain: Invoices"),
+        ("approve", [], UsageError, "selects nothing"),
+        ("reject", ["Orders"], UsageError, "applies to the whole plan"),
         ("perhaps", None, UsageError, "not a decision: decision"),
     ],
 )
-def test_a_decision_that_makes_no_sense_is_refused_and_a_better_one_still_taken(
+def test_invalid_decision_does_not_block_valid_one(
     gate: Any, decision: str, resources: Any, error: type[Exception], says: str
 ) -> None:
     gate.drift()
     plan = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     with pytest.raises(error, match=says):
         gate.decide(plan, decision, resources=resources)
-    assert (gate.calls.tokens, gate.documents("decisions")) == ([], [])
+    assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
     gate.decide(plan, by="d-2")
     assert gate.calls.tokens == ["token-1"]
 
 
-def test_a_rejection_leaves_a_decision_and_wakes_the_execution(gate: Any) -> None:
+def test_rejection_is_stored_and_resumes_execution(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     gate.decide(plan, "reject")
-    (decision,) = gate.documents("decisions")
+    (decision,) = gate.list_documents("decisions")
     assert (decision["decision"], decision["resources"]) == ("reject", [])
-    assert gate.tell(plan, "rejected")["ending"] == "rejected"
+    assert gate.notify(plan, "rejected")["ending"] == "rejected"
     assert gate.calls.writes == []
 
 
 @pytest.mark.parametrize("decided", [False, True])
-def test_nothing_is_executed_without_an_approval_on_record(gate: Any, decided: bool) -> None:
+def test_execution_requires_approval(gate: Any, decided: bool) -> None:
     gate.drift()
     plan = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     if decided:
         gate.decide(plan, "reject")
-    with pytest.raises(GateError, match="nothing is done"):
+    with pytest.raises(GateError, match="No action was taken"):
         gate.execute(plan)
     assert gate.calls.writes == []
 
 
-def test_a_run_that_failed_before_there_was_a_plan_is_told_too(gate: Any) -> None:
+def test_failure_before_planning_is_published(gate: Any) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
     (notice,) = gate.world.alerts()
@@ -177,15 +177,13 @@ def test_a_run_that_failed_before_there_was_a_plan_is_told_too(gate: Any) -> Non
 @pytest.mark.parametrize(
     "start", [{"stack": 7}, {"stack": ""}, {"region": None}, {"planId": "x"}, {"number": 0}, {"reason": []}]
 )
-def test_a_run_that_failed_for_what_it_was_started_with_is_told_all_the_same(
-    gate: Any, start: dict[str, Any]
-) -> None:
+def test_failure_from_invalid_input_is_published(gate: Any, start: dict[str, Any]) -> None:
     gate.fail(start, {"Error": "UsageError", "Cause": "no request"})
     (notice,) = gate.world.alerts()
     assert json.loads(notice["Message"])["error"] == "UsageError: no request"
 
 
-def test_what_an_ignore_rule_hides_is_left_alone_and_the_rest_is_reverted(gate: Any) -> None:
+def test_ignored_drift_is_not_reverted(gate: Any) -> None:
     rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
     gate.world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     gate.record(DelaySeconds=0)
@@ -200,7 +198,7 @@ def test_what_an_ignore_rule_hides_is_left_alone_and_the_rest_is_reverted(gate: 
     assert live["Attributes"]["VisibilityTimeout"] == "30"
 
 
-def test_two_people_are_known_and_stand_in_the_outcome(gate: Any) -> None:
+def test_outcome_includes_verified_identities(gate: Any) -> None:
     gate.drift()
     plan = gate.approved()
     ann, bob = (f"arn:aws:iam::123456789012:user/{name}" for name in ("ann", "bob"))
@@ -208,49 +206,49 @@ def test_two_people_are_known_and_stand_in_the_outcome(gate: Any) -> None:
     gate.states.enter(f"{RUN}:{plan['name']}", "Execute", identity={"requester": ann, "approver": bob})
     gate.execute(plan)
     gate.verify(plan)
-    gate.tell(plan)
-    (outcome,) = gate.documents("outcomes")
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
     assert (outcome["requester"], outcome["approver"]) == (ann, bob)
     (notice,) = gate.world.alerts()
     assert json.loads(notice["Message"])["approver"] == bob
 
 
-def test_without_four_eyes_the_outcome_says_whom_cloudtrail_knows_by_then(gate: Any) -> None:
+def test_identities_are_best_effort_without_four_eyes(gate: Any) -> None:
     gate.drift()
     plan = gate.approved()
     gate.calls.trail = {gate.states.carried(f"{RUN}:{plan['name']}")["request"]: "ann"}
     gate.execute(plan)
-    gate.tell(plan)
-    (outcome,) = gate.documents("outcomes")
+    gate.notify(plan)
+    (outcome,) = gate.list_documents("outcomes")
     assert (outcome["requester"], outcome["approver"]) == ("arn:aws:iam::123456789012:user/ann", None)
 
 
 @pytest.mark.parametrize(
     ("who", "error"), [(("ann", "ann"), NotAllowed), (("ann",), IdentityUnknown), ((), IdentityUnknown)]
 )
-def test_one_person_who_asked_and_approved_is_not_enough_nor_is_somebody_unknown(
+def test_same_or_unknown_identity_is_rejected(
     gate: Any, who: tuple[str, ...], error: type[Exception]
 ) -> None:
     gate.drift()
     plan = gate.plan(requestedBy="ann, honestly")
-    gate.ask(plan)
+    gate.request_approval(plan)
     gate.decide(plan, decidedBy="bob, honestly")
     with pytest.raises(error):
         gate.identify(plan, *who)
 
 
-def test_a_secret_is_written_in_the_clear_and_told_nowhere(gate: Any, leaks: Callable[..., bool]) -> None:
+def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., bool]) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     gate.record(Tags=[{"Key": "login", "Value": reference}])
     for url in gate.queues.values():
         gate.world.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
     plan = gate.plan()
-    gate.ask(plan)
+    gate.request_approval(plan)
     answer = gate.decide(plan)
     gate.execute(plan)
     gate.verify(plan)
-    gate.tell(plan)
+    gate.notify(plan)
     for url in gate.queues.values():
         assert gate.world.sqs.list_queue_tags(QueueUrl=url)["Tags"] == {"login": SECRET}
     told = [json.dumps(gate.world.report(key)) for key in gate.world.stored()]
@@ -259,7 +257,7 @@ def test_a_secret_is_written_in_the_clear_and_told_nowhere(gate: Any, leaks: Cal
     assert not leaks(everything + json.dumps(answer), SECRET)
 
 
-def test_an_error_does_not_give_a_secret_away(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     from driftwarden.gate.watched import Watched
     from runtime.function import redactor
 
@@ -275,7 +273,7 @@ def test_an_error_does_not_give_a_secret_away(gate: Any, monkeypatch: pytest.Mon
     assert raised.value.__context__ is None
 
 
-def test_findings_that_a_proved_revert_ended_say_so_and_others_stay(gate: Any) -> None:
+def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     places = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
@@ -299,16 +297,16 @@ def test_findings_that_a_proved_revert_ended_say_so_and_others_stay(gate: Any) -
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=body)
     gate.execute(plan)
     gate.verify(plan)
-    gate.tell(plan)
+    gate.notify(plan)
     states = [life["state"] for life in gate.world.report(key)["lives"]]
     assert states == ["reverted", "persisting", "persisting"]
 
 
-def test_an_outcome_is_told_though_the_findings_cannot_be_noted(gate: Any) -> None:
+def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     gate.execute(plan)
     gate.verify(plan)
     gate.calls.fail("GetObject", key="findings/")
-    assert gate.tell(plan)["ending"] == "reverted"
+    assert gate.notify(plan)["ending"] == "reverted"
     assert len(gate.world.alerts()) == 1

@@ -28,7 +28,7 @@ def certificate(answers: Any) -> Any:
     return answers
 
 
-def test_a_certificate(certificate: Any, read: Any) -> None:
+def test_reads_certificate(certificate: Any, read: Any) -> None:
     assert read(CERTIFICATE, ARN) == Live(
         {
             "DomainName": "example.com",
@@ -41,7 +41,7 @@ def test_a_certificate(certificate: Any, read: Any) -> None:
     )
 
 
-def test_a_certificate_whose_tags_are_not_found_still_exists(certificate: Any, read: Any) -> None:
+def test_tags_not_found_is_not_deletion(certificate: Any, read: Any) -> None:
     certificate.fails("acm:ListTagsForCertificate", "ResourceNotFoundException")
 
     assert "Tags" not in read(CERTIFICATE, ARN).properties

@@ -1,4 +1,4 @@
-"""Parts of REST APIs."""
+"""Readers of REST API resources."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_the_account_settings(answers: Any, read: Any) -> None:
+def test_reads_account_settings(answers: Any, read: Any) -> None:
     answers["apigateway:GetAccount"] = {"cloudwatchRoleArn": "arn:role"}
     assert properties(read("AWS::ApiGateway::Account", "account")) == {"CloudWatchRoleArn": "arn:role"}
 
@@ -50,7 +50,7 @@ def test_the_account_settings(answers: Any, read: Any) -> None:
         (STAGE, "GetStage", {"DeploymentId": "", "Description": ""}),
     ],
 )
-def test_a_child_with_nothing_set(
+def test_unconfigured_child_has_empty_values(
     answers: Any, read: Any, kind: str, operation: str, expected: dict[str, Any]
 ) -> None:
     answers[f"apigateway:{operation}"] = {}
@@ -58,15 +58,13 @@ def test_a_child_with_nothing_set(
 
 
 @pytest.mark.parametrize(("kind", "operation"), CHILDREN)
-def test_a_child_whose_api_nobody_knows_is_not_asked_for(
-    answers: Any, read: Any, kind: str, operation: str
-) -> None:
+def test_missing_api_id_skips_read(answers: Any, read: Any, kind: str, operation: str) -> None:
     assert isinstance(read(kind, "x", {}), Unsupported)
     assert answers.asked(f"apigateway:{operation}") == []
 
 
 @pytest.mark.parametrize(("kind", "operation"), [*CHILDREN, (METHOD, "GetMethod")])
-def test_what_is_not_found_is_gone(answers: Any, read: Any, kind: str, operation: str) -> None:
+def test_not_found_is_deleted(answers: Any, read: Any, kind: str, operation: str) -> None:
     answers.fails(f"apigateway:{operation}", "NotFoundException", status=404)
     assert read(kind, "a1|r1|GET" if kind == METHOD else "x", PARENT) == Gone()
 
@@ -81,7 +79,7 @@ def test_a_denied_call_names_the_http_method_permission(
     assert result.action == "apigateway:GET"
 
 
-def test_throttling_is_no_deletion(answers: Any, read: Any) -> None:
+def test_throttling_is_not_deletion(answers: Any, read: Any) -> None:
     answers.fails("apigateway:GetStage", "TooManyRequestsException", status=429)
     assert isinstance(read(STAGE, "prod", PARENT), Unreadable)
 
@@ -100,7 +98,7 @@ def test_stage_settings_have_cloudformation_names(answers: Any, read: Any) -> No
     assert "MethodSettings" not in found
 
 
-def test_method_settings_are_those_the_template_declares(answers: Any, read: Any) -> None:
+def test_reads_only_declared_method_settings(answers: Any, read: Any) -> None:
     answers["apigateway:GetStage"] = {
         "methodSettings": {
             "*/*": {"metricsEnabled": True, "loggingLevel": "INFO"},
@@ -149,7 +147,7 @@ def test_an_authorized_method_names_its_authorizer(answers: Any, read: Any, kind
     assert properties(read(METHOD, "a1|r1|GET"))["AuthorizerId"] == "auth"
 
 
-def test_an_id_of_another_form_names_no_method(answers: Any, read: Any) -> None:
+def test_malformed_method_id_is_unsupported(answers: Any, read: Any) -> None:
     assert isinstance(read(METHOD, "a1-r1-GET"), Unsupported)
     assert answers.calls == []
 
@@ -164,7 +162,7 @@ BEHIND = {
 ANSWERS = {"404": {"statusCode": "404"}, "200": {"statusCode": "200", "responseModels": {"a/b": "Empty"}}}
 
 
-def test_without_a_capture_a_method_is_spelled_as_templates_are(answers: Any, read: Any) -> None:
+def test_uncaptured_method_uses_template_format(answers: Any, read: Any) -> None:
     answers["apigateway:GetMethod"] = {"methodIntegration": BEHIND, "methodResponses": ANSWERS}
     template: dict[str, Any] = {"Integration": {}, "MethodResponses": []}
     found = properties(read(METHOD, "a1|r1|GET", template, captured=False))

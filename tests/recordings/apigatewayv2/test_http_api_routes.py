@@ -80,7 +80,7 @@ def test_a_changed_source_is_never_hidden_by_the_template(answers: Any, read: An
     assert first == {"Destination": "overwrite:statuscode", "Source": "403"}
 
 
-def test_a_flat_map_in_the_template_is_answered_flat(answers: Any, read: Any) -> None:
+def test_flat_template_map_stays_flat(answers: Any, read: Any) -> None:
     assert response_parameters(answers, read, {"overwrite:statuscode": "403"}) == FLAT
 
 
@@ -102,7 +102,7 @@ def test_an_authorized_route_names_authorizer_and_scopes(answers: Any, read: Any
     assert found["AuthorizationScopes"] == []
 
 
-def test_a_jwt_authorizer_has_only_its_own_members(answers: Any, read: Any) -> None:
+def test_jwt_authorizer_omits_request_fields(answers: Any, read: Any) -> None:
     answers["apigatewayv2:GetAuthorizer"] = {"AuthorizerType": "JWT", "AuthorizerUri": "left-over"}
     assert properties(read(AUTHORIZER, "x", PARENT)) == {
         "ApiId": "a1",
@@ -113,7 +113,7 @@ def test_a_jwt_authorizer_has_only_its_own_members(answers: Any, read: Any) -> N
     }
 
 
-def test_a_request_authorizer_has_only_its_own_members(answers: Any, read: Any) -> None:
+def test_request_authorizer_omits_jwt_fields(answers: Any, read: Any) -> None:
     answers["apigatewayv2:GetAuthorizer"] = {
         "AuthorizerType": "REQUEST",
         "Name": "lambda",
@@ -132,7 +132,7 @@ def test_a_request_authorizer_has_only_its_own_members(answers: Any, read: Any) 
 
 
 @pytest.mark.parametrize(("kind", "operation"), KINDS)
-def test_what_is_not_found_is_gone(answers: Any, read: Any, kind: str, operation: str) -> None:
+def test_not_found_is_deleted(answers: Any, read: Any, kind: str, operation: str) -> None:
     answers.fails(f"apigatewayv2:{operation}", "NotFoundException", status=404)
     assert read(kind, "x", PARENT) == Gone()
 
@@ -145,8 +145,6 @@ def test_a_failed_call_is_unreadable(answers: Any, read: Any, kind: str, operati
 
 
 @pytest.mark.parametrize(("kind", "operation"), KINDS)
-def test_a_child_whose_api_nobody_knows_is_not_asked_for(
-    answers: Any, read: Any, kind: str, operation: str
-) -> None:
+def test_missing_api_id_skips_read(answers: Any, read: Any, kind: str, operation: str) -> None:
     assert isinstance(read(kind, "x", {}), Unsupported)
     assert answers.asked(f"apigatewayv2:{operation}") == []

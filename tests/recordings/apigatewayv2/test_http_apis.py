@@ -48,7 +48,7 @@ def test_a_websocket_api_has_no_cors(answers: Any, read: Any) -> None:
     }
 
 
-def test_an_http_api_without_cors_says_so(answers: Any, read: Any) -> None:
+def test_missing_cors_reads_as_empty(answers: Any, read: Any) -> None:
     answers["apigatewayv2:GetApi"] = {"ProtocolType": "HTTP"}
     assert properties(read(API, "a1"))["CorsConfiguration"] == {}
 
@@ -64,19 +64,19 @@ def test_a_stage_takes_its_api_from_the_template(answers: Any, read: Any) -> Non
     assert answers.asked("apigatewayv2:GetStage") == [{"ApiId": "a1", "StageName": "prod"}]
 
 
-def test_a_deployment_counts_only_where_the_template_pins_one(answers: Any, read: Any) -> None:
+def test_reads_deployment_id_only_if_declared(answers: Any, read: Any) -> None:
     answers["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
     found = properties(read(STAGE, "prod", {"ApiId": "a1", "DeploymentId": "d1"}))
     assert found["DeploymentId"] == "d9"
 
 
-def test_a_stage_whose_api_nobody_knows_is_not_asked_for(answers: Any, read: Any) -> None:
+def test_missing_api_id_skips_read(answers: Any, read: Any) -> None:
     assert isinstance(read(STAGE, "prod", {}), Unsupported)
     assert answers.calls == []
 
 
 @pytest.mark.parametrize(("operation", "kind"), [("GetApi", API), ("GetStage", STAGE)])
-def test_what_is_not_found_is_gone(answers: Any, read: Any, operation: str, kind: str) -> None:
+def test_not_found_is_deleted(answers: Any, read: Any, operation: str, kind: str) -> None:
     answers.fails(f"apigatewayv2:{operation}", "NotFoundException", status=404)
     assert read(kind, "x", {"ApiId": "a1"}) == Gone()
 
@@ -91,6 +91,6 @@ def test_a_denied_call_names_the_http_method_permission(
     assert result.action == "apigateway:GET"
 
 
-def test_throttling_is_no_deletion(answers: Any, read: Any) -> None:
+def test_throttling_is_not_deletion(answers: Any, read: Any) -> None:
     answers.fails("apigatewayv2:GetApi", "TooManyRequestsException", status=429)
     assert isinstance(read(API, "a1"), Unreadable)

@@ -28,7 +28,7 @@ def api(answers: Any) -> Any:
     return answers
 
 
-def test_an_api_keeps_the_names_of_its_variables(api: Any, read: Any) -> None:
+def test_preserves_environment_variable_names(api: Any, read: Any) -> None:
     assert read(API, "api-1") == Live(
         {
             "Name": "shop",
@@ -42,7 +42,7 @@ def test_an_api_keeps_the_names_of_its_variables(api: Any, read: Any) -> None:
     )
 
 
-def test_an_api_is_gone_only_when_it_is_not_found_itself(api: Any, read: Any) -> None:
+def test_only_main_call_proves_deletion(api: Any, read: Any) -> None:
     api.fails("appsync:GetGraphqlApiEnvironmentVariables", "NotFoundException", status=404)
     assert "EnvironmentVariables" not in read(API, "api-1").properties
 
@@ -50,7 +50,7 @@ def test_an_api_is_gone_only_when_it_is_not_found_itself(api: Any, read: Any) ->
     assert read(API, "api-1") == Gone()
 
 
-def test_a_data_source_has_times_to_live_as_text_and_no_empty_blocks(answers: Any, read: Any) -> None:
+def test_data_source_has_string_ttls_and_no_empty_blocks(answers: Any, read: Any) -> None:
     dynamodb = {"tableName": "t", "deltaSyncConfig": {"baseTableTTL": 60, "deltaSyncTableName": "d"}}
     answers["appsync:GetDataSource"] = {
         "dataSource": {
@@ -107,7 +107,7 @@ def test_a_pipeline_resolver_has_functions_and_no_data_source(answers: Any, read
     assert "DataSourceName" not in found
 
 
-def test_a_key_is_looked_for_on_every_page(answers: Any, read: Any) -> None:
+def test_api_key_lookup_paginates(answers: Any, read: Any) -> None:
     answers["appsync:ListApiKeys"] = [
         {"apiKeys": [{"id": "da2-other"}], "nextToken": "more"},
         {"apiKeys": [{"id": "da2-mine", "expires": 1700000000}]},
@@ -115,7 +115,7 @@ def test_a_key_is_looked_for_on_every_page(answers: Any, read: Any) -> None:
     assert read(KEY, "api-1|da2-mine") == Live({"ApiId": "api-1", "Description": "", "Expires": 1700000000})
 
 
-def test_a_key_that_is_not_listed_is_gone(answers: Any, read: Any) -> None:
+def test_unlisted_api_key_is_deleted(answers: Any, read: Any) -> None:
     answers["appsync:ListApiKeys"] = {"apiKeys": [{"id": "da2-other"}]}
 
     assert read(KEY, "api-1|da2-mine") == Gone()
@@ -129,7 +129,7 @@ def test_a_key_that_is_not_listed_is_gone(answers: Any, read: Any) -> None:
         (KEY, "api-1|da2-mine", "ListApiKeys"),
     ],
 )
-def test_what_is_not_found_is_gone_and_what_is_denied_is_not(
+def test_not_found_is_deleted_and_denied_is_unreadable(
     answers: Any, read: Any, kind: str, physical_id: str, operation: str
 ) -> None:
     answers.fails(f"appsync:{operation}", "NotFoundException", status=404)

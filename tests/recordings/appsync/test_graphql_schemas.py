@@ -1,4 +1,4 @@
-"""The schemas of GraphQL APIs, which AppSync answers in its own layout."""
+"""AppSync GraphQL schemas, which the API reformats."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def schema(answers: Any) -> Any:
     return holds
 
 
-def test_a_schema_is_read_in_the_usual_layout(schema: Any, read: Any) -> None:
+def test_formats_live_schema(schema: Any, read: Any) -> None:
     schema(ANSWERED)
     assert read(SCHEMA, "api-1") == Live({"ApiId": "api-1", "Definition": LAID_OUT})
 
 
-def test_a_template_keeps_its_own_layout_of_the_same_schema(schema: Any, read: Any) -> None:
+def test_equivalent_schema_keeps_template_formatting(schema: Any, read: Any) -> None:
     schema(ANSWERED)
     for declared, found in (
         (f"# ours\n{ANSWERED}", f"# ours\n{ANSWERED}"),
@@ -36,12 +36,12 @@ def test_a_template_keeps_its_own_layout_of_the_same_schema(schema: Any, read: A
         assert read(SCHEMA, "api-1", {"Definition": declared}).properties["Definition"] == found
 
 
-def test_what_is_no_schema_is_shown_as_it_is(schema: Any, read: Any) -> None:
+def test_invalid_schema_is_returned_verbatim(schema: Any, read: Any) -> None:
     schema("type Query {")
     assert read(SCHEMA, "api-1").properties["Definition"] == "type Query {"
 
 
-def test_an_api_without_a_schema_has_none(schema: Any, answers: Any, read: Any) -> None:
+def test_missing_schema_is_deleted(schema: Any, answers: Any, read: Any) -> None:
     schema("")
     assert read(SCHEMA, "api-1") == Gone()
     answers.fails("appsync:GetIntrospectionSchema", "NotFoundException", status=404)

@@ -50,7 +50,7 @@ def test_a_plain_group_has_placeholders(group: Any, read: Any) -> None:
     }
 
 
-def test_texts_and_flat_lists_become_structures(group: Any, read: Any) -> None:
+def test_converts_subnets_metrics_and_tags(group: Any, read: Any) -> None:
     group["autoscaling:DescribeAutoScalingGroups"]["AutoScalingGroups"][0].update(
         VPCZoneIdentifier="subnet-2, subnet-1",
         EnabledMetrics=[
@@ -68,7 +68,7 @@ def test_texts_and_flat_lists_become_structures(group: Any, read: Any) -> None:
     assert found["Tags"] == [{"Key": "team", "Value": "a"}]
 
 
-def test_a_declared_tag_says_whether_new_instances_get_it(group: Any, read: Any) -> None:
+def test_reads_propagate_at_launch_only_if_declared(group: Any, read: Any) -> None:
     tag, other = {"Key": "team", "Value": "a"}, {"Key": "by-hand", "Value": "b"}
     group["autoscaling:DescribeAutoScalingGroups"]["AutoScalingGroups"][0]["Tags"] = [
         {**one, "PropagateAtLaunch": False} for one in (tag, other)
@@ -78,7 +78,7 @@ def test_a_declared_tag_says_whether_new_instances_get_it(group: Any, read: Any)
     assert found.properties["Tags"] == [other, {**tag, "PropagateAtLaunch": False}]
 
 
-def test_hooks_are_in_dictionary_order_of_their_names(group: Any, read: Any) -> None:
+def test_sorts_hooks_by_name(group: Any, read: Any) -> None:
     group["autoscaling:DescribeLifecycleHooks"] = {
         "LifecycleHooks": [
             {"LifecycleHookName": "b", "AutoScalingGroupName": "g", "GlobalTimeout": 1},
@@ -91,7 +91,7 @@ def test_hooks_are_in_dictionary_order_of_their_names(group: Any, read: Any) -> 
     ]
 
 
-def test_load_balancers_are_no_traffic_sources(group: Any, read: Any) -> None:
+def test_traffic_sources_exclude_load_balancers(group: Any, read: Any) -> None:
     sources = [
         {"Identifier": "z", "Type": "vpc-lattice", "State": "InService"},
         {"Identifier": "lb", "Type": "elb"},
@@ -121,9 +121,7 @@ def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any,
     ("message", "gone"),
     [("AutoScalingGroup name not found - g", True), ("1 validation error detected", False)],
 )
-def test_a_validation_error_means_gone_only_where_its_message_says_so(
-    group: Any, read: Any, message: str, gone: bool
-) -> None:
+def test_validation_error_message_decides_deletion(group: Any, read: Any, message: str, gone: bool) -> None:
     group.fails("autoscaling:DescribeAutoScalingGroups", "ValidationError")
     group["autoscaling:DescribeAutoScalingGroups"].response["Error"]["Message"] = message
 

@@ -34,7 +34,7 @@ def agentcore(answers: Any) -> Any:
     return answers
 
 
-def test_a_runtime_keeps_the_names_of_its_variables(agentcore: Any, read: Any) -> None:
+def test_preserves_environment_variable_names(agentcore: Any, read: Any) -> None:
     assert read(RUNTIME, "agent-1") == Live(
         {
             "AgentRuntimeName": "agent",
@@ -47,7 +47,7 @@ def test_a_runtime_keeps_the_names_of_its_variables(agentcore: Any, read: Any) -
     )
 
 
-def test_an_evaluator_keeps_what_is_meant_for_the_model(agentcore: Any, read: Any) -> None:
+def test_preserves_model_request_field_names(agentcore: Any, read: Any) -> None:
     found = {"AdditionalModelRequestFields": {"topK": 5}}
     assert read(EVALUATOR, EVALUATOR_ARN) == Live(
         {
@@ -65,7 +65,7 @@ def test_an_evaluator_keeps_what_is_meant_for_the_model(agentcore: Any, read: An
     ("kind", "physical_id", "operation"),
     [(RUNTIME, "agent-1", "GetAgentRuntime"), (EVALUATOR, EVALUATOR_ARN, "GetEvaluator")],
 )
-def test_what_is_not_found_is_gone_and_what_is_denied_is_not(
+def test_not_found_is_deleted_and_denied_is_unreadable(
     agentcore: Any, read: Any, kind: str, physical_id: str, operation: str
 ) -> None:
     agentcore.fails(f"{SERVICE}:{operation}", "ResourceNotFoundException", status=404)
@@ -86,8 +86,6 @@ def test_denied_tags_of_an_evaluator_name_the_permission(agentcore: Any, read: A
 
 
 @pytest.mark.parametrize("kind", ["Browser", "CodeInterpreter"])
-def test_types_that_cloudformation_does_not_know_have_no_properties(
-    answers: Any, read: Any, kind: str
-) -> None:
+def test_types_without_schema_have_no_properties(answers: Any, read: Any, kind: str) -> None:
     assert read(f"AWS::BedrockAgentCore::{kind}", "x-1") == Live({})
     assert answers.calls == []

@@ -33,7 +33,7 @@ def config_of(distribution: Any, read: Any, **config: Any) -> Any:
     return found.properties["DistributionConfig"]
 
 
-def test_the_callers_reference_is_no_property(distribution: Any, read: Any) -> None:
+def test_omits_caller_reference(distribution: Any, read: Any) -> None:
     assert read("AWS::CloudFront::Distribution", ID) == Live({"DistributionConfig": {"Comment": "c"}})
 
 
@@ -64,7 +64,7 @@ def test_top_level_wrappers_and_names(distribution: Any, read: Any) -> None:
     }
 
 
-def test_the_cached_methods_stand_beside_the_allowed_ones(distribution: Any, read: Any) -> None:
+def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: Any) -> None:
     behavior = {
         "AllowedMethods": {**wrapped("GET", "HEAD", "OPTIONS"), "CachedMethods": wrapped("GET", "HEAD")},
         "TrustedSigners": {"Enabled": False, "Quantity": 0},
@@ -111,7 +111,7 @@ def test_origins_have_cloudformation_names_and_groups_stay_wrapped(distribution:
     }
 
 
-def test_tags_leave_out_those_of_the_cdk_only(distribution: Any, read: Any) -> None:
+def test_omits_only_cdk_tags(distribution: Any, read: Any) -> None:
     tags = [{"Key": "z", "Value": "1"}, {"Key": "aws:cdk:path", "Value": "p"}, {"Key": "a"}]
     distribution["cloudfront:ListTagsForResource"] = {"Tags": {"Items": tags}}
 
@@ -122,9 +122,7 @@ def test_tags_leave_out_those_of_the_cdk_only(distribution: Any, read: Any) -> N
     assert distribution.asked("cloudfront:ListTagsForResource") == [{"Resource": ARN}]
 
 
-def test_a_missing_distribution_is_gone_but_not_one_that_vanishes_meanwhile(
-    distribution: Any, read: Any
-) -> None:
+def test_only_main_call_proves_deletion(distribution: Any, read: Any) -> None:
     distribution.fails("cloudfront:GetDistribution", "NoSuchDistribution", status=404)
     assert read("AWS::CloudFront::Distribution", ID) == Live({"DistributionConfig": {"Comment": "c"}})
 
@@ -132,7 +130,7 @@ def test_a_missing_distribution_is_gone_but_not_one_that_vanishes_meanwhile(
     assert read("AWS::CloudFront::Distribution", ID) == Gone()
 
 
-def test_an_answer_without_the_configuration_says_nothing(distribution: Any, read: Any) -> None:
+def test_response_without_config_is_unreadable(distribution: Any, read: Any) -> None:
     distribution["cloudfront:GetDistributionConfig"] = {}
 
     found = read("AWS::CloudFront::Distribution", ID)
@@ -151,7 +149,7 @@ def test_an_origin_access_identity_has_its_comment_only(answers: Any, read: Any)
     )
 
 
-def test_an_origin_access_control_has_all_its_members(answers: Any, read: Any) -> None:
+def test_origin_access_control_has_all_fields(answers: Any, read: Any) -> None:
     config = {"Name": "n", "SigningBehavior": "always"}
     answers["cloudfront:GetOriginAccessControl"] = {
         "OriginAccessControl": {"Id": "E1", "OriginAccessControlConfig": config}

@@ -23,7 +23,7 @@ def trail(answers: Any) -> Any:
     return answers
 
 
-def test_a_trail_without_insights(trail: Any, read: Any) -> None:
+def test_reads_trail_without_insights(trail: Any, read: Any) -> None:
     assert read(TRAIL, "audit") == Live(
         {
             "TrailName": "audit",
@@ -51,26 +51,26 @@ def test_a_trail_with_advanced_selectors_has_no_basic_ones(trail: Any, read: Any
     assert "EventSelectors" not in read(TRAIL, "audit").properties
 
 
-def test_an_insight_is_known_by_its_type(trail: Any, read: Any) -> None:
+def test_omits_undeclared_insight_categories(trail: Any, read: Any) -> None:
     selector = {"InsightType": "ApiErrorRateInsight", "EventCategories": ["Management"]}
     trail["cloudtrail:GetInsightSelectors"] = {"InsightSelectors": [selector]}
 
     assert read(TRAIL, "audit").properties["InsightSelectors"] == [{"InsightType": "ApiErrorRateInsight"}]
 
 
-def test_a_stopped_trail_shows_it(trail: Any, read: Any) -> None:
+def test_stopped_trail_is_not_logging(trail: Any, read: Any) -> None:
     trail["cloudtrail:GetTrailStatus"] = {}
 
     assert read(TRAIL, "audit").properties["IsLogging"] is False
 
 
-def test_an_invalid_parameter_is_not_taken_for_no_insights(trail: Any, read: Any) -> None:
+def test_invalid_insights_parameter_is_unreadable(trail: Any, read: Any) -> None:
     trail.fails("cloudtrail:GetInsightSelectors", "InvalidParameterException")
 
     assert isinstance(read(TRAIL, "audit"), Unreadable)
 
 
-def test_the_categories_of_an_insight_count_where_the_template_chooses_them(trail: Any, read: Any) -> None:
+def test_reads_declared_insight_categories(trail: Any, read: Any) -> None:
     selector = {"InsightType": "ApiErrorRateInsight", "EventCategories": ["Data"]}
     trail["cloudtrail:GetInsightSelectors"] = {"InsightSelectors": [selector]}
     template = {"InsightSelectors": [{**selector, "EventCategories": ["Management"]}]}
@@ -85,7 +85,7 @@ def test_advanced_selectors_are_read(trail: Any, read: Any) -> None:
     assert read(TRAIL, "audit").properties["AdvancedEventSelectors"] == selectors
 
 
-def test_aggregations_are_asked_for_where_the_template_has_some(trail: Any, read: Any) -> None:
+def test_reads_aggregations_only_if_declared(trail: Any, read: Any) -> None:
     aggregations = [{"Templates": ["API_ACTIVITY"], "EventCategory": "Data"}]
     trail["cloudtrail:GetEventConfiguration"] = {"AggregationConfigurations": aggregations}
 

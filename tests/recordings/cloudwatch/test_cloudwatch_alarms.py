@@ -48,17 +48,17 @@ def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: Any) -> N
     }
 
 
-def test_only_metric_alarms_are_asked_for(alarm: Any, read: Any) -> None:
+def test_requests_only_metric_alarms(alarm: Any, read: Any) -> None:
     read(ALARM, NAME)
     assert alarm.asked("cloudwatch:DescribeAlarms") == [{"AlarmNames": [NAME], "AlarmTypes": ["MetricAlarm"]}]
 
 
-def test_an_alarm_that_is_not_listed_is_gone(answers: Any, read: Any) -> None:
+def test_unlisted_alarm_is_deleted(answers: Any, read: Any) -> None:
     answers["cloudwatch:DescribeAlarms"] = {"MetricAlarms": []}
     assert read(ALARM, NAME) == Gone()
 
 
-def test_an_answer_without_a_list_is_no_deletion(answers: Any, read: Any) -> None:
+def test_response_without_list_is_unreadable(answers: Any, read: Any) -> None:
     answers["cloudwatch:DescribeAlarms"] = {}
     assert isinstance(read(ALARM, NAME), Unreadable)
 
@@ -69,6 +69,6 @@ def test_tags_that_are_not_found_are_left_out(alarm: Any, read: Any, code: str) 
     assert "Tags" not in properties(read(ALARM, NAME))
 
 
-def test_throttled_tags_are_no_missing_tags(alarm: Any, read: Any) -> None:
+def test_throttled_tag_call_is_unreadable(alarm: Any, read: Any) -> None:
     alarm.fails("cloudwatch:ListTagsForResource", "Throttling")
     assert isinstance(read(ALARM, NAME), Unreadable)

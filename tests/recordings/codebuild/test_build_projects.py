@@ -16,7 +16,7 @@ def project_of(answers: Any, read: Any, **members: Any) -> Any:
     return read(PROJECT, "build").properties
 
 
-def test_a_project_always_has_its_blocks(answers: Any, read: Any) -> None:
+def test_unconfigured_project_has_empty_values(answers: Any, read: Any) -> None:
     assert project_of(answers, read) == {
         "Name": "build",
         "Description": "",
@@ -54,7 +54,7 @@ def test_a_source_has_cloudformation_spelling_and_no_credentials(answers: Any, r
     }
 
 
-def test_the_environment_leaves_out_what_the_service_reports_about_itself(answers: Any, read: Any) -> None:
+def test_environment_omits_status_fields(answers: Any, read: Any) -> None:
     environment = {
         "image": "aws/codebuild/standard:7.0",
         "environmentVariables": [{"name": "STAGE", "value": "prod", "type": "PLAINTEXT"}],
@@ -67,7 +67,7 @@ def test_the_environment_leaves_out_what_the_service_reports_about_itself(answer
     }
 
 
-def test_a_vpc_block_is_one_only_with_a_vpc(answers: Any, read: Any) -> None:
+def test_vpc_config_requires_vpc_id(answers: Any, read: Any) -> None:
     assert project_of(answers, read, vpcConfig={"subnets": ["subnet-1"]})["VpcConfig"] == {}
 
     inside = {"vpcId": "vpc-1", "subnets": ["subnet-1"]}
@@ -75,14 +75,14 @@ def test_a_vpc_block_is_one_only_with_a_vpc(answers: Any, read: Any) -> None:
     assert found == {"VpcId": "vpc-1", "Subnets": ["subnet-1"], "SecurityGroupIds": []}
 
 
-def test_a_project_that_is_not_listed_is_gone(answers: Any, read: Any) -> None:
+def test_unlisted_project_is_deleted(answers: Any, read: Any) -> None:
     answers["codebuild:BatchGetProjects"] = {"projects": [], "projectsNotFound": ["build"]}
 
     assert read(PROJECT, "build") == Gone()
 
 
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_a_project_that_was_not_read_is_not_gone(answers: Any, read: Any, code: str) -> None:
+def test_failed_read_is_not_deletion(answers: Any, read: Any, code: str) -> None:
     answers.fails("codebuild:BatchGetProjects", code)
 
     found = read(PROJECT, "build")
@@ -91,7 +91,7 @@ def test_a_project_that_was_not_read_is_not_gone(answers: Any, read: Any, code: 
     assert found.code == code
 
 
-def test_a_webhook_and_who_may_see_the_builds_are_read(answers: Any, read: Any) -> None:
+def test_reads_webhook_and_visibility(answers: Any, read: Any) -> None:
     event = {"type": "EVENT", "pattern": "PUSH", "excludeMatchedPattern": False}
     webhook = {"url": "https://example.com", "buildType": "BUILD", "filterGroups": [[event]]}
     found = project_of(answers, read, webhook=webhook, projectVisibility="PUBLIC_READ")
@@ -103,7 +103,7 @@ def test_a_webhook_and_who_may_see_the_builds_are_read(answers: Any, read: Any) 
     }
 
 
-def test_how_a_private_image_is_pulled_is_read(answers: Any, read: Any) -> None:
+def test_reads_registry_credential(answers: Any, read: Any) -> None:
     credential = {"credential": "registry", "credentialProvider": "SECRETS_MANAGER"}
     found = project_of(answers, read, environment={"registryCredential": credential})
     assert found["Environment"]["RegistryCredential"] == {

@@ -20,7 +20,7 @@ def repository(answers: Any) -> Any:
     return answers
 
 
-def test_a_repository(repository: Any, read: Any) -> None:
+def test_reads_repository(repository: Any, read: Any) -> None:
     assert read(REPOSITORY, "shop") == Live(
         {
             "RepositoryName": "shop",
@@ -32,9 +32,7 @@ def test_a_repository(repository: Any, read: Any) -> None:
     assert repository.asked("codecommit:ListTagsForResource") == [{"resourceArn": "arn:repo"}]
 
 
-def test_a_repository_that_only_the_call_for_tags_does_not_find_is_not_gone(
-    repository: Any, read: Any
-) -> None:
+def test_tags_not_found_is_not_deletion(repository: Any, read: Any) -> None:
     repository.fails("codecommit:ListTagsForResource", "RepositoryDoesNotExistException")
 
     found = read(REPOSITORY, "shop")

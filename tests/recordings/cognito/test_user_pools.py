@@ -38,7 +38,7 @@ def test_a_plain_pool_has_the_defaults_of_the_service(pool: Any, read: Any) -> N
     assert "Schema" not in found
 
 
-def test_renamed_members_and_tags(pool: Any, read: Any) -> None:
+def test_converts_schema_and_tags(pool: Any, read: Any) -> None:
     schema = [{"Name": "email", "Required": True, "AttributeDataType": "String"}]
     pool["cognito-idp:DescribeUserPool"]["UserPool"].update(
         SchemaAttributes=schema, UserPoolTags={"team": "web", "aws:x": "y"}
@@ -63,7 +63,7 @@ def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: Any) -> Non
     assert found["WebAuthnUserVerification"] == "required"
 
 
-def test_software_tokens_that_are_off_are_no_factor(pool: Any, read: Any) -> None:
+def test_omits_disabled_software_token_factor(pool: Any, read: Any) -> None:
     pool["cognito-idp:GetUserPoolMfaConfig"] = {"SoftwareTokenMfaConfiguration": {"Enabled": False}}
     assert properties(read(POOL, ID))["EnabledMfas"] == []
 
@@ -77,6 +77,6 @@ def test_a_denied_call_leaves_the_pool_unreadable(pool: Any, read: Any, operatio
     assert result.operation == f"cognito-idp:{operation}"
 
 
-def test_a_throttled_mfa_call_is_no_mfa_switched_off(pool: Any, read: Any) -> None:
+def test_throttled_mfa_call_is_unreadable(pool: Any, read: Any) -> None:
     pool.fails("cognito-idp:GetUserPoolMfaConfig", "TooManyRequestsException")
     assert isinstance(read(POOL, ID), Unreadable)

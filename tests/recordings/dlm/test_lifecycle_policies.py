@@ -11,7 +11,7 @@ from driftwarden.model import Live, Unreadable
 POLICY = "AWS::DLM::LifecyclePolicy"
 
 
-def test_empty_details_are_no_property(answers: Any, read: Any) -> None:
+def test_omits_empty_policy_details(answers: Any, read: Any) -> None:
     answers["dlm:GetLifecyclePolicy"] = {
         "Policy": {"Description": "daily", "State": "ENABLED", "PolicyDetails": {}, "Tags": {"team": "web"}}
     }
@@ -20,7 +20,7 @@ def test_empty_details_are_no_property(answers: Any, read: Any) -> None:
     )
 
 
-def test_a_default_policy_shows_what_it_copies_and_how_long_it_keeps_it(answers: Any, read: Any) -> None:
+def test_reads_default_policy_settings(answers: Any, read: Any) -> None:
     details = {"ResourceType": "VOLUME", "CreateInterval": 1, "RetainInterval": 7, "CopyTags": True}
     answers["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": True, "PolicyDetails": details}}
 
@@ -29,7 +29,7 @@ def test_a_default_policy_shows_what_it_copies_and_how_long_it_keeps_it(answers:
     assert shown["CopyTags"] is True
 
 
-def test_a_custom_policy_shows_its_schedules(answers: Any, read: Any) -> None:
+def test_reads_custom_policy_schedules(answers: Any, read: Any) -> None:
     details = {"ResourceTypes": ["VOLUME"], "Schedules": [{"Name": "daily", "RetainRule": {"Count": 7}}]}
     answers["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": False, "PolicyDetails": details}}
 
@@ -39,7 +39,7 @@ def test_a_custom_policy_shows_its_schedules(answers: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("code", ["AccessDeniedException", "LimitExceededException"])
-def test_a_policy_that_was_not_read_is_not_gone(answers: Any, read: Any, code: str) -> None:
+def test_failed_read_is_not_deletion(answers: Any, read: Any, code: str) -> None:
     answers.fails("dlm:GetLifecyclePolicy", code)
 
     found = read(POLICY, "policy-1")

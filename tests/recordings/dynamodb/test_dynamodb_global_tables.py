@@ -19,7 +19,7 @@ THERE = "eu-west-1"
 
 @pytest.fixture
 def table(answers: Any) -> Any:
-    """A table with a replica at home and one abroad; `answers` cannot tell regions apart, the ARNs can."""
+    """Stub a table with a local and a remote replica. The stubs distinguish regions only by ARN."""
     replicas = [{"RegionName": HERE}, {"RegionName": THERE, "KMSMasterKeyId": "alias/there"}]
     answers["dynamodb:DescribeTable"] = {
         "Table": {
@@ -104,7 +104,7 @@ def declared(region: str, **settings: Any) -> dict[str, Any]:
         ("ReadProvisionedThroughputSettings", {}, {"ReadCapacityUnits": 7}),
     ],
 )
-def test_a_setting_that_captures_lack_is_read_where_a_replica_declares_it(
+def test_reads_uncaptured_replica_setting_if_declared(
     table: Any, read: Any, region: str, setting: str, answer: dict[str, Any], value: Any
 ) -> None:
     table["dynamodb:DescribeTable"]["Table"] |= answer
@@ -114,7 +114,7 @@ def test_a_setting_that_captures_lack_is_read_where_a_replica_declares_it(
     assert [(one["Region"], one[setting]) for one in replicas if setting in one] == [(region, value)]
 
 
-def test_a_declared_policy_that_is_not_there_is_read_as_none(table: Any, read: Any) -> None:
+def test_missing_declared_policy_reads_as_none(table: Any, read: Any) -> None:
     policy: dict[str, Any] = {"PolicyDocument": {"Statement": []}}
     asked = declared(THERE, ResourcePolicy=policy, ReplicaStreamSpecification={"ResourcePolicy": policy})
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
@@ -129,7 +129,7 @@ def test_a_declared_policy_that_is_not_there_is_read_as_none(table: Any, read: A
     assert found["ReplicaStreamSpecification"] == {"ResourcePolicy": None}
 
 
-def test_inner_members_of_a_setting_are_read_where_they_are_declared(table: Any, read: Any) -> None:
+def test_reads_nested_fields_only_if_declared(table: Any, read: Any) -> None:
     recovery = {"PointInTimeRecoveryStatus": "ENABLED", "RecoveryPeriodInDays": 7}
     table["dynamodb:DescribeContinuousBackups"] = {
         "ContinuousBackupsDescription": {
@@ -154,9 +154,7 @@ def test_inner_members_of_a_setting_are_read_where_they_are_declared(table: Any,
 
 
 @pytest.mark.parametrize("region", [HERE, THERE])
-def test_insights_of_an_index_are_asked_for_where_they_are_declared(
-    table: Any, read: Any, region: str
-) -> None:
+def test_reads_index_insights_only_if_declared(table: Any, read: Any, region: str) -> None:
     index = {"IndexName": "by-date", "ContributorInsightsSpecification": {"Enabled": True}}
     found = properties(read(TABLE, NAME, declared(region, GlobalSecondaryIndexes=[index])))["Replicas"]
     replica = next(one for one in found if one["Region"] == region)
@@ -167,13 +165,13 @@ def test_insights_of_an_index_are_asked_for_where_they_are_declared(
     assert [params.get("IndexName") for params in asked] == [None, None, "by-date"]
 
 
-def test_a_table_that_names_only_other_replicas_is_one_itself_for_a_template(table: Any, read: Any) -> None:
+def test_uncaptured_table_includes_local_replica(table: Any, read: Any) -> None:
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = [{"RegionName": THERE}]
     found = properties(read(TABLE, NAME, captured=False))["Replicas"]
     assert [replica["Region"] for replica in found] == [THERE, HERE]
 
 
-def test_a_replica_whose_own_region_does_not_find_it_is_no_deletion(table: Any, read: Any) -> None:
+def test_remote_replica_not_found_is_not_deletion(table: Any, read: Any) -> None:
     described = table["dynamodb:DescribeTable"]
     table["dynamodb:DescribeTable"] = [
         described,
@@ -182,12 +180,12 @@ def test_a_replica_whose_own_region_does_not_find_it_is_no_deletion(table: Any, 
     assert isinstance(read(TABLE, NAME, declared(THERE, TableClass="STANDARD")), Unreadable)
 
 
-def test_a_table_without_replicas_is_its_own(table: Any, read: Any) -> None:
+def test_table_without_replicas_has_local_replica(table: Any, read: Any) -> None:
     del table["dynamodb:DescribeTable"]["Table"]["Replicas"]
     assert [replica["Region"] for replica in properties(read(TABLE, NAME))["Replicas"]] == [HERE]
 
 
-def test_fixed_capacity_is_read_where_nothing_scales(provisioned_table: Any, read: Any) -> None:
+def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read: Any) -> None:
     found = properties(read(TABLE, NAME))
     assert found["WriteProvisionedThroughputSettings"] == {"WriteCapacityUnits": 8}
     assert found["GlobalSecondaryIndexes"] == [
@@ -198,7 +196,7 @@ def test_fixed_capacity_is_read_where_nothing_scales(provisioned_table: Any, rea
     ]
 
 
-def test_auto_scaling_wins_over_the_capacity_of_the_moment(provisioned_table: Any, read: Any) -> None:
+def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, read: Any) -> None:
     provisioned_table["application-autoscaling:DescribeScalableTargets"] = {
         "ScalableTargets": [{"MinCapacity": 0, "MaxCapacity": 9, "RoleARN": "x"}]
     }
@@ -231,26 +229,24 @@ def test_auto_scaling_wins_over_the_capacity_of_the_moment(provisioned_table: An
     "operation",
     ["DescribeContributorInsights", "DescribeContinuousBackups", "DescribeKinesisStreamingDestination"],
 )
-def test_a_setting_that_the_service_does_not_find_is_not_configured(
-    table: Any, read: Any, operation: str
-) -> None:
+def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
     table.fails(f"dynamodb:{operation}", "ResourceNotFoundException")
     assert properties(read(TABLE, NAME))["TableName"] == NAME
 
 
-def test_a_remote_replica_without_tags_is_no_deletion(table: Any, read: Any) -> None:
+def test_remote_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
     replica = [{"RegionName": THERE}]
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = replica
     table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     assert properties(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
 
 
-def test_a_table_that_is_not_found_at_home_is_gone(table: Any, read: Any) -> None:
+def test_local_table_not_found_is_deleted(table: Any, read: Any) -> None:
     table.fails("dynamodb:DescribeTable", "ResourceNotFoundException")
     assert read(TABLE, NAME) == Gone()
 
 
-def test_a_table_that_only_the_call_for_tags_does_not_find_is_not_gone(table: Any, read: Any) -> None:
+def test_local_tags_not_found_is_unreadable(table: Any, read: Any) -> None:
     table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     found = read(TABLE, NAME)
     assert isinstance(found, Unreadable)
@@ -258,7 +254,7 @@ def test_a_table_that_only_the_call_for_tags_does_not_find_is_not_gone(table: An
 
 
 @pytest.mark.parametrize("operation", ["DescribeScalableTargets", "DescribeScalingPolicies"])
-def test_denied_auto_scaling_is_no_fixed_capacity(provisioned_table: Any, read: Any, operation: str) -> None:
+def test_denied_auto_scaling_call_is_unreadable(provisioned_table: Any, read: Any, operation: str) -> None:
     provisioned_table["application-autoscaling:DescribeScalableTargets"] = {
         "ScalableTargets": [{"MinCapacity": 0, "MaxCapacity": 9}]
     }
@@ -268,7 +264,7 @@ def test_denied_auto_scaling_is_no_fixed_capacity(provisioned_table: Any, read: 
     assert result.action == f"application-autoscaling:{operation}"
 
 
-def test_the_stream_of_a_replica_has_tags_of_its_own(table: Any, read: Any) -> None:
+def test_reads_replica_stream_tags(table: Any, read: Any) -> None:
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
     own = {"Key": "of", "Value": "the stream"}
     table["dynamodb:ListTagsOfResource"] = lambda params: {

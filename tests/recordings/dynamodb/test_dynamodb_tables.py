@@ -48,7 +48,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_table_holds_only_what_was_asked_for(table: Any, read: Any) -> None:
+def test_reads_minimal_table(table: Any, read: Any) -> None:
     assert properties(read(TABLE, NAME)) == {
         "TableName": NAME,
         "KeySchema": KEY,
@@ -58,7 +58,7 @@ def test_a_plain_table_holds_only_what_was_asked_for(table: Any, read: Any) -> N
     }
 
 
-def test_settings_of_other_operations_become_properties(table: Any, read: Any) -> None:
+def test_reads_settings_from_secondary_calls(table: Any, read: Any) -> None:
     table["dynamodb:DescribeContinuousBackups"] = {
         "ContinuousBackupsDescription": {
             "ContinuousBackupsStatus": "ENABLED",
@@ -95,7 +95,7 @@ def test_settings_of_other_operations_become_properties(table: Any, read: Any) -
     assert found["ContributorInsightsSpecification"] == {"Enabled": True, "Mode": "THROTTLED_KEYS"}
 
 
-def test_settings_that_are_off_say_so_without_their_details(table: Any, read: Any) -> None:
+def test_disabled_settings_omit_details(table: Any, read: Any) -> None:
     table["dynamodb:DescribeContinuousBackups"]["ContinuousBackupsDescription"][
         "PointInTimeRecoveryDescription"
     ] = {"PointInTimeRecoveryStatus": "DISABLED", "RecoveryPeriodInDays": 35}
@@ -156,15 +156,13 @@ def indexed_table(table: Any) -> Any:
 INDEX = {"IndexName": "by-date", "KeySchema": KEY, "Projection": ALL}
 
 
-def test_indexes_lose_their_state(indexed_table: Any, read: Any) -> None:
+def test_indexes_omit_status_fields(indexed_table: Any, read: Any) -> None:
     found = properties(read(TABLE, NAME, {"TableName": NAME}))
     assert found["GlobalSecondaryIndexes"] == [INDEX]
     assert found["LocalSecondaryIndexes"] == [{"IndexName": "local", "KeySchema": KEY, "Projection": ALL}]
 
 
-def test_throughputs_that_aws_sets_by_itself_are_read_only_where_declared(
-    indexed_table: Any, read: Any
-) -> None:
+def test_reads_throughput_only_if_declared(indexed_table: Any, read: Any) -> None:
     declared = {"IndexName": "by-date", "ProvisionedThroughput": {"ReadCapacityUnits": 1}}
     found = properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
     assert found["GlobalSecondaryIndexes"] == [
@@ -198,7 +196,7 @@ def test_tags_are_read_to_the_last_page(table: Any, read: Any) -> None:
     assert properties(read(TABLE, NAME))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
 
 
-def test_a_table_that_only_the_call_for_tags_does_not_find_is_not_gone(table: Any, read: Any) -> None:
+def test_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
     table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     found = read(TABLE, NAME)
     assert isinstance(found, Unreadable)
@@ -215,26 +213,24 @@ SUB_CALLS = [
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_a_throttled_sub_call_is_no_missing_setting(table: Any, read: Any, operation: str) -> None:
+def test_throttled_secondary_call_is_unreadable(table: Any, read: Any, operation: str) -> None:
     table.fails(f"dynamodb:{operation}", "ThrottlingException")
     assert isinstance(read(TABLE, NAME), Unreadable)
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_a_setting_that_the_service_does_not_find_is_not_configured(
-    table: Any, read: Any, operation: str
-) -> None:
+def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
     table.fails(f"dynamodb:{operation}", "ResourceNotFoundException")
     assert properties(read(TABLE, NAME))["TableName"] == NAME
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_an_empty_sub_answer_leaves_the_setting_out(table: Any, read: Any, operation: str) -> None:
+def test_empty_secondary_response_omits_setting(table: Any, read: Any, operation: str) -> None:
     table[f"dynamodb:{operation}"] = {}
     assert not any(name.endswith("Specification") for name in properties(read(TABLE, NAME)))
 
 
-def test_the_policy_of_a_stream_is_read_where_it_is_declared(table: Any, read: Any) -> None:
+def test_reads_stream_policy_only_if_declared(table: Any, read: Any) -> None:
     view = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     policies = {ARN: '{"Statement": []}', f"{ARN}/stream/1": '{"Statement": [{"Effect": "Deny"}]}'}
     table["dynamodb:DescribeTable"]["Table"] |= {
@@ -252,7 +248,7 @@ def test_the_policy_of_a_stream_is_read_where_it_is_declared(table: Any, read: A
     assert properties(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
 
 
-def test_the_insights_of_an_index_are_read_where_they_are_declared(indexed_table: Any, read: Any) -> None:
+def test_reads_declared_index_insights(indexed_table: Any, read: Any) -> None:
     insights = {"Enabled": True, "Mode": "THROTTLED_KEYS"}
     indexed_table["dynamodb:DescribeContributorInsights"] = {
         "ContributorInsightsStatus": "ENABLED",
@@ -269,7 +265,7 @@ def test_the_insights_of_an_index_are_read_where_they_are_declared(indexed_table
     )
 
 
-def test_the_tags_of_a_stream_are_read_where_they_are_declared(table: Any, read: Any) -> None:
+def test_reads_stream_tags_only_if_declared(table: Any, read: Any) -> None:
     view = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     tags = {ARN: [], f"{ARN}/stream/1": [{"Key": "team", "Value": "shop"}]}
     table["dynamodb:DescribeTable"]["Table"] |= {

@@ -1,4 +1,4 @@
-"""Instances, with what their volumes say."""
+"""EC2 instances and their volumes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def described(instance: Any) -> Any:
     return instance["ec2:DescribeInstances"]["Reservations"][0]["Instances"][0]
 
 
-def test_an_instance_shows_its_volumes_protection_and_credits(instance: Any, read: Any) -> None:
+def test_reads_volumes_protection_and_credits(instance: Any, read: Any) -> None:
     described(instance).update(
         Placement={"AvailabilityZone": "eu-central-1a", "Tenancy": "default"},
         IamInstanceProfile={"Arn": "arn:aws:iam::111122223333:instance-profile/web"},
@@ -65,7 +65,7 @@ def test_an_instance_shows_its_volumes_protection_and_credits(instance: Any, rea
     )
 
 
-def test_an_instance_without_volumes_asks_for_none(instance: Any, read: Any) -> None:
+def test_skips_volume_call_without_volumes(instance: Any, read: Any) -> None:
     described(instance)["BlockDeviceMappings"] = []
 
     found = read("AWS::EC2::Instance", ID)
@@ -76,7 +76,7 @@ def test_an_instance_without_volumes_asks_for_none(instance: Any, read: Any) -> 
 
 
 @pytest.mark.parametrize("state", ["shutting-down", "terminated"])
-def test_a_terminated_instance_that_still_shows_is_gone(instance: Any, read: Any, state: str) -> None:
+def test_terminated_instance_is_deleted(instance: Any, read: Any, state: str) -> None:
     described(instance)["State"] = {"Name": state}
 
     assert read("AWS::EC2::Instance", ID) == Gone()
@@ -106,7 +106,7 @@ def test_a_denied_sub_call_is_unreadable_and_names_the_action(
     assert found.action == f"ec2:{operation}"
 
 
-def test_an_instance_shows_where_and_how_it_runs(instance: Any, read: Any) -> None:
+def test_reads_placement_and_options(instance: Any, read: Any) -> None:
     described(instance).update(
         Placement={"Affinity": "host", "HostId": "h-1", "GroupName": ""},
         CpuOptions={"CoreCount": 2, "ThreadsPerCore": 1},
@@ -132,9 +132,9 @@ def test_an_instance_shows_where_and_how_it_runs(instance: Any, read: Any) -> No
         ("running", {"IpOwnerId": "111122223333", "PublicIp": "203.0.113.7"}, UNKNOWN),
         ("stopped", {}, UNKNOWN),
     ],
-    ids=["an address of its own", "none", "an Elastic IP address in its place", "given back while stopped"],
+    ids=["auto-assigned", "none", "elastic-ip", "stopped"],
 )
-def test_an_interface_says_no_more_about_its_public_address_than_it_knows(
+def test_infers_public_ip_setting_only_when_known(
     instance: Any, read: Any, state: str, association: dict[str, str], public: Any
 ) -> None:
     interface = {
@@ -152,7 +152,7 @@ def test_an_interface_says_no_more_about_its_public_address_than_it_knows(
     assert shown["SecondaryPrivateIpAddressCount"] == 1
 
 
-def test_what_only_a_call_of_its_own_tells_is_asked_where_it_is_declared(instance: Any, read: Any) -> None:
+def test_reads_extra_attributes_only_if_declared(instance: Any, read: Any) -> None:
     told = {
         "disableApiTermination": {"DisableApiTermination": {"Value": False}},
         "userData": {"UserData": {"Value": "ZWNobw=="}},

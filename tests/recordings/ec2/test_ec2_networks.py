@@ -1,4 +1,4 @@
-"""VPCs, subnets, gateways and routes as CloudFormation spells them."""
+"""VPCs, subnets, gateways and routes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def attribute(params: dict[str, Any]) -> dict[str, Any]:
     return {"EnableDnsSupport": {"Value": True}}
 
 
-def test_a_vpc_has_its_dns_attributes_and_its_users_tags(answers: Any, read: Any) -> None:
+def test_reads_vpc_dns_attributes_and_user_tags(answers: Any, read: Any) -> None:
     vpc = {"VpcId": VPC, "CidrBlock": "10.0.0.0/16", "InstanceTenancy": "default", "Tags": TAGS}
     answers["ec2:DescribeVpcs"] = {"Vpcs": [vpc]}
     answers["ec2:DescribeVpcAttribute"] = attribute
@@ -72,7 +72,7 @@ def test_a_throttled_read_is_unreadable(answers: Any, read: Any) -> None:
         ("AWS::EC2::SecurityGroup", "DescribeSecurityGroups", "InvalidGroup.NotFound"),
     ],
 )
-def test_the_exact_not_found_code_means_gone(
+def test_only_exact_not_found_code_is_deletion(
     answers: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
     answers.fails(f"ec2:{operation}", code)
@@ -82,7 +82,7 @@ def test_the_exact_not_found_code_means_gone(
     assert isinstance(read(resource_type, "x-1"), Unreadable)
 
 
-def test_an_empty_list_means_gone_and_an_answer_without_the_list_does_not(answers: Any, read: Any) -> None:
+def test_empty_list_is_deleted_and_missing_list_is_unreadable(answers: Any, read: Any) -> None:
     answers["ec2:DescribeSubnets"] = {"Subnets": []}
     assert read("AWS::EC2::Subnet", "subnet-1") == Gone()
 
@@ -92,7 +92,7 @@ def test_an_empty_list_means_gone_and_an_answer_without_the_list_does_not(answer
     assert found.empty_answer
 
 
-def test_a_subnet_lacks_what_the_answer_lacks(answers: Any, read: Any) -> None:
+def test_subnet_omits_missing_fields(answers: Any, read: Any) -> None:
     answers["ec2:DescribeSubnets"] = {"Subnets": [{"VpcId": VPC, "MapPublicIpOnLaunch": False, "Tags": TAGS}]}
 
     assert read("AWS::EC2::Subnet", "subnet-1") == Live(
@@ -117,7 +117,7 @@ def test_an_internet_gateway_has_nothing_but_tags(answers: Any, read: Any) -> No
         ({}, Gone()),
     ],
 )
-def test_a_gateway_attachment_is_gone_once_the_gateway_is_detached(
+def test_detached_gateway_attachment_is_deleted(
     answers: Any, read: Any, gateway: dict[str, Any], expected: Any
 ) -> None:
     answers["ec2:DescribeInternetGateways"] = {"InternetGateways": [gateway]}
@@ -126,13 +126,13 @@ def test_a_gateway_attachment_is_gone_once_the_gateway_is_detached(
 
 
 @pytest.mark.parametrize("state", ["deleting", "deleted"])
-def test_a_deleted_nat_gateway_that_still_shows_is_gone(answers: Any, read: Any, state: str) -> None:
+def test_nat_gateway_in_deleted_state_is_deleted(answers: Any, read: Any, state: str) -> None:
     answers["ec2:DescribeNatGateways"] = {"NatGateways": [{"NatGatewayId": "nat-1", "State": state}]}
 
     assert read("AWS::EC2::NatGateway", "nat-1") == Gone()
 
 
-def test_a_nat_gateway_shows_its_first_address_and_those_beside_it(answers: Any, read: Any) -> None:
+def test_reads_primary_and_secondary_nat_addresses(answers: Any, read: Any) -> None:
     addresses = [{"AllocationId": "eipalloc-1", "PrivateIp": "10.0.0.4"}, {"AllocationId": "eipalloc-2"}]
     gateway = {
         "State": "available",
@@ -187,9 +187,7 @@ def test_a_route_has_its_destination_and_its_target(
     assert read("AWS::EC2::Route", f"{TABLE}|{destination}") == Live({"RouteTableId": TABLE, **expected})
 
 
-def test_a_route_whose_block_ec2_normalised_is_found_and_keeps_the_templates_spelling(
-    answers: Any, read: Any
-) -> None:
+def test_normalized_route_keeps_template_cidr(answers: Any, read: Any) -> None:
     answers["ec2:DescribeRouteTables"] = table(
         {"DestinationCidrBlock": "100.68.0.0/18", "NatGatewayId": "nat-1"}
     )
@@ -199,7 +197,7 @@ def test_a_route_whose_block_ec2_normalised_is_found_and_keeps_the_templates_spe
     )
 
 
-def test_a_route_that_the_table_does_not_list_is_gone(answers: Any, read: Any) -> None:
+def test_unlisted_route_is_deleted(answers: Any, read: Any) -> None:
     answers["ec2:DescribeRouteTables"] = table()
     assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == Gone()
 
@@ -207,7 +205,7 @@ def test_a_route_that_the_table_does_not_list_is_gone(answers: Any, read: Any) -
     assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == Gone()
 
 
-def test_a_route_id_without_a_destination_names_nothing_and_asks_nothing(answers: Any, read: Any) -> None:
+def test_route_id_without_destination_is_unsupported(answers: Any, read: Any) -> None:
     assert isinstance(read("AWS::EC2::Route", TABLE), Unsupported)
     assert answers.calls == []
 
@@ -255,7 +253,7 @@ def test_a_subnet_shows_the_ipv6_block_in_use(answers: Any, read: Any) -> None:
     assert (shown["Ipv6CidrBlock"], shown["EnableDns64"]) == ("2001:db8:1::/64", True)
 
 
-def test_a_vpc_shows_which_resources_may_send_in_the_clear(answers: Any, read: Any) -> None:
+def test_reads_vpc_encryption_exclusions(answers: Any, read: Any) -> None:
     exclusions = {"NatGateway": {"State": "enabling"}, "Lambda": {"State": "disabled"}}
     control = {"Mode": "enforce", "State": "available", "ResourceExclusions": exclusions}
     answers["ec2:DescribeVpcs"] = {"Vpcs": [{"VpcId": VPC, "EncryptionControl": control}]}

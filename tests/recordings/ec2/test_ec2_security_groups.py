@@ -22,7 +22,7 @@ def rules(found: Any, direction: str) -> list[dict[str, Any]]:
     return listed
 
 
-def test_every_source_of_a_permission_is_a_rule_of_its_own(answers: Any, read: Any) -> None:
+def test_flattens_permission_to_one_rule_per_source(answers: Any, read: Any) -> None:
     permission = {
         "IpProtocol": "tcp",
         "FromPort": 443,
@@ -52,7 +52,7 @@ def test_every_source_of_a_permission_is_a_rule_of_its_own(answers: Any, read: A
     ]
 
 
-def test_the_rules_of_the_template_come_first_however_it_spells_them(answers: Any, read: Any) -> None:
+def test_declared_rules_sort_first_after_normalization(answers: Any, read: Any) -> None:
     answers["ec2:DescribeSecurityGroups"] = described(
         IpPermissions=[
             {"IpProtocol": "udp", "FromPort": 53, "ToPort": 53, "IpRanges": [{"CidrIp": "10.0.0.0/8"}]},
@@ -66,9 +66,7 @@ def test_the_rules_of_the_template_come_first_however_it_spells_them(answers: An
     assert [r["FromPort"] for r in rules(found, "SecurityGroupIngress")] == [443, 53, 22]
 
 
-def test_the_allow_all_egress_that_ec2_adds_shows_only_where_the_template_has_egress(
-    answers: Any, read: Any
-) -> None:
+def test_reads_default_egress_only_if_egress_is_declared(answers: Any, read: Any) -> None:
     answers["ec2:DescribeSecurityGroups"] = described(IpPermissionsEgress=[ALLOW_ALL])
 
     assert rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == []
@@ -76,7 +74,7 @@ def test_the_allow_all_egress_that_ec2_adds_shows_only_where_the_template_has_eg
     assert rules(closed, "SecurityGroupEgress") == [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]
 
 
-def test_an_egress_rule_to_the_world_that_ec2_did_not_add_shows(answers: Any, read: Any) -> None:
+def test_reads_non_default_open_egress(answers: Any, read: Any) -> None:
     tcp = {"IpProtocol": "tcp", "FromPort": 0, "ToPort": 65535, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
     described_as = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0", "Description": "mine"}]}
     answers["ec2:DescribeSecurityGroups"] = described(IpPermissionsEgress=[ALLOW_ALL, tcp, described_as])

@@ -1,4 +1,4 @@
-"""Ingress rules and network ACL entries that are resources of their own."""
+"""Standalone ingress rules and network ACL entries."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def group(answers: Any) -> Any:
     return answers
 
 
-def test_the_rule_of_the_template_is_read(group: Any, read: Any) -> None:
+def test_reads_declared_rule(group: Any, read: Any) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "office"}
 
     assert read("AWS::EC2::SecurityGroupIngress", ID, template) == Live(
@@ -37,7 +37,7 @@ def test_the_rule_of_the_template_is_read(group: Any, read: Any) -> None:
     )
 
 
-def test_a_changed_description_is_a_change_and_no_deletion(group: Any, read: Any) -> None:
+def test_changed_description_is_not_deletion(group: Any, read: Any) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "home"}
 
     found = read("AWS::EC2::SecurityGroupIngress", ID, template)
@@ -71,7 +71,7 @@ def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: Any) -> None:
     ("physical_id", "source"),
     [(ID, "172.16.0.0/12"), (f"{GROUP}|tcp|22|22", "10.0.0.0/8"), (f"{GROUP}|udp|443|443", "10.0.0.0/8")],
 )
-def test_a_rule_that_was_revoked_is_gone(group: Any, read: Any, physical_id: str, source: str) -> None:
+def test_revoked_rule_is_deleted(group: Any, read: Any, physical_id: str, source: str) -> None:
     assert read("AWS::EC2::SecurityGroupIngress", physical_id, {**HTTPS, "CidrIp": source}) == Gone()
 
 
@@ -91,7 +91,7 @@ def test_without_a_template_the_first_rule_with_the_ports_is_read(group: Any, re
     ],
 )
 @pytest.mark.parametrize("template", [{}, {"SourceSecurityGroupName": "peers"}])
-def test_without_a_source_in_the_template_the_captured_one_is_looked_for_and_no_other(
+def test_matches_captured_source_when_template_has_none(
     group: Any, captured: dict[str, str], found: str | None, template: dict[str, str]
 ) -> None:
     record = Record(
@@ -111,11 +111,11 @@ def test_without_a_source_in_the_template_the_captured_one_is_looked_for_and_no_
     assert result.properties.get("Description") == found
 
 
-def test_an_id_of_another_form_names_nothing(answers: Any, read: Any) -> None:
+def test_malformed_id_is_unsupported(answers: Any, read: Any) -> None:
     assert isinstance(read("AWS::EC2::SecurityGroupIngress", "sgr-1"), Unsupported)
 
 
-def test_an_answer_without_groups_says_nothing(answers: Any, read: Any) -> None:
+def test_response_without_groups_is_unreadable(answers: Any, read: Any) -> None:
     answers["ec2:DescribeSecurityGroups"] = {}
 
     assert isinstance(read("AWS::EC2::SecurityGroupIngress", ID), Unreadable)
@@ -160,7 +160,7 @@ def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: Any) -> N
     assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|110|false") == Gone()
 
 
-def test_an_acl_shows_its_network(acl: Any, read: Any) -> None:
+def test_reads_acl_vpc_id(acl: Any, read: Any) -> None:
     assert read("AWS::EC2::NetworkAcl", ACL) == Live({"VpcId": "vpc-1"})
 
 

@@ -60,7 +60,7 @@ def test_a_full_repository_has_cloudformation_names(repository: Any, read: Any) 
     )
 
 
-def test_a_repository_shows_who_may_pull_from_it(repository: Any, read: Any) -> None:
+def test_reads_repository_policy(repository: Any, read: Any) -> None:
     repository["ecr:GetRepositoryPolicy"] = {"policyText": '{"Statement": [{"Principal": "*"}]}'}
 
     policy = read("AWS::ECR::Repository", NAME).properties["RepositoryPolicyText"]
@@ -78,9 +78,7 @@ def test_only_the_kms_encryption_shows_a_key(repository: Any, read: Any, kind: s
     assert found.properties["EncryptionConfiguration"] == {"EncryptionType": kind}
 
 
-def test_a_repository_that_only_the_policy_call_does_not_find_is_unreadable(
-    repository: Any, read: Any
-) -> None:
+def test_not_found_in_policy_call_is_unreadable(repository: Any, read: Any) -> None:
     repository.fails("ecr:GetLifecyclePolicy", "RepositoryNotFoundException")
 
     assert isinstance(read("AWS::ECR::Repository", NAME), Unreadable)

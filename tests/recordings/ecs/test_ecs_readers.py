@@ -29,7 +29,7 @@ def properties(found: Any) -> Any:
     return found.properties
 
 
-def test_a_cluster_has_capitalised_members_and_empty_lists(answers: Any, read: Any) -> None:
+def test_cluster_has_capitalized_keys_and_empty_lists(answers: Any, read: Any) -> None:
     cluster = {
         "clusterName": "main",
         "status": "ACTIVE",
@@ -61,9 +61,9 @@ def test_a_cluster_has_capitalised_members_and_empty_lists(answers: Any, read: A
     ],
 )
 class TestWhatIsNotDescribed:
-    """A thing that ECS lists under `failures` is gone only where the reason says so."""
+    """An entry in `failures` means deletion only if its reason is MISSING."""
 
-    def test_a_missing_one_is_gone(
+    def test_missing_is_deleted(
         self, answers: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         answers[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "MISSING"}]}
@@ -77,14 +77,14 @@ class TestWhatIsNotDescribed:
         assert isinstance(found, Unreadable)
         assert (found.operation, found.code) == (f"ecs:{operation}", "ACCESS_DENIED")
 
-    def test_an_inactive_one_was_deleted(
+    def test_inactive_is_deleted(
         self, answers: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         name = f"{member[:-1]}Name"
         answers[f"ecs:{operation}"] = {member: [{name: "main", "status": "INACTIVE"}]}
         assert read(resource_type, "main") == Gone()
 
-    def test_an_empty_answer_says_nothing(
+    def test_empty_response_is_unreadable(
         self, answers: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         answers[f"ecs:{operation}"] = {}
@@ -92,7 +92,7 @@ class TestWhatIsNotDescribed:
         assert isinstance(found, Unreadable)
         assert found.empty_answer
 
-    def test_a_denied_call_is_unreadable_and_not_gone(
+    def test_denied_call_is_unreadable(
         self, answers: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         answers.fails(f"ecs:{operation}", "AccessDeniedException", status=403)
@@ -100,7 +100,7 @@ class TestWhatIsNotDescribed:
         assert isinstance(found, Unreadable)
         assert found.action == f"ecs:{operation}"
 
-    def test_a_deleted_cluster_takes_its_services_along(
+    def test_cluster_not_found_is_deleted(
         self, answers: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         answers.fails(f"ecs:{operation}", "ClusterNotFoundException")
@@ -117,7 +117,7 @@ class TestWhatIsNotDescribed:
         ("web", {}, "default", "web"),
     ],
 )
-def test_a_service_is_looked_for_in_its_own_cluster(
+def test_resolves_service_cluster(
     answers: Any, read: Any, physical_id: str, template: dict[str, Any], cluster: str, name: str
 ) -> None:
     service(answers)
@@ -128,7 +128,7 @@ def test_a_service_is_looked_for_in_its_own_cluster(
     ]
 
 
-def test_a_service_has_placeholders_for_what_ecs_leaves_out(answers: Any, read: Any) -> None:
+def test_unconfigured_service_has_empty_values(answers: Any, read: Any) -> None:
     service(answers)
 
     assert read("AWS::ECS::Service", SERVICE) == Live(
@@ -145,9 +145,7 @@ def test_a_service_has_placeholders_for_what_ecs_leaves_out(answers: Any, read: 
     )
 
 
-def test_placement_shows_for_own_machines_and_capacity_providers_without_a_launch_type(
-    answers: Any, read: Any
-) -> None:
+def test_strategies_depend_on_launch_type(answers: Any, read: Any) -> None:
     service(answers, launchType="EC2")
     on_machines = properties(read("AWS::ECS::Service", SERVICE))
     service(answers, launchType="FARGATE", placementStrategy=[{"type": "spread"}])
@@ -158,7 +156,7 @@ def test_placement_shows_for_own_machines_and_capacity_providers_without_a_launc
     assert on_fargate["PlacementStrategies"] == on_fargate["PlacementStrategy"] == [{"Type": "spread"}]
 
 
-def test_the_details_of_a_deployment_hook_belong_to_the_user(answers: Any, read: Any) -> None:
+def test_preserves_hook_detail_keys(answers: Any, read: Any) -> None:
     hook = {"hookTargetArn": "arn", "hookDetails": {"myKey": {"inner": 1}}}
     service(answers, deploymentConfiguration={"maximumPercent": 200, "lifecycleHooks": [hook]})
 
@@ -168,7 +166,7 @@ def test_the_details_of_a_deployment_hook_belong_to_the_user(answers: Any, read:
     }
 
 
-def test_a_container_lacks_what_ecs_filled_in_and_keeps_the_users_maps(answers: Any, read: Any) -> None:
+def test_container_omits_defaults_and_preserves_user_maps(answers: Any, read: Any) -> None:
     container = {
         "name": "web",
         "image": "web:1",
@@ -226,7 +224,7 @@ def test_volumes_and_proxy_have_cloudformation_names(answers: Any, read: Any) ->
     }
 
 
-def test_a_task_definition_has_the_tags_that_stand_beside_it(answers: Any, read: Any) -> None:
+def test_reads_task_definition_tags(answers: Any, read: Any) -> None:
     task(answers, cpu="256", ephemeralStorage={"sizeInGiB": 30})
     answers["ecs:DescribeTaskDefinition"]["tags"] = [{"key": "team", "value": "a"}]
 
@@ -244,7 +242,7 @@ def test_a_task_definition_has_the_tags_that_stand_beside_it(answers: Any, read:
     )
 
 
-def test_a_deregistered_task_definition_is_gone(answers: Any, read: Any) -> None:
+def test_deregistered_task_definition_is_deleted(answers: Any, read: Any) -> None:
     task(answers, status="INACTIVE")
 
     assert read("AWS::ECS::TaskDefinition", TASK) == Gone()
@@ -254,9 +252,7 @@ def test_a_deregistered_task_definition_is_gone(answers: Any, read: Any) -> None
     ("message", "gone"),
     [("Unable to describe task definition.", True), ("You may not do this.", False)],
 )
-def test_a_client_error_means_gone_only_where_its_message_says_so(
-    answers: Any, read: Any, message: str, gone: bool
-) -> None:
+def test_client_error_message_decides_deletion(answers: Any, read: Any, message: str, gone: bool) -> None:
     answers.fails("ecs:DescribeTaskDefinition", "ClientException")
     answers["ecs:DescribeTaskDefinition"].response["Error"]["Message"] = message
 

@@ -18,11 +18,11 @@ def file_system(answers: Any) -> Any:
     return answers
 
 
-def test_what_is_not_configured_is_no_property(file_system: Any, read: Any) -> None:
+def test_unconfigured_settings_are_omitted(file_system: Any, read: Any) -> None:
     assert read("AWS::EFS::FileSystem", "fs-1") == Live({"Encrypted": True, "FileSystemTags": []})
 
 
-def test_the_policy_is_a_document(file_system: Any, read: Any) -> None:
+def test_policy_is_parsed(file_system: Any, read: Any) -> None:
     file_system["efs:DescribeLifecycleConfiguration"] = {
         "LifecyclePolicies": [{"TransitionToIA": "AFTER_7_DAYS"}]
     }
@@ -41,7 +41,7 @@ def test_the_policy_is_a_document(file_system: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("operation", ["DescribeLifecycleConfiguration", "DescribeFileSystemPolicy"])
-def test_a_file_system_that_only_a_sub_call_does_not_find_is_not_gone(
+def test_not_found_in_sub_call_is_not_file_system_deletion(
     file_system: Any, read: Any, operation: str
 ) -> None:
     file_system.fails(f"efs:{operation}", "FileSystemNotFound", status=404)
@@ -52,9 +52,7 @@ def test_a_file_system_that_only_a_sub_call_does_not_find_is_not_gone(
 
 
 @pytest.mark.parametrize("operation", ["DescribeLifecycleConfiguration", "DescribeBackupPolicy"])
-def test_a_denied_sub_call_is_unreadable_and_names_the_action(
-    file_system: Any, read: Any, operation: str
-) -> None:
+def test_denied_sub_call_is_unreadable_and_names_action(file_system: Any, read: Any, operation: str) -> None:
     file_system.fails(f"efs:{operation}", "AccessDeniedException", status=403)
 
     found = read("AWS::EFS::FileSystem", "fs-1")
@@ -63,7 +61,7 @@ def test_a_denied_sub_call_is_unreadable_and_names_the_action(
     assert found.action == f"elasticfilesystem:{operation}"
 
 
-def test_an_access_point_lacks_what_is_empty(answers: Any, read: Any) -> None:
+def test_access_point_omits_empty_fields(answers: Any, read: Any) -> None:
     point = {
         "FileSystemId": "fs-1",
         "PosixUser": {"Uid": 0, "Gid": 1, "SecondaryGids": []},
@@ -76,7 +74,7 @@ def test_an_access_point_lacks_what_is_empty(answers: Any, read: Any) -> None:
     )
 
 
-def test_a_mount_target_keeps_the_order_of_its_groups(answers: Any, read: Any) -> None:
+def test_mount_target_keeps_order_of_its_groups(answers: Any, read: Any) -> None:
     answers["efs:DescribeMountTargets"] = {"MountTargets": [{"FileSystemId": "fs-1", "SubnetId": "subnet-1"}]}
     answers["efs:DescribeMountTargetSecurityGroups"] = {"SecurityGroups": ["sg-2", "sg-1"]}
 
@@ -92,7 +90,7 @@ def test_a_mount_target_keeps_the_order_of_its_groups(answers: Any, read: Any) -
         ("AWS::EFS::MountTarget", "DescribeMountTargets", "MountTargetNotFound"),
     ],
 )
-def test_the_exact_not_found_code_means_gone(
+def test_exact_not_found_code_means_deleted(
     answers: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
     answers.fails(f"efs:{operation}", code, status=404)

@@ -22,7 +22,7 @@ def described(cluster: Any) -> Any:
     return cluster["elasticache:DescribeCacheClusters"]["CacheClusters"][0]
 
 
-def test_nested_members_become_properties(cluster: Any, read: Any) -> None:
+def test_nested_fields_become_properties(cluster: Any, read: Any) -> None:
     described(cluster).update(
         CacheParameterGroup={"CacheParameterGroupName": "params"},
         CacheNodes=[{"Endpoint": {"Port": 6379}}, {"Endpoint": {"Port": 1}}],
@@ -44,7 +44,7 @@ def test_nested_members_become_properties(cluster: Any, read: Any) -> None:
     )
 
 
-def test_an_inactive_topic_and_the_encryption_of_memcached_are_no_properties(cluster: Any, read: Any) -> None:
+def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read: Any) -> None:
     described(cluster).update(
         Engine="memcached",
         NotificationConfiguration={"TopicArn": "arn:topic", "TopicStatus": "inactive"},
@@ -55,7 +55,7 @@ def test_an_inactive_topic_and_the_encryption_of_memcached_are_no_properties(clu
     )
 
 
-def test_a_subnet_group_has_its_description_twice(answers: Any, read: Any) -> None:
+def test_subnet_group_description_has_both_names(answers: Any, read: Any) -> None:
     group = {
         "CacheSubnetGroupName": "g",
         "CacheSubnetGroupDescription": "private",

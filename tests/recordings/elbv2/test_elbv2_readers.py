@@ -25,7 +25,7 @@ def load_balancer(answers: Any) -> Any:
     return answers
 
 
-def test_a_load_balancer_is_named_and_listed_as_cloudformation_does(load_balancer: Any, read: Any) -> None:
+def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: Any) -> None:
     load_balancer["elbv2:DescribeLoadBalancers"]["LoadBalancers"][0].update(
         AvailabilityZones=[
             {"ZoneName": "a", "SubnetId": "subnet-2"},
@@ -55,7 +55,7 @@ def test_a_load_balancer_is_named_and_listed_as_cloudformation_does(load_balance
     )
 
 
-def test_a_subnet_shows_the_address_that_was_chosen_in_it(load_balancer: Any, read: Any) -> None:
+def test_subnet_mapping_includes_static_address(load_balancer: Any, read: Any) -> None:
     load_balancer["elbv2:DescribeLoadBalancers"]["LoadBalancers"][0]["AvailabilityZones"] = [
         {
             "SubnetId": "subnet-1",
@@ -67,7 +67,7 @@ def test_a_subnet_shows_the_address_that_was_chosen_in_it(load_balancer: Any, re
 
 
 @pytest.mark.parametrize("capacity", [{}, {"CapacityUnits": 0}])
-def test_no_reserved_capacity_is_no_property(load_balancer: Any, read: Any, capacity: dict[str, Any]) -> None:
+def test_zero_reserved_capacity_is_omitted(load_balancer: Any, read: Any, capacity: dict[str, Any]) -> None:
     load_balancer["elbv2:DescribeCapacityReservation"] = {"MinimumLoadBalancerCapacity": capacity}
 
     found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
@@ -76,7 +76,7 @@ def test_no_reserved_capacity_is_no_property(load_balancer: Any, read: Any, capa
     assert "MinimumLoadBalancerCapacity" not in found.properties
 
 
-def test_attributes_are_in_dictionary_order_and_complete(load_balancer: Any, read: Any) -> None:
+def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: Any) -> None:
     attributes = [
         {"Key": "routing.http2.enabled", "Value": "true"},
         {"Key": "no.value"},
@@ -93,9 +93,7 @@ def test_attributes_are_in_dictionary_order_and_complete(load_balancer: Any, rea
     ]
 
 
-def test_a_load_balancer_that_only_a_sub_call_does_not_find_is_not_gone(
-    load_balancer: Any, read: Any
-) -> None:
+def test_not_found_in_sub_call_is_not_load_balancer_deletion(load_balancer: Any, read: Any) -> None:
     load_balancer.fails("elbv2:DescribeLoadBalancerAttributes", "LoadBalancerNotFound")
 
     found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
@@ -106,7 +104,7 @@ def test_a_load_balancer_that_only_a_sub_call_does_not_find_is_not_gone(
 @pytest.mark.parametrize(
     "operation", ["DescribeCapacityReservation", "DescribeLoadBalancerAttributes", "DescribeTags"]
 )
-def test_a_denied_sub_call_makes_the_load_balancer_unreadable(
+def test_denied_sub_call_makes_load_balancer_unreadable(
     load_balancer: Any, read: Any, operation: str
 ) -> None:
     load_balancer.fails(f"elbv2:{operation}", "AccessDenied", status=403)
@@ -117,7 +115,7 @@ def test_a_denied_sub_call_makes_the_load_balancer_unreadable(
     assert found.action == f"elasticloadbalancing:{operation}"
 
 
-def test_a_throttled_tag_call_makes_the_load_balancer_unreadable(load_balancer: Any, read: Any) -> None:
+def test_throttled_tag_call_makes_load_balancer_unreadable(load_balancer: Any, read: Any) -> None:
     load_balancer.fails("elbv2:DescribeTags", "Throttling")
 
     assert isinstance(read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER), Unreadable)
@@ -139,7 +137,7 @@ def targets_of(found: Any) -> Any:
     return found.properties["Targets"]
 
 
-def test_targets_say_only_what_differs_from_their_group(target_group: Any, read: Any) -> None:
+def test_targets_omit_group_defaults(target_group: Any, read: Any) -> None:
     target_group["elbv2:DescribeTargetHealth"] = {
         "TargetHealthDescriptions": [
             {"Target": {"Id": "10.0.0.2", "Port": 8080, "AvailabilityZone": "all"}},
@@ -153,7 +151,7 @@ def test_targets_say_only_what_differs_from_their_group(target_group: Any, read:
     ]
 
 
-def test_only_ip_targets_have_a_zone_of_their_own(target_group: Any, read: Any) -> None:
+def test_only_ip_targets_have_zone(target_group: Any, read: Any) -> None:
     target_group["elbv2:DescribeTargetGroups"]["TargetGroups"][0]["TargetType"] = "instance"
     target_group["elbv2:DescribeTargetHealth"] = {
         "TargetHealthDescriptions": [
@@ -163,9 +161,7 @@ def test_only_ip_targets_have_a_zone_of_their_own(target_group: Any, read: Any) 
     assert targets_of(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [{"Id": "i-1"}]
 
 
-def test_a_target_group_answer_that_lacks_members_gives_the_placeholders(
-    target_group: Any, read: Any
-) -> None:
+def test_missing_target_group_fields_get_placeholders(target_group: Any, read: Any) -> None:
     assert read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP) == Live(
         {
             "Name": "web",
@@ -179,9 +175,7 @@ def test_a_target_group_answer_that_lacks_members_gives_the_placeholders(
     )
 
 
-def test_a_denied_target_health_call_is_unreadable_and_not_an_empty_group(
-    target_group: Any, read: Any
-) -> None:
+def test_denied_target_health_call_is_unreadable_and_not_empty_group(target_group: Any, read: Any) -> None:
     target_group.fails("elbv2:DescribeTargetHealth", "AccessDenied", status=403)
 
     found = read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)
@@ -190,7 +184,7 @@ def test_a_denied_target_health_call_is_unreadable_and_not_an_empty_group(
     assert found.action == "elasticloadbalancing:DescribeTargetHealth"
 
 
-def test_a_listener_keeps_its_actions_as_elb_answers_them(answers: Any, read: Any) -> None:
+def test_listener_actions_are_unchanged(answers: Any, read: Any) -> None:
     actions = [{"Type": "forward", "TargetGroupArn": TARGET_GROUP, "Order": 1}]
     certificates = [
         {"CertificateArn": "arn:aws:acm:eu-central-1:111122223333:certificate/1", "IsDefault": True}
@@ -222,7 +216,7 @@ def test_a_listener_keeps_its_actions_as_elb_answers_them(answers: Any, read: An
         ("Listener", "DescribeListeners", "ListenerNotFound"),
     ],
 )
-def test_the_exact_not_found_code_means_gone(
+def test_exact_not_found_code_means_deleted(
     answers: Any, read: Any, kind: str, operation: str, code: str
 ) -> None:
     answers.fails(f"elbv2:{operation}", code)

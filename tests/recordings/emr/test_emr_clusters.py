@@ -42,7 +42,7 @@ def cluster(answers: Any) -> Any:
     return answers
 
 
-def test_a_cluster_of_groups_counts_what_was_asked_for(cluster: Any, read: Any) -> None:
+def test_groups_use_requested_instance_count(cluster: Any, read: Any) -> None:
     assert read(CLUSTER, "j-1") == Live(
         {
             "Name": "spark",
@@ -73,7 +73,7 @@ def test_a_cluster_of_groups_counts_what_was_asked_for(cluster: Any, read: Any) 
     )
 
 
-def test_a_cluster_of_fleets_has_target_capacities(cluster: Any, read: Any) -> None:
+def test_cluster_of_fleets_has_target_capacities(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
 
     found = read(CLUSTER, "j-1").properties["Instances"]
@@ -83,7 +83,7 @@ def test_a_cluster_of_fleets_has_target_capacities(cluster: Any, read: Any) -> N
 
 
 @pytest.mark.parametrize("code", ["InvalidRequestException", "AccessDeniedException"])
-def test_groups_that_were_not_read_are_no_deletion(cluster: Any, read: Any, code: str) -> None:
+def test_failed_group_listing_is_not_deletion(cluster: Any, read: Any, code: str) -> None:
     cluster.fails("emr:ListInstanceGroups", code)
 
     found = read(CLUSTER, "j-1")
@@ -91,7 +91,7 @@ def test_groups_that_were_not_read_are_no_deletion(cluster: Any, read: Any, code
     assert found.operation == "emr:ListInstanceGroups"
 
 
-def test_denied_fleets_name_the_permission(cluster: Any, read: Any) -> None:
+def test_denied_fleets_name_permission(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     cluster.fails("emr:ListInstanceFleets", "AccessDeniedException")
 
@@ -100,7 +100,7 @@ def test_denied_fleets_name_the_permission(cluster: Any, read: Any) -> None:
     assert found.action == "elasticmapreduce:ListInstanceFleets"
 
 
-def test_what_only_calls_of_their_own_tell_is_asked_where_it_is_declared(answers: Any, read: Any) -> None:
+def test_declared_properties_trigger_extra_calls(answers: Any, read: Any) -> None:
     inner = {"Classification": "export", "Properties": {"A": "1"}}
     answers["emr:DescribeCluster"] = {
         "Cluster": {
@@ -141,7 +141,7 @@ def instances(result: Any) -> Any:
     return result.properties["Instances"]
 
 
-def test_how_a_group_scales_and_is_configured_is_read_where_it_is_declared(cluster: Any, read: Any) -> None:
+def test_declared_group_scaling_and_configuration_are_read(cluster: Any, read: Any) -> None:
     def scaling(identifier: str) -> dict[str, Any]:
         alarm = {"MetricName": "m", "Dimensions": [{"Key": "JobFlowId", "Value": identifier}]}
         rule = {"Name": "out", "Trigger": {"CloudWatchAlarmDefinition": alarm}}
@@ -165,7 +165,7 @@ def test_how_a_group_scales_and_is_configured_is_read_where_it_is_declared(clust
     assert two["AutoScalingPolicy"] == scaling("${emr.clusterId}")
 
 
-def test_what_a_fleet_is_made_of_is_read_where_it_is_declared(cluster: Any, read: Any) -> None:
+def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     spot = {"SpotSpecification": {"TimeoutAction": "TERMINATE_CLUSTER", "TimeoutDurationMinutes": 5}}
     cluster["emr:ListInstanceFleets"]["InstanceFleets"][0] |= {
@@ -189,26 +189,22 @@ def test_what_a_fleet_is_made_of_is_read_where_it_is_declared(cluster: Any, read
 
 
 @pytest.mark.parametrize("ends", [True, False])
-def test_whether_a_cluster_waits_for_work_is_read_where_it_is_declared(
-    cluster: Any, read: Any, ends: bool
-) -> None:
+def test_declared_keep_alive_is_read(cluster: Any, read: Any, ends: bool) -> None:
     cluster["emr:DescribeCluster"]["Cluster"]["AutoTerminate"] = ends
     declared = {"KeepJobFlowAliveWhenNoSteps": True}
     assert instances(read(CLUSTER, "j-1", {"Instances": declared}))["KeepJobFlowAliveWhenNoSteps"] is not ends
 
 
 def volumes(size: int, count: int) -> list[dict[str, Any]]:
-    """As EMR answers them: each by itself."""
     kind = {"VolumeType": "gp3", "SizeInGB": size}
     return [{"VolumeSpecification": kind, "Device": f"/dev/sd{size}{n}"} for n in range(count)]
 
 
 def disks(size: int, count: int) -> dict[str, Any]:
-    """As a template declares them."""
     return {"VolumeSpecification": {"VolumeType": "gp3", "SizeInGB": size}, "VolumesPerInstance": count}
 
 
-def test_the_disks_of_a_group_are_counted_where_they_are_declared(cluster: Any, read: Any) -> None:
+def test_declared_volumes_are_grouped(cluster: Any, read: Any) -> None:
     for group in cluster["emr:ListInstanceGroups"]["InstanceGroups"]:
         group |= {"EbsBlockDevices": [*volumes(100, 2), *volumes(32, 1)], "EbsOptimized": True}
     declared: dict[str, Any] = {"MasterInstanceGroup": {"EbsConfiguration": {"EbsBlockDeviceConfigs": []}}}
@@ -220,7 +216,7 @@ def test_the_disks_of_a_group_are_counted_where_they_are_declared(cluster: Any, 
     assert not any("EbsConfiguration" in group for group in found["TaskInstanceGroups"])
 
 
-def test_the_disks_of_a_fleet_are_those_of_each_type_of_instance(cluster: Any, read: Any) -> None:
+def test_fleet_volumes_are_read_per_instance_type(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     cluster["emr:ListInstanceFleets"]["InstanceFleets"][0]["InstanceTypeSpecifications"] = [
         {"InstanceType": "m5.xlarge", "EbsBlockDevices": volumes(100, 2), "EbsOptimized": True},

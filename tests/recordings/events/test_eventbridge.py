@@ -26,7 +26,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_rule_on_the_default_bus_names_no_bus(rule: Any, read: Any) -> None:
+def test_default_bus_is_omitted(rule: Any, read: Any) -> None:
     assert properties(read(RULE, f"{PREFIX}/nightly")) == {
         "Name": "nightly",
         "Description": "",
@@ -45,21 +45,19 @@ def test_a_plain_rule_on_the_default_bus_names_no_bus(rule: Any, read: Any) -> N
         (f"{PREFIX}/aws.partner/acme.com/shop/nightly", "aws.partner/acme.com/shop"),
     ],
 )
-def test_the_bus_is_taken_from_the_arn_slashes_included(
-    rule: Any, read: Any, physical_id: str, bus: str
-) -> None:
+def test_bus_is_taken_from_arn_slashes_included(rule: Any, read: Any, physical_id: str, bus: str) -> None:
     read(RULE, physical_id)
     assert rule.asked("events:DescribeRule") == [{"Name": "nightly", "EventBusName": bus}]
     assert rule.asked("events:ListTargetsByRule") == [{"Rule": "nightly", "EventBusName": bus}]
 
 
-def test_a_rule_known_by_name_is_asked_for_its_tags_by_arn(rule: Any, read: Any) -> None:
+def test_rule_tags_are_read_by_arn(rule: Any, read: Any) -> None:
     rule["events:DescribeRule"]["Arn"] = f"{PREFIX}/nightly"
     read(RULE, "nightly")
     assert rule.asked("events:ListTagsForResource") == [{"ResourceARN": f"{PREFIX}/nightly"}]
 
 
-def test_a_pattern_is_parsed_where_it_is_json(rule: Any, read: Any) -> None:
+def test_pattern_is_parsed_where_it_is_json(rule: Any, read: Any) -> None:
     rule["events:DescribeRule"].update(EventPattern='{"source": ["app"]}', EventBusName="app-bus")
     found = properties(read(RULE, f"{PREFIX}/app-bus/nightly"))
     assert found["EventPattern"] == {"source": ["app"]}
@@ -87,7 +85,7 @@ def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: Any) -> None:
     }
 
 
-def test_targets_are_read_to_the_last_page(rule: Any, read: Any) -> None:
+def test_targets_are_paginated(rule: Any, read: Any) -> None:
     rule["events:ListTargetsByRule"] = [
         {"Targets": [{"Id": "1", "Arn": "a"}], "NextToken": "more"},
         {"Targets": [{"Id": "2", "Arn": "b"}]},
@@ -98,9 +96,7 @@ def test_targets_are_read_to_the_last_page(rule: Any, read: Any) -> None:
 @pytest.mark.parametrize(
     ("operation", "lost"), [("ListTargetsByRule", "Targets"), ("ListTagsForResource", "Tags")]
 )
-def test_what_is_not_found_beside_the_rule_is_left_out(
-    rule: Any, read: Any, operation: str, lost: str
-) -> None:
+def test_not_found_in_sub_call_omits_property(rule: Any, read: Any, operation: str, lost: str) -> None:
     rule.fails(f"events:{operation}", "ResourceNotFoundException")
     assert lost not in properties(read(RULE, "nightly"))
 
@@ -112,7 +108,7 @@ def bus(answers: Any) -> Any:
     return answers
 
 
-def test_a_plain_bus(bus: Any, read: Any) -> None:
+def test_minimal_bus_is_read(bus: Any, read: Any) -> None:
     assert properties(read(BUS, "app-bus")) == {
         "Name": "app-bus",
         "Description": "",
@@ -122,7 +118,7 @@ def test_a_plain_bus(bus: Any, read: Any) -> None:
     }
 
 
-def test_a_full_bus(bus: Any, read: Any) -> None:
+def test_configured_bus_is_read(bus: Any, read: Any) -> None:
     bus["events:DescribeEventBus"].update(
         DeadLetterConfig={"Arn": "arn:queue"},
         LogConfig={"Level": "ERROR", "IncludeDetail": "NONE"},
@@ -134,7 +130,7 @@ def test_a_full_bus(bus: Any, read: Any) -> None:
     assert found["Policy"] == {"Statement": []}
 
 
-def test_a_bus_that_only_the_call_for_tags_does_not_find_is_not_gone(bus: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_bus_deletion(bus: Any, read: Any) -> None:
     bus.fails("events:ListTagsForResource", "ResourceNotFoundException")
     found = read(BUS, "app-bus")
     assert isinstance(found, Unreadable)
@@ -143,6 +139,6 @@ def test_a_bus_that_only_the_call_for_tags_does_not_find_is_not_gone(bus: Any, r
 
 @pytest.mark.parametrize("operation", ["DescribeEventBus", "ListTagsForResource"])
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_a_bus_that_cannot_be_read_is_unreadable(bus: Any, read: Any, operation: str, code: str) -> None:
+def test_bus_that_cannot_be_read_is_unreadable(bus: Any, read: Any, operation: str, code: str) -> None:
     bus.fails(f"events:{operation}", code)
     assert isinstance(read(BUS, "app-bus"), Unreadable)

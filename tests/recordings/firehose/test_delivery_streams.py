@@ -32,7 +32,7 @@ def destination_of(firehose: Any, read: Any, kind: str, description: dict[str, A
     return read(TYPE, "clicks").properties[f"{kind}DestinationConfiguration"]
 
 
-def test_an_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any) -> None:
+def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any) -> None:
     description = {
         "RoleARN": "arn:role",
         "BucketARN": "arn:bucket",
@@ -60,9 +60,7 @@ def test_an_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: A
     }
 
 
-def test_an_extended_destination_goes_before_the_plain_one_that_describes_it_too(
-    firehose: Any, read: Any
-) -> None:
+def test_extended_s3_destination_takes_precedence(firehose: Any, read: Any) -> None:
     firehose["firehose:DescribeDeliveryStream"]["DeliveryStreamDescription"] = described(
         ExtendedS3DestinationDescription={"BucketARN": "arn:b"},
         S3DestinationDescription={"BucketARN": "arn:b"},
@@ -72,16 +70,14 @@ def test_an_extended_destination_goes_before_the_plain_one_that_describes_it_too
     assert "S3DestinationConfiguration" not in found
 
 
-def test_the_buckets_of_a_redshift_destination_are_named_as_in_cloudformation(
-    firehose: Any, read: Any
-) -> None:
+def test_redshift_buckets_use_cloudformation_names(firehose: Any, read: Any) -> None:
     description = {"Username": "loader", "S3DestinationDescription": {"BucketARN": "arn:b"}}
     found = destination_of(firehose, read, "Redshift", description)
     assert found["Username"] == "loader"
     assert found["S3Configuration"]["BucketARN"] == "arn:b"
 
 
-def test_the_vpc_of_an_opensearch_destination_is_known_by_its_subnets(firehose: Any, read: Any) -> None:
+def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
     vpc = {"VpcId": "vpc-1", "SubnetIds": ["subnet-1"]}
     description = {
         "IndexName": "i",
@@ -96,7 +92,7 @@ def test_the_vpc_of_an_opensearch_destination_is_known_by_its_subnets(firehose: 
     }
 
 
-def test_an_http_destination_has_no_bucket(firehose: Any, read: Any) -> None:
+def test_http_destination_has_no_bucket(firehose: Any, read: Any) -> None:
     description = {"RoleARN": "arn:role", "S3DestinationDescription": {"BucketARN": "arn:b"}}
     assert destination_of(firehose, read, "HttpEndpoint", description) == {"RoleARN": "arn:role"}
 
@@ -120,7 +116,7 @@ def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
     )
 
 
-def test_a_stream_that_only_the_call_for_tags_does_not_find_is_not_gone(firehose: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_stream_deletion(firehose: Any, read: Any) -> None:
     firehose.fails("firehose:ListTagsForDeliveryStream", "ResourceNotFoundException")
 
     found = read(TYPE, "clicks")

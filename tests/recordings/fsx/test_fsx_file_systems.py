@@ -17,7 +17,7 @@ def file_system(answers: Any, read: Any, declared: Any = None, **members: Any) -
     return read(FILE_SYSTEM, "fs-0a1b2c3d4", declared).properties
 
 
-def test_a_lustre_file_system_has_the_members_of_its_repository_in_the_block(answers: Any, read: Any) -> None:
+def test_lustre_repository_fields_are_flattened(answers: Any, read: Any) -> None:
     block = {
         "DeploymentType": "SCRATCH_2",
         "MountName": "m",
@@ -35,7 +35,7 @@ def test_a_lustre_file_system_has_the_members_of_its_repository_in_the_block(ans
     }
 
 
-def test_aliases_of_a_windows_file_system_are_names(answers: Any, read: Any) -> None:
+def test_aliases_of_windows_file_system_are_names(answers: Any, read: Any) -> None:
     block = {
         "Aliases": [{"Name": "a.example.com", "Lifecycle": "AVAILABLE"}],
         "PreferredFileServerIp": "10.0.0.1",
@@ -44,13 +44,13 @@ def test_aliases_of_a_windows_file_system_are_names(answers: Any, read: Any) -> 
     assert found["WindowsConfiguration"] == {"Aliases": ["a.example.com"]}
 
 
-def test_an_ontap_password_is_no_property(answers: Any, read: Any) -> None:
+def test_ontap_password_is_omitted(answers: Any, read: Any) -> None:
     block = {"HAPairs": 1, "FsxAdminPassword": "x", "Endpoints": {}}
     found = file_system(answers, read, FileSystemType="ONTAP", OntapConfiguration=block)
     assert found["OntapConfiguration"] == {"HAPairs": 1}
 
 
-def test_an_openzfs_file_system_keeps_its_cache(answers: Any, read: Any) -> None:
+def test_openzfs_file_system_keeps_its_cache(answers: Any, read: Any) -> None:
     block = {"CopyTagsToVolumes": True, "ReadCacheConfiguration": {"SizeGiB": 1}, "RootVolumeId": "fsvol-1"}
     found = file_system(answers, read, FileSystemType="OPENZFS", OpenZFSConfiguration=block)
     assert found["OpenZFSConfiguration"] == {
@@ -59,7 +59,7 @@ def test_an_openzfs_file_system_keeps_its_cache(answers: Any, read: Any) -> None
     }
 
 
-def test_where_a_lustre_file_system_logs_to_is_read_where_it_is_declared(answers: Any, read: Any) -> None:
+def test_lustre_logging_is_read_if_declared(answers: Any, read: Any) -> None:
     block = {"LogConfiguration": {"Level": "DISABLED"}}
     declared = {"LustreConfiguration": {"LogConfiguration": {"Level": "WARN_ERROR"}}}
     found = file_system(answers, read, declared, FileSystemType="LUSTRE", LustreConfiguration=block)
@@ -69,7 +69,7 @@ def test_where_a_lustre_file_system_logs_to_is_read_where_it_is_declared(answers
     assert found["LustreConfiguration"] == {}
 
 
-def test_the_declared_settings_of_an_openzfs_root_volume_are_asked_for(answers: Any, read: Any) -> None:
+def test_declared_root_volume_settings_are_read(answers: Any, read: Any) -> None:
     volume = {"ReadOnly": True, "RecordSizeKiB": 128, "NfsExports": [], "VolumePath": "/fsx"}
     answers["fsx:DescribeVolumes"] = {"Volumes": [{"OpenZFSConfiguration": volume}]}
     declared = {"OpenZFSConfiguration": {"RootVolumeConfiguration": {"ReadOnly": False}}}
@@ -81,9 +81,7 @@ def test_the_declared_settings_of_an_openzfs_root_volume_are_asked_for(answers: 
     assert answers.asked("fsx:DescribeVolumes") == [{"VolumeIds": [ROOT_VOLUME]}]
 
 
-def test_a_root_volume_that_nobody_may_look_at_makes_the_file_system_unreadable(
-    answers: Any, read: Any
-) -> None:
+def test_denied_root_volume_is_unreadable(answers: Any, read: Any) -> None:
     block = {"FileSystemType": "OPENZFS", "OpenZFSConfiguration": {"RootVolumeId": ROOT_VOLUME}}
     answers["fsx:DescribeFileSystems"] = {"FileSystems": [block]}
     answers.fails("fsx:DescribeVolumes", "AccessDeniedException")
@@ -104,7 +102,7 @@ def test_a_root_volume_that_nobody_may_look_at_makes_the_file_system_unreadable(
         ("OPENZFS", "OpenZFSConfiguration"),
     ],
 )
-def test_the_block_of_its_kind_is_always_there_and_no_other(
+def test_only_matching_configuration_block_is_returned(
     answers: Any, read: Any, kind: str, block: str
 ) -> None:
     found = file_system(answers, read, FileSystemType=kind)
@@ -112,7 +110,7 @@ def test_the_block_of_its_kind_is_always_there_and_no_other(
     assert found[block] == {}
 
 
-def test_a_deleted_file_system_is_gone(answers: Any, read: Any) -> None:
+def test_deleted_file_system_is_deleted(answers: Any, read: Any) -> None:
     answers.fails("fsx:DescribeFileSystems", "FileSystemNotFound")
     assert read(FILE_SYSTEM, "fs-0a1b2c3d4") == Gone()
 
@@ -120,7 +118,7 @@ def test_a_deleted_file_system_is_gone(answers: Any, read: Any) -> None:
     assert read(FILE_SYSTEM, "fs-0a1b2c3d4") == Gone()
 
 
-def test_a_denied_read_names_the_permission(answers: Any, read: Any) -> None:
+def test_denied_read_names_permission(answers: Any, read: Any) -> None:
     answers.fails("fsx:DescribeFileSystems", "AccessDeniedException")
 
     found = read(FILE_SYSTEM, "fs-0a1b2c3d4")

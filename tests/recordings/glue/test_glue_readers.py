@@ -18,7 +18,7 @@ def glue(answers: Any) -> Any:
     return answers
 
 
-def test_a_database_is_read_in_the_catalog_that_the_template_names(glue: Any, read: Any) -> None:
+def test_database_is_read_from_declared_catalog(glue: Any, read: Any) -> None:
     glue["glue:GetDatabase"] = {"Database": {"Name": "sales", "CatalogId": "111122223333"}}
 
     assert read("AWS::Glue::Database", "sales", {"CatalogId": 444455556666}) == Live(
@@ -27,7 +27,7 @@ def test_a_database_is_read_in_the_catalog_that_the_template_names(glue: Any, re
     assert glue.asked("glue:GetDatabase") == [{"Name": "sales", "CatalogId": "444455556666"}]
 
 
-def test_a_table_is_known_by_database_and_name(glue: Any, read: Any) -> None:
+def test_table_is_known_by_database_and_name(glue: Any, read: Any) -> None:
     glue["glue:GetTable"] = {"Table": {"Name": "orders", "TableType": "EXTERNAL_TABLE", "CreatedBy": "arn"}}
 
     assert read("AWS::Glue::Table", "sales|orders") == Live(
@@ -46,7 +46,7 @@ def test_a_table_is_known_by_database_and_name(glue: Any, read: Any) -> None:
     assert glue.asked("glue:GetTable") == [{"DatabaseName": "sales", "Name": "orders"}]
 
 
-def test_a_connection_always_has_all_of_its_members(glue: Any, read: Any) -> None:
+def test_connection_always_has_all_of_its_fields(glue: Any, read: Any) -> None:
     glue["glue:GetConnection"] = {"Connection": {"Name": "c", "ConnectionType": "JDBC", "Status": "READY"}}
 
     assert read("AWS::Glue::Connection", "c").properties["ConnectionInput"] == {
@@ -62,7 +62,7 @@ def test_a_connection_always_has_all_of_its_members(glue: Any, read: Any) -> Non
     }
 
 
-def test_a_security_configuration_has_a_list_of_s3_encryptions(glue: Any, read: Any) -> None:
+def test_security_configuration_has_list_of_s3_encryptions(glue: Any, read: Any) -> None:
     encryption = {"S3Encryption": [{"S3EncryptionMode": "SSE-S3"}]}
     glue["glue:GetSecurityConfiguration"] = {
         "SecurityConfiguration": {"Name": "s", "EncryptionConfiguration": encryption}
@@ -74,7 +74,7 @@ def test_a_security_configuration_has_a_list_of_s3_encryptions(glue: Any, read: 
     }
 
 
-def test_a_jobs_tags_are_read_by_the_arn_in_the_callers_partition(glue: Any, read: Any) -> None:
+def test_jobs_tags_are_read_by_arn_in_callers_partition(glue: Any, read: Any) -> None:
     glue["glue:GetJob"] = {"Job": {"Name": "load", "Role": "arn:role", "Connections": {}}}
 
     found = read("AWS::Glue::Job", "load").properties
@@ -88,7 +88,7 @@ def test_a_jobs_tags_are_read_by_the_arn_in_the_callers_partition(glue: Any, rea
     assert glue.asked("glue:GetTags") == [{"ResourceArn": arn}]
 
 
-def test_a_crawlers_dynamodb_targets_have_cloudformation_spelling(glue: Any, read: Any) -> None:
+def test_crawlers_dynamodb_targets_have_cloudformation_spelling(glue: Any, read: Any) -> None:
     targets = {"DynamoDBTargets": [{"Path": "t", "scanAll": True, "scanRate": 0.5}]}
     schedule = {"ScheduleExpression": "cron(0 1 * * ? *)", "State": "SCHEDULED"}
     glue["glue:GetCrawler"] = {"Crawler": {"Name": "c", "Targets": targets, "Schedule": schedule}}
@@ -99,7 +99,7 @@ def test_a_crawlers_dynamodb_targets_have_cloudformation_spelling(glue: Any, rea
     assert found["Configuration"] == ""
 
 
-def test_a_triggers_predicate_is_complete_where_there_is_one(glue: Any, read: Any) -> None:
+def test_triggers_predicate_is_complete_where_there_is_one(glue: Any, read: Any) -> None:
     glue["glue:GetTrigger"] = {
         "Trigger": {"Name": "t", "Type": "CONDITIONAL", "Predicate": {"Logical": "AND"}}
     }
@@ -118,7 +118,7 @@ def test_a_triggers_predicate_is_complete_where_there_is_one(glue: Any, read: An
     )
 
 
-def test_a_workflow_is_read_without_its_graph(glue: Any, read: Any) -> None:
+def test_workflow_is_read_without_its_graph(glue: Any, read: Any) -> None:
     glue["glue:GetWorkflow"] = {"Workflow": {"Name": "w", "MaxConcurrentRuns": 2}}
 
     found = read("AWS::Glue::Workflow", "w").properties
@@ -139,7 +139,7 @@ def test_a_workflow_is_read_without_its_graph(glue: Any, read: Any) -> None:
         ("Workflow", "GetWorkflow", "x"),
     ],
 )
-def test_what_glue_does_not_find_is_gone_and_what_it_denies_is_not(
+def test_not_found_is_deleted_and_denied_is_unreadable(
     glue: Any, read: Any, kind: str, operation: str, physical_id: str
 ) -> None:
     glue.fails(f"glue:{operation}", "EntityNotFoundException")
@@ -152,7 +152,7 @@ def test_what_glue_does_not_find_is_gone_and_what_it_denies_is_not(
 
 
 @pytest.mark.parametrize("operation", ["glue:GetTags", "sts:GetCallerIdentity"])
-def test_tags_that_are_denied_are_not_taken_for_none(glue: Any, read: Any, operation: str) -> None:
+def test_denied_tags_are_unreadable(glue: Any, read: Any, operation: str) -> None:
     glue["glue:GetWorkflow"] = {"Workflow": {"Name": "w"}}
     glue.fails(operation, "AccessDeniedException")
 

@@ -14,7 +14,7 @@ ADMIN = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*
 ARN = "arn:aws:iam::111122223333:policy/app"
 
 
-def test_an_inline_policy_is_read_on_its_role(answers: Answers, read: Read) -> None:
+def test_inline_policy_is_read_on_its_role(answers: Answers, read: Read) -> None:
     answers["iam:GetRolePolicy"] = {"PolicyName": "p", "RoleName": "r", "PolicyDocument": ALLOW}
     template = {"PolicyName": "p", "PolicyDocument": ALLOW, "Roles": ["r"], "Users": []}
     assert live(read("AWS::IAM::Policy", "p:r", template)) == {
@@ -30,7 +30,7 @@ def test_an_inline_policy_is_read_on_its_role(answers: Answers, read: Read) -> N
     ("kind", "operation", "member"),
     [("Groups", "iam:GetGroupPolicy", "GroupName"), ("Users", "iam:GetUserPolicy", "UserName")],
 )
-def test_without_roles_it_is_read_on_groups_or_users(
+def test_inline_policy_is_read_from_groups_or_users(
     answers: Answers, read: Read, kind: str, operation: str, member: str
 ) -> None:
     answers[operation] = {"PolicyName": "p", member: "x", "PolicyDocument": ALLOW}
@@ -49,7 +49,7 @@ def on(documents: dict[str, Any], answers: Answers) -> None:
     answers["iam:GetRolePolicy"] = answer
 
 
-def test_a_role_that_lost_the_policy_is_missing_from_the_list(answers: Answers, read: Read) -> None:
+def test_role_that_lost_policy_is_missing_from_list(answers: Answers, read: Read) -> None:
     answers.fails("iam:GetRolePolicy", "NoSuchEntity", status=404)
     on({"kept": ALLOW, "lost": answers["iam:GetRolePolicy"]}, answers)
     template = {"PolicyDocument": ALLOW, "Roles": ["lost", "kept"]}
@@ -57,19 +57,19 @@ def test_a_role_that_lost_the_policy_is_missing_from_the_list(answers: Answers, 
     assert (properties["Roles"], properties["PolicyDocument"]) == (["kept"], ALLOW)
 
 
-def test_a_document_changed_on_the_second_role_only_is_shown(answers: Answers, read: Read) -> None:
+def test_document_changed_on_second_role_only_is_shown(answers: Answers, read: Read) -> None:
     on({"one": ALLOW, "two": ADMIN}, answers)
     template = {"PolicyDocument": ALLOW, "Roles": ["one", "two"]}
     assert live(read("AWS::IAM::Policy", "p", template))["PolicyDocument"] == ADMIN
 
 
-def test_a_policy_that_no_role_has_any_more_is_gone(answers: Answers, read: Read) -> None:
+def test_policy_missing_from_all_roles_is_deleted(answers: Answers, read: Read) -> None:
     answers.fails("iam:GetRolePolicy", "NoSuchEntity", status=404)
     template = {"PolicyDocument": ALLOW, "Roles": ["one", "two"]}
     assert isinstance(read("AWS::IAM::Policy", "p", template), Gone)
 
 
-def test_a_denied_policy_is_unreadable_and_names_the_action(answers: Answers, read: Read) -> None:
+def test_denied_policy_is_unreadable_and_names_action(answers: Answers, read: Read) -> None:
     answers.fails("iam:GetRolePolicy", "AccessDenied", status=403)
     result = unreadable(read("AWS::IAM::Policy", "p", {"PolicyDocument": ALLOW, "Roles": ["one"]}))
     assert result.action == "iam:GetRolePolicy"
@@ -78,7 +78,7 @@ def test_a_denied_policy_is_unreadable_and_names_the_action(answers: Answers, re
 @pytest.mark.parametrize(
     "template", [{}, {"Roles": ["r"]}, {"PolicyDocument": ALLOW}, {"PolicyDocument": ALLOW, "Roles": []}]
 )
-def test_a_record_that_names_no_principal_cannot_be_read(
+def test_policy_without_principal_is_unsupported(
     answers: Answers, read: Read, template: dict[str, Any]
 ) -> None:
     assert isinstance(read("AWS::IAM::Policy", "p", template), Unsupported)
@@ -97,9 +97,7 @@ def managed(answers: Answers) -> Answers:
     return answers
 
 
-def test_a_managed_policy_reads_its_default_version_and_everyone_it_is_attached_to(
-    managed: Answers, read: Read
-) -> None:
+def test_managed_policy_has_default_version_and_attachments(managed: Answers, read: Read) -> None:
     assert live(read("AWS::IAM::ManagedPolicy", ARN)) == {
         "ManagedPolicyName": "app",
         "Path": "/",
@@ -113,20 +111,18 @@ def test_a_managed_policy_reads_its_default_version_and_everyone_it_is_attached_
     assert managed.asked("iam:GetPolicyVersion") == [{"PolicyArn": ARN, "VersionId": "v7"}]
 
 
-def test_a_managed_policy_without_a_default_version_has_no_document(managed: Answers, read: Read) -> None:
+def test_managed_policy_without_default_version_has_no_document(managed: Answers, read: Read) -> None:
     managed["iam:GetPolicy"] = {"Policy": {"PolicyName": "app"}}
     assert "PolicyDocument" not in live(read("AWS::IAM::ManagedPolicy", ARN))
     assert managed.asked("iam:GetPolicyVersion") == []
 
 
-def test_attachments_that_vanish_during_the_read_leave_three_properties_out(
-    managed: Answers, read: Read
-) -> None:
+def test_not_found_attachments_are_omitted(managed: Answers, read: Read) -> None:
     managed.fails("iam:ListEntitiesForPolicy", "NoSuchEntity", status=404)
     assert set(live(read("AWS::IAM::ManagedPolicy", ARN))).isdisjoint({"Groups", "Roles", "Users"})
 
 
-def test_an_instance_profile_names_its_role(answers: Answers, read: Read) -> None:
+def test_instance_profile_names_its_role(answers: Answers, read: Read) -> None:
     answers["iam:GetInstanceProfile"] = {
         "InstanceProfile": {"InstanceProfileName": "i", "Path": "/", "Roles": [{"RoleName": "r"}]}
     }
@@ -137,7 +133,7 @@ def test_an_instance_profile_names_its_role(answers: Answers, read: Read) -> Non
     }
 
 
-def test_an_access_key_is_found_on_a_later_page_of_its_user(answers: Answers, read: Read) -> None:
+def test_access_key_is_found_on_later_page_of_its_user(answers: Answers, read: Read) -> None:
     answers["iam:GetAccessKeyLastUsed"] = {"UserName": "ann"}
     answers["iam:ListAccessKeys"] = [
         {"AccessKeyMetadata": [{"AccessKeyId": "AKIAI44QH8DHBEXAMPLE"}], "IsTruncated": True, "Marker": "2"},
@@ -153,7 +149,7 @@ def test_an_access_key_is_found_on_a_later_page_of_its_user(answers: Answers, re
     }
 
 
-def test_an_access_key_that_its_user_no_longer_has_is_gone(answers: Answers, read: Read) -> None:
+def test_unlisted_access_key_is_deleted(answers: Answers, read: Read) -> None:
     answers["iam:GetAccessKeyLastUsed"] = {"UserName": "ann"}
     answers["iam:ListAccessKeys"] = {"AccessKeyMetadata": [], "IsTruncated": False}
     assert isinstance(read("AWS::IAM::AccessKey", "AKIAIOSFODNN7EXAMPLE"), Gone)

@@ -1,4 +1,4 @@
-"""Roles, users and groups: their inline policies are the place where rights are slipped in."""
+"""Readers for IAM roles, users and groups."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def role(answers: Answers) -> Answers:
     return answers
 
 
-def test_a_role_reads_back_in_cloudformation_shape(role: Answers, read: Read) -> None:
+def test_role_reads_back_in_cloudformation_shape(role: Answers, read: Read) -> None:
     assert live(read("AWS::IAM::Role", "app")) == {
         "RoleName": "app",
         "Path": "/",
@@ -58,16 +58,14 @@ def test_a_role_reads_back_in_cloudformation_shape(role: Answers, read: Read) ->
     }
 
 
-def test_inline_policies_stand_in_template_order_and_unknown_ones_after_them(
-    role: Answers, read: Read
-) -> None:
+def test_inline_policies_follow_template_order(role: Answers, read: Read) -> None:
     role["iam:ListRolePolicies"] = {"PolicyNames": ["z-new", "a-new", "first", "second"]}
     template = {"Policies": [policy("second"), policy("removed"), policy("first")]}
     names = [p["PolicyName"] for p in live(read("AWS::IAM::Role", "app", template))["Policies"]]
     assert names == ["second", "first", "a-new", "z-new"]
 
 
-def test_a_policy_that_a_sibling_put_on_the_role_is_not_the_roles_own(role: Answers, read: Read) -> None:
+def test_sibling_policy_is_excluded(role: Answers, read: Read) -> None:
     siblings = {
         "Grant": record_of(
             "Grant", "AWS::IAM::Policy", "write:app", {"PolicyName": "write", "Roles": ["app"]}
@@ -83,7 +81,7 @@ def test_a_policy_that_a_sibling_put_on_the_role_is_not_the_roles_own(role: Answ
 @pytest.mark.parametrize(
     "operation", ["GetRole", "ListAttachedRolePolicies", "ListRolePolicies", "GetRolePolicy", "ListRoleTags"]
 )
-def test_a_denied_call_makes_the_role_unreadable_and_names_the_action(
+def test_denied_call_makes_role_unreadable_and_names_action(
     role: Answers, read: Read, operation: str
 ) -> None:
     role.fails(f"iam:{operation}", "AccessDenied", status=403)
@@ -91,7 +89,7 @@ def test_a_denied_call_makes_the_role_unreadable_and_names_the_action(
     assert (result.action, result.code) == (f"iam:{operation}", "AccessDenied")
 
 
-def test_one_denied_policy_of_three_hides_none_of_them_as_absent(role: Answers, read: Read) -> None:
+def test_one_denied_policy_makes_role_unreadable(role: Answers, read: Read) -> None:
     def answer(params: dict[str, Any]) -> Any:
         if params["PolicyName"] == "b":
             return ClientError({"Error": {"Code": "AccessDenied"}}, "GetRolePolicy")
@@ -102,15 +100,13 @@ def test_one_denied_policy_of_three_hides_none_of_them_as_absent(role: Answers, 
     assert unreadable(read("AWS::IAM::Role", "app")).action == "iam:GetRolePolicy"
 
 
-def test_throttling_that_outlasts_the_retries_is_unreadable_without_an_action(
-    role: Answers, read: Read
-) -> None:
+def test_persistent_throttling_is_unreadable_without_action(role: Answers, read: Read) -> None:
     role.fails("iam:ListRolePolicies", "Throttling")
     result = unreadable(read("AWS::IAM::Role", "app"))
     assert (result.operation, result.code, result.action) == ("iam:ListRolePolicies", "Throttling", "")
 
 
-def test_an_answer_without_the_role_is_unreadable_and_never_a_deletion(role: Answers, read: Read) -> None:
+def test_response_without_role_is_unreadable(role: Answers, read: Read) -> None:
     role["iam:GetRole"] = {}
     assert unreadable(read("AWS::IAM::Role", "app")).empty_answer
 
@@ -124,15 +120,13 @@ def test_an_answer_without_the_role_is_unreadable_and_never_a_deletion(role: Ans
         ("ListRoleTags", "Tags"),
     ],
 )
-def test_a_part_that_vanishes_during_the_read_leaves_only_its_property_out(
-    role: Answers, read: Read, operation: str, lost: str
-) -> None:
+def test_not_found_in_sub_call_omits_property(role: Answers, read: Read, operation: str, lost: str) -> None:
     whole = live(read("AWS::IAM::Role", "app"))
     role.fails(f"iam:{operation}", "NoSuchEntity", status=404)
     assert live(read("AWS::IAM::Role", "app")) == {k: v for k, v in whole.items() if k != lost}
 
 
-def test_answers_without_lists_mean_empty_lists(role: Answers, read: Read) -> None:
+def test_responses_without_lists_mean_empty_lists(role: Answers, read: Read) -> None:
     for operation in ("ListAttachedRolePolicies", "ListRolePolicies", "ListRoleTags"):
         role[f"iam:{operation}"] = {}
     properties = live(read("AWS::IAM::Role", "app"))
@@ -148,9 +142,7 @@ def test_all_pages_of_inline_policies_are_read(role: Answers, read: Read) -> Non
     assert role.asked("iam:ListRolePolicies")[1] == {"RoleName": "app", "Marker": "2"}
 
 
-def test_a_user_has_groups_and_tags_and_leaves_its_siblings_policies_out(
-    answers: Answers, read: Read
-) -> None:
+def test_user_is_read_without_sibling_policies(answers: Answers, read: Read) -> None:
     answers["iam:GetUser"] = {"User": {"UserName": "ann", "Path": "/", "Tags": [{"Key": "a", "Value": "b"}]}}
     answers["iam:ListAttachedUserPolicies"] = {"AttachedPolicies": []}
     answers["iam:ListGroupsForUser"] = {"Groups": [{"GroupName": "ops"}, {"GroupName": "dev"}]}
@@ -173,9 +165,7 @@ def test_a_user_has_groups_and_tags_and_leaves_its_siblings_policies_out(
 
 
 @pytest.mark.parametrize("declared", [True, False])
-def test_a_users_password_is_asked_about_where_the_template_has_one(
-    answers: Answers, read: Read, declared: bool
-) -> None:
+def test_login_profile_is_read_if_declared(answers: Answers, read: Read, declared: bool) -> None:
     answers["iam:GetUser"] = {"User": {"UserName": "ann", "Path": "/"}}
     answers["iam:ListAttachedUserPolicies"] = {"AttachedPolicies": []}
     answers["iam:ListGroupsForUser"] = {"Groups": []}
@@ -187,7 +177,7 @@ def test_a_users_password_is_asked_about_where_the_template_has_one(
     assert found.get("LoginProfile") == ({"PasswordResetRequired": False} if declared else None)
 
 
-def test_a_user_who_lost_the_password_has_none(answers: Answers, read: Read) -> None:
+def test_deleted_login_profile_returns_marker(answers: Answers, read: Read) -> None:
     answers["iam:GetUser"] = {"User": {"UserName": "ann", "Path": "/"}}
     answers["iam:ListAttachedUserPolicies"] = {"AttachedPolicies": []}
     answers["iam:ListGroupsForUser"] = {"Groups": []}
@@ -197,7 +187,7 @@ def test_a_user_who_lost_the_password_has_none(answers: Answers, read: Read) -> 
     assert found["LoginProfile"] == "no password"
 
 
-def test_a_group_reads_its_policies(answers: Answers, read: Read) -> None:
+def test_group_reads_its_policies(answers: Answers, read: Read) -> None:
     answers["iam:GetGroup"] = {"Group": {"GroupName": "ops", "Path": "/"}, "Users": [{"UserName": "ann"}]}
     answers["iam:ListAttachedGroupPolicies"] = {
         "AttachedPolicies": [{"PolicyArn": "arn:aws:iam::aws:policy/Read"}]

@@ -46,7 +46,7 @@ def consumer(answers: Any) -> Any:
     return answers
 
 
-def test_a_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
+def test_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
     assert read(STREAM, "orders") == Live(
         {
             "Name": "orders",
@@ -61,14 +61,14 @@ def test_a_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
     )
 
 
-def test_the_shards_of_an_on_demand_stream_are_no_property(stream: Any, read: Any) -> None:
+def test_on_demand_shard_count_is_omitted(stream: Any, read: Any) -> None:
     described = stream["kinesis:DescribeStream"]["StreamDescription"]
     described["StreamModeDetails"] = {"StreamMode": "ON_DEMAND"}
 
     assert "ShardCount" not in read(STREAM, "orders").properties
 
 
-def test_an_encrypted_stream_names_its_key(stream: Any, read: Any) -> None:
+def test_encrypted_stream_names_its_key(stream: Any, read: Any) -> None:
     stream["kinesis:DescribeStream"]["StreamDescription"] |= {"EncryptionType": "KMS", "KeyId": "alias/k"}
 
     found = read(STREAM, "orders").properties["StreamEncryption"]
@@ -76,9 +76,7 @@ def test_an_encrypted_stream_names_its_key(stream: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("operation", ["DescribeStreamSummary", "ListTagsForStream"])
-def test_a_stream_that_only_a_sub_call_does_not_find_is_not_gone(
-    stream: Any, read: Any, operation: str
-) -> None:
+def test_not_found_in_sub_call_is_not_stream_deletion(stream: Any, read: Any, operation: str) -> None:
     stream.fails(f"kinesis:{operation}", "ResourceNotFoundException")
 
     found = read(STREAM, "orders")
@@ -86,12 +84,12 @@ def test_a_stream_that_only_a_sub_call_does_not_find_is_not_gone(
     assert found.operation == f"kinesis:{operation}"
 
 
-def test_a_consumer(consumer: Any, read: Any) -> None:
+def test_consumer_is_read(consumer: Any, read: Any) -> None:
     expected = {"ConsumerName": "audit", "StreamARN": "arn:stream", "Tags": []}
     assert read(CONSUMER, CONSUMER_ARN) == Live(expected)
 
 
-def test_a_consumer_that_only_the_call_for_tags_does_not_find_is_not_gone(consumer: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_consumer_deletion(consumer: Any, read: Any) -> None:
     consumer.fails("kinesis:ListTagsForResource", "ResourceNotFoundException")
 
     found = read(CONSUMER, CONSUMER_ARN)

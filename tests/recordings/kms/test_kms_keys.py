@@ -29,7 +29,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_key_of_all_its_answers(key: Any, read: Any) -> None:
+def test_key_combines_all_responses(key: Any, read: Any) -> None:
     assert properties(read(KEY, ID)) == {
         "Description": "",
         "Enabled": True,
@@ -41,18 +41,18 @@ def test_a_key_of_all_its_answers(key: Any, read: Any) -> None:
     }
 
 
-def test_an_asymmetric_key_is_not_asked_whether_it_rotates(key: Any, read: Any) -> None:
+def test_asymmetric_key_skips_rotation_call(key: Any, read: Any) -> None:
     key["kms:DescribeKey"]["KeyMetadata"]["KeySpec"] = "RSA_2048"
     assert "EnableKeyRotation" not in properties(read(KEY, ID))
     assert key.asked("kms:GetKeyRotationStatus") == []
 
 
-def test_a_key_that_cannot_rotate_has_no_rotation(key: Any, read: Any) -> None:
+def test_key_that_cannot_rotate_has_no_rotation(key: Any, read: Any) -> None:
     key.fails("kms:GetKeyRotationStatus", "UnsupportedOperationException")
     assert "EnableKeyRotation" not in properties(read(KEY, ID))
 
 
-def test_tags_are_read_to_the_last_page(key: Any, read: Any) -> None:
+def test_tags_are_paginated(key: Any, read: Any) -> None:
     key["kms:ListResourceTags"] = [
         {"Tags": [{"TagKey": "b", "TagValue": "1"}], "Truncated": True, "NextMarker": "more"},
         {"Tags": [{"TagKey": "a", "TagValue": "2"}], "Truncated": False},
@@ -61,7 +61,7 @@ def test_tags_are_read_to_the_last_page(key: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("operation", ["GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"])
-def test_a_key_that_only_a_sub_call_does_not_find_is_not_gone(key: Any, read: Any, operation: str) -> None:
+def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: Any, operation: str) -> None:
     key.fails(f"kms:{operation}", "NotFoundException")
     found = read(KEY, ID)
     assert isinstance(found, Unreadable)
@@ -72,7 +72,7 @@ def test_a_key_that_only_a_sub_call_does_not_find_is_not_gone(key: Any, read: An
     "operation", ["DescribeKey", "GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"]
 )
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_a_call_that_fails_leaves_the_key_unreadable(key: Any, read: Any, operation: str, code: str) -> None:
+def test_call_that_fails_leaves_key_unreadable(key: Any, read: Any, operation: str, code: str) -> None:
     key.fails(f"kms:{operation}", code)
     result = read(KEY, ID)
     assert isinstance(result, Unreadable)
@@ -80,7 +80,7 @@ def test_a_call_that_fails_leaves_the_key_unreadable(key: Any, read: Any, operat
     assert result.action == (f"kms:{operation}" if code == "AccessDeniedException" else "")
 
 
-def test_an_alias_on_a_later_page_is_found(answers: Any, read: Any) -> None:
+def test_alias_on_later_page_is_found(answers: Any, read: Any) -> None:
     answers["kms:ListAliases"] = [
         {"Aliases": [{"AliasName": "alias/other"}], "Truncated": True, "NextMarker": "more"},
         {"Aliases": [{"AliasName": "alias/app", "TargetKeyId": ID}], "Truncated": False},
@@ -88,11 +88,11 @@ def test_an_alias_on_a_later_page_is_found(answers: Any, read: Any) -> None:
     assert read(ALIAS, "alias/app") == Live({"AliasName": "alias/app", "TargetKeyId": ID})
 
 
-def test_an_alias_that_is_not_listed_is_gone(answers: Any, read: Any) -> None:
+def test_alias_that_is_not_listed_is_deleted(answers: Any, read: Any) -> None:
     answers["kms:ListAliases"] = {"Aliases": [], "Truncated": False}
     assert read(ALIAS, "alias/app") == Gone()
 
 
-def test_an_answer_without_aliases_is_no_deletion(answers: Any, read: Any) -> None:
+def test_response_without_aliases_is_not_deletion(answers: Any, read: Any) -> None:
     answers["kms:ListAliases"] = {}
     assert isinstance(read(ALIAS, "alias/app"), Unreadable)

@@ -1,4 +1,4 @@
-"""Event source mappings: which lists are there depends on the kind of source."""
+"""Reader for Lambda event source mappings."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def mapping(answers: Answers, **members: Any) -> None:
     answers.setdefault("lambda:ListTags", {})
 
 
-def test_a_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, read: Read) -> None:
+def test_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, read: Read) -> None:
     mapping(
         answers,
         EventSourceArn="arn:aws:sqs:eu-central-1:111122223333:q",
@@ -58,7 +58,7 @@ def test_a_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, re
         ({}, set()),
     ],
 )
-def test_each_kind_of_source_has_its_own_list(
+def test_default_lists_depend_on_source_kind(
     answers: Answers, read: Read, source: dict[str, Any], lists: set[str]
 ) -> None:
     mapping(answers, **source)
@@ -69,7 +69,7 @@ def test_each_kind_of_source_has_its_own_list(
 @pytest.mark.parametrize(
     ("declared", "expected"), [("app", "app"), (FUNCTION, FUNCTION), ("other", FUNCTION), (None, FUNCTION)]
 )
-def test_the_function_is_named_as_in_the_template_if_it_is_the_same(
+def test_function_name_follows_template_form(
     answers: Answers, read: Read, declared: str | None, expected: str
 ) -> None:
     mapping(answers, FunctionArn=FUNCTION)
@@ -90,25 +90,23 @@ def test_self_managed_brokers_are_named_as_in_cloudformation(answers: Answers, r
     ("state", "enabled"),
     [("Enabled", True), ("Enabling", True), ("Updating", True), ("Disabled", False), ("Disabling", False)],
 )
-def test_the_state_says_whether_it_is_enabled(
-    answers: Answers, read: Read, state: str, enabled: bool
-) -> None:
+def test_enabled_is_derived_from_state(answers: Answers, read: Read, state: str, enabled: bool) -> None:
     mapping(answers, State=state)
     assert live(read("AWS::Lambda::EventSourceMapping", UUID))["Enabled"] is enabled
 
 
-def test_tags_are_not_asked_for_without_an_arn(answers: Answers, read: Read) -> None:
+def test_tags_are_not_requested_without_arn(answers: Answers, read: Read) -> None:
     answers["lambda:GetEventSourceMapping"] = {"UUID": UUID}
     assert live(read("AWS::Lambda::EventSourceMapping", UUID)) == {"Tags": []}
 
 
-def test_a_mapping_that_lambda_does_not_know_is_gone(answers: Answers, read: Read) -> None:
+def test_not_found_means_deleted(answers: Answers, read: Read) -> None:
     mapping(answers)
     answers.fails("lambda:GetEventSourceMapping", "ResourceNotFoundException", status=404)
     assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), Gone)
 
 
-def test_only_the_call_for_the_mapping_itself_says_gone(answers: Answers, read: Read) -> None:
+def test_tag_not_found_is_not_deletion(answers: Answers, read: Read) -> None:
     mapping(answers)
     answers.fails("lambda:ListTags", "ResourceNotFoundException", status=404)
     assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), Unreadable)

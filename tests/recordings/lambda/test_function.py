@@ -22,14 +22,14 @@ def configuration(**members: Any) -> dict[str, Any]:
 
 @pytest.fixture
 def function(answers: Answers) -> Answers:
-    """A plain function, with nothing configured beside it."""
+    """A function with no optional settings."""
     answers["lambda:GetFunction"] = configuration()
     for operation in SUB_CALLS:
         answers[f"lambda:{operation}"] = {}
     return answers
 
 
-def test_a_plain_function_has_every_placeholder(function: Answers, read: Read) -> None:
+def test_plain_function_has_every_placeholder(function: Answers, read: Read) -> None:
     assert live(read("AWS::Lambda::Function", "app")) == {
         "FunctionName": "app",
         "PackageType": "Zip",
@@ -43,7 +43,7 @@ def test_a_plain_function_has_every_placeholder(function: Answers, read: Read) -
     }
 
 
-def test_a_full_function_reads_back_in_cloudformation_shape(function: Answers, read: Read) -> None:
+def test_full_function_reads_back_in_cloudformation_shape(function: Answers, read: Read) -> None:
     function["lambda:GetFunction"] = {
         **configuration(
             Runtime="python3.13",
@@ -112,9 +112,7 @@ def test_a_full_function_reads_back_in_cloudformation_shape(function: Answers, r
     }
 
 
-def test_an_image_function_shows_its_image_and_is_not_asked_about_runtime_or_signing(
-    function: Answers, read: Read
-) -> None:
+def test_image_function_skips_runtime_and_signing_calls(function: Answers, read: Read) -> None:
     function["lambda:GetFunction"] = {
         **configuration(
             PackageType="Image",
@@ -138,34 +136,30 @@ def test_an_image_function_shows_its_image_and_is_not_asked_about_runtime_or_sig
         ("DeadLetterConfig", {}, "DeadLetterConfig"),
     ],
 )
-def test_a_block_without_its_deciding_member_is_left_out(
+def test_block_without_key_field_is_omitted(
     function: Answers, read: Read, member: str, value: object, lost: str
 ) -> None:
     function["lambda:GetFunction"] = configuration(**{member: value})
     assert lost not in live(read("AWS::Lambda::Function", "app"))
 
 
-def test_an_answer_without_configuration_is_unreadable_and_never_a_deletion(
-    answers: Answers, read: Read
-) -> None:
+def test_response_without_configuration_is_unreadable(answers: Answers, read: Read) -> None:
     answers["lambda:GetFunction"] = {"Tags": {"a": "b"}}
     assert unreadable(read("AWS::Lambda::Function", "app")).empty_answer
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_a_setting_that_lambda_does_not_find_is_left_out(
-    function: Answers, read: Read, operation: str
-) -> None:
+def test_not_found_in_sub_call_is_tolerated(function: Answers, read: Read, operation: str) -> None:
     function.fails(f"lambda:{operation}", "ResourceNotFoundException", status=404)
     assert live(read("AWS::Lambda::Function", "app"))["FunctionName"] == "app"
 
 
-def test_throttling_that_outlasts_the_retries_is_unreadable(function: Answers, read: Read) -> None:
+def test_persistent_throttling_is_unreadable(function: Answers, read: Read) -> None:
     function.fails("lambda:GetFunctionConcurrency", "TooManyRequestsException", status=429)
     assert unreadable(read("AWS::Lambda::Function", "app")).code == "TooManyRequestsException"
 
 
-def test_a_layer_version_shows_only_what_is_set(answers: Answers, read: Read) -> None:
+def test_layer_version_omits_empty_fields(answers: Answers, read: Read) -> None:
     answers["lambda:GetLayerVersionByArn"] = {
         "Description": "",
         "CompatibleRuntimes": ["python3.13"],
@@ -180,7 +174,7 @@ def test_a_layer_version_shows_only_what_is_set(answers: Answers, read: Read) ->
     }
 
 
-def test_a_denied_layer_version_names_the_action_that_iam_knows(answers: Answers, read: Read) -> None:
+def test_denied_layer_version_names_iam_action(answers: Answers, read: Read) -> None:
     answers.fails("lambda:GetLayerVersionByArn", "AccessDeniedException", status=403)
     result = unreadable(
         read("AWS::Lambda::LayerVersion", "arn:aws:lambda:eu-central-1:111122223333:layer:app:3")
@@ -188,7 +182,7 @@ def test_a_denied_layer_version_names_the_action_that_iam_knows(answers: Answers
     assert result.action == "lambda:GetLayerVersion"
 
 
-def test_a_microvm_image_takes_its_tags_from_the_tag_call(answers: Answers, read: Read) -> None:
+def test_microvm_image_takes_its_tags_from_tag_call(answers: Answers, read: Read) -> None:
     answers["lambda-microvms:GetMicrovmImage"] = {"name": "app", "state": "CREATED", "tags": {"old": "1"}}
     answers["lambda-microvms:ListTags"] = {}
     image = "arn:aws:lambda:eu-central-1:111122223333:microvm-image:app"

@@ -1,4 +1,4 @@
-"""Who and what invokes a function: permissions, addresses, asynchronous invocation."""
+"""Readers for Lambda permissions, function URLs and invoke configs."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def permission(answers: Answers, read: Read, **statement: Any) -> dict[str, Any]
     return live(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
 
 
-def test_a_permission_is_one_statement_of_the_functions_policy(answers: Answers, read: Read) -> None:
+def test_permission_is_one_statement_of_functions_policy(answers: Answers, read: Read) -> None:
     assert permission(
         answers,
         read,
@@ -55,13 +55,13 @@ def test_a_permission_is_one_statement_of_the_functions_policy(answers: Answers,
         ({"CanonicalUser": "x"}, None),
     ],
 )
-def test_a_principal_is_one_text_whatever_its_kind(
+def test_principal_is_flattened_to_string(
     answers: Answers, read: Read, principal: object, expected: str | None
 ) -> None:
     assert permission(answers, read, Principal=principal).get("Principal") == expected
 
 
-def test_lists_in_a_statement_give_their_first_element(answers: Answers, read: Read) -> None:
+def test_lists_in_statement_give_their_first_element(answers: Answers, read: Read) -> None:
     properties = permission(
         answers,
         read,
@@ -76,36 +76,34 @@ def test_lists_in_a_statement_give_their_first_element(answers: Answers, read: R
     }
 
 
-def test_a_statement_that_is_not_for_function_urls_does_not_say_so(answers: Answers, read: Read) -> None:
+def test_false_function_url_condition_is_omitted(answers: Answers, read: Read) -> None:
     properties = permission(answers, read, Condition={"Bool": {"lambda:InvokedViaFunctionUrl": "false"}})
     assert "InvokedViaFunctionUrl" not in properties
 
 
-def test_a_statement_that_the_policy_lost_is_gone(answers: Answers, read: Read) -> None:
+def test_missing_statement_is_deleted(answers: Answers, read: Read) -> None:
     answers["lambda:GetPolicy"] = policy()
     assert isinstance(read("AWS::Lambda::Permission", "app|lost", {"FunctionName": "app"}), Gone)
 
 
 @pytest.mark.parametrize("answer", [{"Policy": "not json"}, {"Policy": "{}"}, {"Policy": "[]"}, {}])
-def test_a_policy_that_cannot_be_understood_is_unreadable_and_never_a_deletion(
-    answers: Answers, read: Read, answer: dict[str, str]
-) -> None:
+def test_malformed_policy_is_unreadable(answers: Answers, read: Read, answer: dict[str, str]) -> None:
     answers["lambda:GetPolicy"] = answer
     assert unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"})).empty_answer
 
 
-def test_a_permission_whose_record_names_no_function_cannot_be_read(answers: Answers, read: Read) -> None:
+def test_permission_without_function_is_unsupported(answers: Answers, read: Read) -> None:
     assert isinstance(read("AWS::Lambda::Permission", "own"), Unsupported)
     assert answers.calls == []
 
 
-def test_a_denied_policy_is_unreadable_and_names_the_action(answers: Answers, read: Read) -> None:
+def test_denied_policy_is_unreadable_and_names_action(answers: Answers, read: Read) -> None:
     answers.fails("lambda:GetPolicy", "AccessDeniedException", status=403)
     result = unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
     assert result.action == "lambda:GetPolicy"
 
 
-def test_a_function_url_always_shows_its_cors_lists(answers: Answers, read: Read) -> None:
+def test_function_url_always_shows_its_cors_lists(answers: Answers, read: Read) -> None:
     answers["lambda:GetFunctionUrlConfig"] = {
         "AuthType": "NONE",
         "Cors": {"AllowOrigins": ["*"], "MaxAge": 0},
@@ -131,7 +129,7 @@ def test_a_function_url_always_shows_its_cors_lists(answers: Answers, read: Read
         (f"{FUNCTION}:live", {"Qualifier": "live"}, {"FunctionName": f"{FUNCTION}:live"}),
     ],
 )
-def test_the_address_of_an_alias_is_asked_for_by_its_qualifier(
+def test_alias_url_is_requested_with_qualifier(
     answers: Answers, read: Read, arn: str, template: dict[str, str], request_members: dict[str, str]
 ) -> None:
     answers["lambda:GetFunctionUrlConfig"] = {"AuthType": "NONE"}
@@ -147,7 +145,7 @@ def test_the_address_of_an_alias_is_asked_for_by_its_qualifier(
         ("app", "$LATEST", {"FunctionName": "app"}),
     ],
 )
-def test_an_invoke_config_is_named_by_its_physical_id(
+def test_invoke_config_is_named_by_its_physical_id(
     answers: Answers, read: Read, physical_id: str, qualifier: str, request_members: dict[str, str]
 ) -> None:
     answers["lambda:GetFunctionEventInvokeConfig"] = {
@@ -163,6 +161,6 @@ def test_an_invoke_config_is_named_by_its_physical_id(
     assert answers.asked("lambda:GetFunctionEventInvokeConfig") == [request_members]
 
 
-def test_an_invoke_config_without_destinations_leaves_them_out(answers: Answers, read: Read) -> None:
+def test_invoke_config_without_destinations_leaves_them_out(answers: Answers, read: Read) -> None:
     answers["lambda:GetFunctionEventInvokeConfig"] = {"DestinationConfig": {"OnSuccess": {}, "OnFailure": {}}}
     assert "DestinationConfig" not in live(read("AWS::Lambda::EventInvokeConfig", "app"))

@@ -1,4 +1,4 @@
-"""Variables that Lambda cannot decrypt for the caller are neither gone nor unchanged: nobody can tell."""
+"""Environment variables that Lambda cannot decrypt for the caller are reported as not compared."""
 
 from __future__ import annotations
 
@@ -68,12 +68,12 @@ def verdict(properties: dict[str, Any], *, observed: bool) -> Finding:
     return examined(properties, observed=observed)[0].finding
 
 
-def test_the_read_back_says_that_nobody_can_tell(function: Answers, read: Read) -> None:
+def test_variables_are_unknown(function: Answers, read: Read) -> None:
     assert live(read("AWS::Lambda::Function", "app"))["Environment"] == {"Variables": UNKNOWN}
 
 
 @pytest.mark.parametrize("observed", [True, False])
-def test_it_is_partly_compared_and_says_what_to_grant(function: Answers, observed: bool) -> None:
+def test_finding_names_missing_permission(function: Answers, observed: bool) -> None:
     finding = verdict(DECLARED, observed=observed)
     assert (finding.outcome, finding.cause, finding.changes) == (Outcome.NOT_COMPARED, Cause.REFUSED, ())
     assert "Environment.Variables" in finding.reason
@@ -81,7 +81,7 @@ def test_it_is_partly_compared_and_says_what_to_grant(function: Answers, observe
 
 
 @pytest.mark.parametrize("observed", [True, False])
-def test_all_else_is_compared_and_goes_back_without_the_variables(function: Answers, observed: bool) -> None:
+def test_other_properties_are_compared_and_reverted(function: Answers, observed: bool) -> None:
     one, examiner = examined({**DECLARED, "MemorySize": 512}, observed=observed)
     assert one.finding.outcome is Outcome.DRIFTED
     assert [change.path for change in one.finding.changes] == [("MemorySize",)]
@@ -90,15 +90,13 @@ def test_all_else_is_compared_and_goes_back_without_the_variables(function: Answ
     assert decided.step.properties == ("MemorySize",)
 
 
-def test_nothing_appeared_where_nobody_can_tell(function: Answers) -> None:
+def test_unknown_variables_are_not_undeclared(function: Answers) -> None:
     finding = verdict({"MemorySize": 128}, observed=True)
     assert (finding.changes, finding.appeared) == ((), ())
 
 
 @pytest.mark.parametrize("observed", [True, False])
-def test_variables_that_are_all_gone_are_drift_though_nobody_can_tell_their_values(
-    function: Answers, observed: bool
-) -> None:
+def test_deleted_secret_variables_are_drift(function: Answers, observed: bool) -> None:
     function["lambda:GetFunction"]["Configuration"].pop("Environment")
     reference = "{{resolve:secretsmanager:db}}"
     finding = verdict({"Environment": {"Variables": {"A": reference, "B": "***"}}}, observed=observed)

@@ -27,7 +27,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_group_has_the_defaults_of_the_service(group: Any, read: Any) -> None:
+def test_plain_group_has_defaults_of_service(group: Any, read: Any) -> None:
     assert properties(read(GROUP, NAME)) == {
         "LogGroupName": NAME,
         "KmsKeyId": "",
@@ -40,7 +40,7 @@ def test_a_plain_group_has_the_defaults_of_the_service(group: Any, read: Any) ->
     }
 
 
-def test_policies_are_parsed_and_those_of_the_account_left_out(group: Any, read: Any) -> None:
+def test_account_policies_are_excluded(group: Any, read: Any) -> None:
     group["logs:GetDataProtectionPolicy"] = {"policyDocument": '{"Name": "mask"}'}
     group["logs:DescribeIndexPolicies"] = {
         "indexPolicies": [
@@ -54,40 +54,40 @@ def test_policies_are_parsed_and_those_of_the_account_left_out(group: Any, read:
     assert found["FieldIndexPolicies"] == [{"Fields": ["b"]}]
 
 
-def test_tags_are_asked_for_without_the_stream_suffix(group: Any, read: Any) -> None:
+def test_tags_are_requested_without_stream_suffix(group: Any, read: Any) -> None:
     group["logs:ListTagsForResource"] = {"tags": {"team": "web", "aws:stack": "x"}}
     assert properties(read(GROUP, NAME))["Tags"] == [{"Key": "team", "Value": "web"}]
     assert group.asked("logs:ListTagsForResource") == [{"resourceArn": ARN}]
 
 
-def test_a_group_whose_name_only_begins_alike_is_another_one(answers: Any, read: Any) -> None:
+def test_prefix_match_is_ignored(answers: Any, read: Any) -> None:
     answers["logs:DescribeLogGroups"] = {"logGroups": [{"logGroupName": f"{NAME}-2", "arn": ARN}]}
     assert read(GROUP, NAME) == Gone()
 
 
-def test_a_group_on_a_later_page_is_found(group: Any, read: Any) -> None:
+def test_group_on_later_page_is_found(group: Any, read: Any) -> None:
     first = {"logGroups": [{"logGroupName": f"{NAME}!"}], "nextToken": "more"}
     group["logs:DescribeLogGroups"] = [first, group["logs:DescribeLogGroups"]]
     assert properties(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
-def test_an_answer_without_a_list_is_no_deletion(answers: Any, read: Any) -> None:
+def test_response_without_list_is_not_deletion(answers: Any, read: Any) -> None:
     answers["logs:DescribeLogGroups"] = {}
     assert isinstance(read(GROUP, NAME), Unreadable)
 
 
 @pytest.mark.parametrize("operation", ["GetDataProtectionPolicy", "DescribeIndexPolicies"])
-def test_a_log_class_without_policies_has_none(group: Any, read: Any, operation: str) -> None:
+def test_log_class_without_policies_has_none(group: Any, read: Any, operation: str) -> None:
     group.fails(f"logs:{operation}", "InvalidParameterException")
     assert properties(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
-def test_a_throttled_policy_call_is_no_missing_policy(group: Any, read: Any) -> None:
+def test_throttled_policy_call_is_unreadable(group: Any, read: Any) -> None:
     group.fails("logs:GetDataProtectionPolicy", "ThrottlingException")
     assert isinstance(read(GROUP, NAME), Unreadable)
 
 
-def test_a_group_that_only_the_call_for_tags_does_not_find_is_not_gone(group: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_group_deletion(group: Any, read: Any) -> None:
     group.fails("logs:ListTagsForResource", "ResourceNotFoundException")
     found = read(GROUP, NAME)
     assert isinstance(found, Unreadable)

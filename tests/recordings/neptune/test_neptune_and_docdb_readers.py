@@ -1,4 +1,4 @@
-"""Neptune and DocumentDB differ from RDS in what they show."""
+"""Readers for Neptune and DocumentDB, whose properties differ from those of RDS."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CLUSTER = {
 }
 
 
-def test_a_neptune_cluster_has_its_port_twice_and_no_master_user(answers: Any, read: Any) -> None:
+def test_neptune_cluster_has_its_port_twice_and_no_master_user(answers: Any, read: Any) -> None:
     answers["neptune:DescribeDBClusters"] = {"DBClusters": [CLUSTER]}
 
     assert read("AWS::Neptune::DBCluster", "graph") == Live(
@@ -33,7 +33,7 @@ def test_a_neptune_cluster_has_its_port_twice_and_no_master_user(answers: Any, r
     )
 
 
-def test_a_neptune_instance_shows_its_first_parameter_group(answers: Any, read: Any) -> None:
+def test_neptune_instance_shows_its_first_parameter_group(answers: Any, read: Any) -> None:
     groups = [{"DBParameterGroupName": "first"}, {"DBParameterGroupName": "second"}]
     instance = {"DBInstanceIdentifier": "g", "Engine": "neptune", "DBParameterGroups": groups}
     answers["neptune:DescribeDBInstances"] = {"DBInstances": [instance]}
@@ -43,7 +43,7 @@ def test_a_neptune_instance_shows_its_first_parameter_group(answers: Any, read: 
     )
 
 
-def test_a_docdb_cluster_has_its_master_user_and_no_engine(answers: Any, read: Any) -> None:
+def test_docdb_cluster_has_its_master_user_and_no_engine(answers: Any, read: Any) -> None:
     answers["docdb:DescribeDBClusters"] = {"DBClusters": [{k: v for k, v in CLUSTER.items() if k[0] != "I"}]}
 
     assert read("AWS::DocDB::DBCluster", "graph") == Live(
@@ -58,7 +58,7 @@ def test_a_docdb_cluster_has_its_master_user_and_no_engine(answers: Any, read: A
     )
 
 
-def test_a_docdb_instance_shows_no_engine(answers: Any, read: Any) -> None:
+def test_docdb_instance_shows_no_engine(answers: Any, read: Any) -> None:
     instance = {"DBInstanceIdentifier": "d", "Engine": "docdb", "AutoMinorVersionUpgrade": False}
     answers["docdb:DescribeDBInstances"] = {"DBInstances": [instance]}
 

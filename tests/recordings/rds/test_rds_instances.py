@@ -20,7 +20,7 @@ def instance(answers: Any) -> Any:
     return answers
 
 
-def test_nested_members_become_properties(instance: Any, read: Any) -> None:
+def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(
         DBSubnetGroup={"DBSubnetGroupName": "private"},
         Endpoint={"Address": "orders.example", "Port": 5432},
@@ -46,7 +46,7 @@ def test_nested_members_become_properties(instance: Any, read: Any) -> None:
     assert instance.asked("rds:ListTagsForResource") == [{"ResourceName": ARN}]
 
 
-def test_what_the_service_spells_otherwise_is_found(instance: Any, read: Any) -> None:
+def test_renamed_fields_are_mapped(instance: Any, read: Any) -> None:
     copies = [{"DBInstanceAutomatedBackupsArn": "arn:aws:rds:eu-west-1:111122223333:auto-backup:ab-1"}]
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(
         AssociatedRoles=[{"RoleArn": "arn:r", "FeatureName": "s3Import", "Status": "ACTIVE"}],
@@ -79,7 +79,7 @@ def test_what_the_service_spells_otherwise_is_found(instance: Any, read: Any) ->
     )
 
 
-def test_an_answer_that_lacks_members_lacks_the_properties(instance: Any, read: Any) -> None:
+def test_missing_fields_are_omitted(instance: Any, read: Any) -> None:
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(MasterUserSecret={}, VpcSecurityGroups=[])
     instance["rds:ListTagsForResource"] = {}
 
@@ -88,14 +88,14 @@ def test_an_answer_that_lacks_members_lacks_the_properties(instance: Any, read: 
     )
 
 
-def test_without_an_arn_the_tags_are_not_asked_for(instance: Any, read: Any) -> None:
+def test_without_arn_tags_are_not_requested(instance: Any, read: Any) -> None:
     instance["rds:DescribeDBInstances"] = {"DBInstances": [{"DBInstanceIdentifier": "orders"}]}
 
     assert read("AWS::RDS::DBInstance", "orders") == Live({"DBInstanceIdentifier": "orders"})
     assert instance.asked("rds:ListTagsForResource") == []
 
 
-def test_the_not_found_code_of_the_wire_means_gone(instance: Any, read: Any) -> None:
+def test_only_instance_not_found_code_means_deleted(instance: Any, read: Any) -> None:
     instance.fails("rds:DescribeDBInstances", "DBInstanceNotFound", status=404)
     assert read("AWS::RDS::DBInstance", "orders") == Gone()
 
@@ -106,7 +106,7 @@ def test_the_not_found_code_of_the_wire_means_gone(instance: Any, read: Any) -> 
 @pytest.mark.parametrize(
     ("code", "action"), [("AccessDenied", "rds:ListTagsForResource"), ("Throttling", "")]
 )
-def test_tags_that_cannot_be_read_make_the_instance_unreadable(
+def test_tags_that_cannot_be_read_make_instance_unreadable(
     instance: Any, read: Any, code: str, action: str
 ) -> None:
     instance.fails("rds:ListTagsForResource", code)

@@ -9,7 +9,7 @@ import pytest
 from driftwarden.model import Gone, Live, Unreadable, Unsupported
 
 
-def test_a_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
+def test_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
     cluster = {
         "DBClusterIdentifier": "orders",
         "DBSubnetGroup": "private",
@@ -30,7 +30,7 @@ def test_a_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
     )
 
 
-def test_a_proxy_has_placeholders_and_always_tags(answers: Any, read: Any) -> None:
+def test_proxy_has_placeholders_and_always_tags(answers: Any, read: Any) -> None:
     answers["rds:DescribeDBProxies"] = {"DBProxies": [{"DBProxyName": "p", "DBProxyArn": "arn"}]}
     answers["rds:ListTagsForResource"] = {}
 
@@ -47,7 +47,7 @@ def test_a_proxy_has_placeholders_and_always_tags(answers: Any, read: Any) -> No
     )
 
 
-def test_a_proxy_endpoint_reads_and_writes_unless_it_says_otherwise(answers: Any, read: Any) -> None:
+def test_proxy_endpoint_defaults_to_read_write(answers: Any, read: Any) -> None:
     answers["rds:DescribeDBProxyEndpoints"] = {"DBProxyEndpoints": [{"DBProxyEndpointName": "e"}]}
 
     found = read("AWS::RDS::DBProxyEndpoint", "e")
@@ -56,7 +56,7 @@ def test_a_proxy_endpoint_reads_and_writes_unless_it_says_otherwise(answers: Any
     assert found.properties["TargetRole"] == "READ_WRITE"
 
 
-def test_a_target_group_lists_the_targets_of_all_pages_by_kind(answers: Any, read: Any) -> None:
+def test_target_group_lists_targets_of_all_pages_by_kind(answers: Any, read: Any) -> None:
     answers["rds:DescribeDBProxyTargetGroups"] = {
         "TargetGroups": [{"ConnectionPoolConfig": {"MaxConnectionsPercent": 90}}]
     }
@@ -79,7 +79,7 @@ def test_a_target_group_lists_the_targets_of_all_pages_by_kind(answers: Any, rea
     )
 
 
-def test_a_target_group_of_no_proxy_names_nothing(answers: Any, read: Any) -> None:
+def test_target_group_without_proxy_is_unsupported(answers: Any, read: Any) -> None:
     assert isinstance(read("AWS::RDS::DBProxyTargetGroup", "arn"), Unsupported)
 
 
@@ -100,7 +100,7 @@ def test_a_target_group_of_no_proxy_names_nothing(answers: Any, read: Any) -> No
         ),
     ],
 )
-def test_the_exact_not_found_code_means_gone(
+def test_exact_not_found_code_means_deleted(
     answers: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
     answers.fails(operation, code, status=404)
@@ -111,7 +111,7 @@ def test_the_exact_not_found_code_means_gone(
 
 
 @pytest.mark.parametrize("service", ["rds", "docdb", "neptune"])
-def test_a_subnet_group_keeps_the_order_of_its_subnets(answers: Any, read: Any, service: str) -> None:
+def test_subnet_group_keeps_order_of_its_subnets(answers: Any, read: Any, service: str) -> None:
     namespace = {"rds": "RDS", "docdb": "DocDB", "neptune": "Neptune"}[service]
     group = {
         "DBSubnetGroupName": "private",

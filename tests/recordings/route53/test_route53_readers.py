@@ -28,7 +28,7 @@ def zone(answers: Any) -> Any:
     return answers
 
 
-def test_a_public_zone_has_no_networks(zone: Any, read: Any) -> None:
+def test_public_zone_has_no_vpcs(zone: Any, read: Any) -> None:
     assert read("AWS::Route53::HostedZone", f"/hostedzone/{ZONE}") == Live(
         {
             "Name": "example.com.",
@@ -41,9 +41,7 @@ def test_a_public_zone_has_no_networks(zone: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize(("status", "on"), [("ENABLED", True), ("ENABLING", True), ("DISABLED", False)])
-def test_accelerated_recovery_reads_as_captured_or_as_a_template_has_it(
-    zone: Any, read: Any, status: str, on: bool
-) -> None:
+def test_accelerated_recovery_follows_baseline_format(zone: Any, read: Any, status: str, on: bool) -> None:
     zone["route53:GetHostedZone"]["HostedZone"]["Features"] = {"AcceleratedRecoveryStatus": status}
     captured, declared = (
         read("AWS::Route53::HostedZone", ZONE, captured=captured).properties["HostedZoneFeatures"]
@@ -53,7 +51,7 @@ def test_accelerated_recovery_reads_as_captured_or_as_a_template_has_it(
     assert declared == {"EnableAcceleratedRecovery": on}
 
 
-def test_a_private_zone_lists_its_networks(zone: Any, read: Any) -> None:
+def test_private_zone_lists_vpcs(zone: Any, read: Any) -> None:
     config = {"Comment": "inner", "PrivateZone": True}
     networks = [{"VPCId": "vpc-1", "VPCRegion": "eu-central-1"}]
     zone["route53:GetHostedZone"] = {
@@ -68,7 +66,7 @@ def test_a_private_zone_lists_its_networks(zone: Any, read: Any) -> None:
     assert found.properties["VPCs"] == networks
 
 
-def test_a_deleted_zone_is_gone_with_its_records(answers: Any, read: Any) -> None:
+def test_missing_zone_marks_zone_and_records_deleted(answers: Any, read: Any) -> None:
     answers.fails("route53:GetHostedZone", "NoSuchHostedZone", status=404)
     answers.fails("route53:ListResourceRecordSets", "NoSuchHostedZone", status=404)
 
@@ -76,7 +74,7 @@ def test_a_deleted_zone_is_gone_with_its_records(answers: Any, read: Any) -> Non
     assert read("AWS::Route53::RecordSet", RECORD) == Gone()
 
 
-def test_a_record_has_the_identity_of_the_state(answers: Any, read: Any) -> None:
+def test_record_identity_comes_from_state(answers: Any, read: Any) -> None:
     answers["route53:ListResourceRecordSets"] = listed(address("192.0.2.1", Weight=10))
 
     found = read("AWS::Route53::RecordSet", RECORD, {"Name": "WWW.example.com", "Type": "A"})
@@ -93,7 +91,7 @@ def test_a_record_has_the_identity_of_the_state(answers: Any, read: Any) -> None
     )
 
 
-def test_an_alias_has_neither_records_nor_a_lifetime(answers: Any, read: Any) -> None:
+def test_alias_has_no_records_or_ttl(answers: Any, read: Any) -> None:
     alias = {"DNSName": "lb.example.", "HostedZoneId": "Z2", "EvaluateTargetHealth": False}
     answers["route53:ListResourceRecordSets"] = listed({"AliasTarget": alias})
 
@@ -102,7 +100,7 @@ def test_an_alias_has_neither_records_nor_a_lifetime(answers: Any, read: Any) ->
     )
 
 
-def test_a_wildcard_is_asked_for_and_recognised_as_route_53_escapes_it(answers: Any, read: Any) -> None:
+def test_wildcard_is_escaped(answers: Any, read: Any) -> None:
     answers["route53:ListResourceRecordSets"] = {
         "ResourceRecordSets": [{"Name": r"\052.example.com.", "Type": "A", **address("192.0.2.1")}]
     }
@@ -111,7 +109,7 @@ def test_a_wildcard_is_asked_for_and_recognised_as_route_53_escapes_it(answers: 
 
 
 @pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}])
-def test_a_list_that_starts_at_another_record_means_gone(
+def test_list_that_starts_at_another_record_means_deleted(
     answers: Any, read: Any, other: dict[str, Any]
 ) -> None:
     answers["route53:ListResourceRecordSets"] = listed({**address("192.0.2.1"), **other})
@@ -119,7 +117,7 @@ def test_a_list_that_starts_at_another_record_means_gone(
     assert read("AWS::Route53::RecordSet", RECORD) == Gone()
 
 
-def test_of_weighted_records_the_declared_one_is_read(answers: Any, read: Any) -> None:
+def test_weighted_record_is_selected_by_set_identifier(answers: Any, read: Any) -> None:
     blue = address("192.0.2.1", SetIdentifier="blue")
     green = address("192.0.2.2", SetIdentifier="green")
     answers["route53:ListResourceRecordSets"] = listed(blue, green)
@@ -132,7 +130,7 @@ def test_of_weighted_records_the_declared_one_is_read(answers: Any, read: Any) -
     assert read("AWS::Route53::RecordSet", RECORD, {"SetIdentifier": "red"}) == Gone()
 
 
-def test_a_zone_that_the_template_names_is_looked_up(answers: Any, read: Any) -> None:
+def test_zone_is_resolved_by_name(answers: Any, read: Any) -> None:
     answers["route53:ListHostedZonesByName"] = {
         "HostedZones": [{"Id": f"/hostedzone/{ZONE}", "Name": "Example.com."}]
     }
@@ -147,7 +145,7 @@ def test_a_zone_that_the_template_names_is_looked_up(answers: Any, read: Any) ->
     assert read("AWS::Route53::RecordSet", "www.example.com", template) == Gone()
 
 
-def test_a_record_without_zone_or_type_names_nothing(answers: Any, read: Any) -> None:
+def test_record_without_zone_or_type_is_unsupported(answers: Any, read: Any) -> None:
     assert isinstance(read("AWS::Route53::RecordSet", "www.example.com"), Unsupported)
     assert isinstance(read("AWS::Route53::RecordSet", "www.example.com", {"Type": "A"}), Unsupported)
 
@@ -155,7 +153,7 @@ def test_a_record_without_zone_or_type_names_nothing(answers: Any, read: Any) ->
 @pytest.mark.parametrize(
     ("code", "action"), [("AccessDenied", "route53:ListResourceRecordSets"), ("Throttling", "")]
 )
-def test_a_record_that_cannot_be_read_is_not_gone(answers: Any, read: Any, code: str, action: str) -> None:
+def test_record_that_cannot_be_read_is_not_deleted(answers: Any, read: Any, code: str, action: str) -> None:
     answers.fails("route53:ListResourceRecordSets", code)
 
     found = read("AWS::Route53::RecordSet", RECORD)

@@ -1,4 +1,4 @@
-"""Buckets: seventeen configurations, each of which may be missing, denied or differently shaped."""
+"""Reader for S3 buckets, including missing and denied configurations."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def configured(bucket: Answers, read: Read, operation: str, answer: dict[str, An
     return properties[name]
 
 
-def test_a_bare_bucket_has_every_placeholder(bucket: Answers, read: Read) -> None:
+def test_bare_bucket_has_every_placeholder(bucket: Answers, read: Read) -> None:
     assert live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
 
 
@@ -297,7 +297,7 @@ def test_each_configuration_reads_back_in_cloudformation_shape(
     assert configured(bucket, read, operation, answer, name) == expected
 
 
-def test_tags_are_sorted_and_those_of_aws_left_out(bucket: Answers, read: Read) -> None:
+def test_tags_are_sorted_without_system_tags(bucket: Answers, read: Read) -> None:
     tags = [{"Key": "team", "Value": "red"}, {"Key": "aws:x", "Value": "y"}, {"Key": "Env", "Value": "p"}]
     assert configured(bucket, read, "GetBucketTagging", {"TagSet": tags}, "Tags") == [
         {"Key": "Env", "Value": "p"},
@@ -311,7 +311,7 @@ def lifecycle_rule(bucket: Answers, read: Read, **members: Any) -> Any:
     return {k: v for k, v in made["Rules"][0].items() if k != "Status"}
 
 
-def test_a_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
+def test_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
     assert lifecycle_rule(
         bucket,
         read,
@@ -344,13 +344,13 @@ def test_a_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
         ),
     ],
 )
-def test_a_lifecycle_filter_keeps_its_conditions_side_by_side(
+def test_lifecycle_filter_is_flattened(
     bucket: Answers, read: Read, answered: dict[str, Any], expected: dict[str, Any]
 ) -> None:
     assert lifecycle_rule(bucket, read, Filter=answered) == {"Filter": expected}
 
 
-def test_an_empty_lifecycle_filter_is_left_out(bucket: Answers, read: Read) -> None:
+def test_empty_lifecycle_filter_is_omitted(bucket: Answers, read: Read) -> None:
     assert lifecycle_rule(bucket, read, Filter={}) == {}
 
 
@@ -394,7 +394,7 @@ def test_notifications_name_their_targets_and_rules_as_in_cloudformation(bucket:
         ),
     ],
 )
-def test_a_replication_rule_keeps_the_form_of_its_filter(
+def test_replication_rule_keeps_form_of_its_filter(
     bucket: Answers, read: Read, answered: dict[str, Any], expected: dict[str, Any]
 ) -> None:
     rule = {
@@ -422,7 +422,7 @@ def test_a_replication_rule_keeps_the_form_of_its_filter(
     }
 
 
-def test_all_pages_of_a_list_of_configurations_are_read(bucket: Answers, read: Read) -> None:
+def test_all_pages_of_list_of_configurations_are_read(bucket: Answers, read: Read) -> None:
     bucket["s3:ListBucketMetricsConfigurations"] = [
         {"MetricsConfigurationList": [{"Id": "a"}], "IsTruncated": True, "NextContinuationToken": "2"},
         {
@@ -440,13 +440,13 @@ def test_all_pages_of_a_list_of_configurations_are_read(bucket: Answers, read: R
     }
 
 
-def test_a_forbidden_bucket_is_unreadable_and_never_a_deletion(answers: Answers, read: Read) -> None:
+def test_forbidden_bucket_is_unreadable(answers: Answers, read: Read) -> None:
     answers.fails("s3:HeadBucket", "403", status=403)
     assert unreadable(read("AWS::S3::Bucket", "app")).action == "s3:ListBucket"
 
 
 @pytest.mark.parametrize(("operation", "action"), ACTIONS.items())
-def test_any_denied_configuration_is_unreadable_and_names_the_action_that_iam_knows(
+def test_any_denied_configuration_is_unreadable_and_names_iam_action(
     bucket: Answers, read: Read, operation: str, action: str
 ) -> None:
     bucket.fails(f"s3:{operation}", "AccessDenied", status=403)
@@ -454,22 +454,22 @@ def test_any_denied_configuration_is_unreadable_and_names_the_action_that_iam_kn
 
 
 @pytest.mark.parametrize("operation", [*NOT_CONFIGURED, *ALWAYS_ANSWERED])
-def test_throttling_is_never_taken_for_not_configured(bucket: Answers, read: Read, operation: str) -> None:
+def test_throttling_is_unreadable(bucket: Answers, read: Read, operation: str) -> None:
     bucket.fails(f"s3:{operation}", "SlowDown", status=503)
     assert unreadable(read("AWS::S3::Bucket", "app")).code == "SlowDown"
 
 
-def test_another_configurations_code_is_not_taken_for_not_configured(bucket: Answers, read: Read) -> None:
+def test_unrelated_not_configured_code_is_unreadable(bucket: Answers, read: Read) -> None:
     bucket.fails("s3:GetBucketTagging", "NoSuchCORSConfiguration", status=404)
     assert unreadable(read("AWS::S3::Bucket", "app")).operation == "s3:GetBucketTagging"
 
 
-def test_a_feature_that_the_region_does_not_have_counts_as_off(bucket: Answers, read: Read) -> None:
+def test_unsupported_feature_counts_as_disabled(bucket: Answers, read: Read) -> None:
     bucket.fails("s3:GetBucketAccelerateConfiguration", "MethodNotAllowed", status=405)
     assert live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
 
 
-def test_how_long_an_event_holds_an_object_is_read_where_it_is_declared(bucket: Answers, read: Read) -> None:
+def test_event_hold_is_read_if_declared(bucket: Answers, read: Read) -> None:
     retention = {"Mode": "GOVERNANCE", "Days": 7, "DefaultEventHold": {"Days": 1}}
     lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": retention}}
     without = {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 7}}
@@ -486,9 +486,7 @@ def test_how_long_an_event_holds_an_object_is_read_where_it_is_declared(bucket: 
     assert shown["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]["DefaultEventHold"] is None
 
 
-def test_whether_tags_decide_and_where_metadata_goes_is_asked_where_it_is_declared(
-    bucket: Answers, read: Read
-) -> None:
+def test_abac_and_metadata_are_read_if_declared(bucket: Answers, read: Read) -> None:
     tables = {
         "DestinationResult": {"TableBucketArn": "arn:b", "TableBucketType": "aws"},
         "JournalTableConfigurationResult": {

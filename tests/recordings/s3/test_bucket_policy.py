@@ -1,4 +1,4 @@
-"""Bucket policies, and the principals that S3 answers otherwise than it was given."""
+"""Reader for S3 bucket policies, including the principals that S3 rewrites."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def principals(read: Read, template: object = (), **siblings: Any) -> list[Any]:
     return [s["Principal"] for s in document["Statement"]]
 
 
-def test_a_bucket_policy_is_parsed(answers: Answers, read: Read) -> None:
+def test_bucket_policy_is_parsed(answers: Answers, read: Read) -> None:
     policy(answers, [statement("*")])
     assert live(read("AWS::S3::BucketPolicy", "b")) == {
         "Bucket": "b",
@@ -42,23 +42,23 @@ def test_a_bucket_policy_is_parsed(answers: Answers, read: Read) -> None:
     }
 
 
-def test_a_single_statement_stays_an_object(answers: Answers, read: Read) -> None:
+def test_single_statement_stays_object(answers: Answers, read: Read) -> None:
     policy(answers, statement("*"))
     assert live(read("AWS::S3::BucketPolicy", "b"))["PolicyDocument"]["Statement"] == statement("*")
 
 
 @pytest.mark.parametrize("code", ["NoSuchBucket", "NoSuchBucketPolicy"])
-def test_without_bucket_or_policy_it_is_gone(answers: Answers, read: Read, code: str) -> None:
+def test_missing_bucket_or_policy_means_deleted(answers: Answers, read: Read, code: str) -> None:
     answers.fails("s3:GetBucketPolicy", code, status=404)
     assert isinstance(read("AWS::S3::BucketPolicy", "b"), Gone)
 
 
-def test_an_empty_policy_is_unreadable_and_never_a_deletion(answers: Answers, read: Read) -> None:
+def test_empty_policy_is_unreadable(answers: Answers, read: Read) -> None:
     answers["s3:GetBucketPolicy"] = {"Policy": ""}
     assert unreadable(read("AWS::S3::BucketPolicy", "b")).empty_answer
 
 
-def test_an_origin_access_identity_is_the_siblings_canonical_user(answers: Answers, read: Read) -> None:
+def test_origin_access_identity_is_siblings_canonical_user(answers: Answers, read: Read) -> None:
     policy(answers, [statement({"AWS": f"{OAI_USER} ESIBLING"})])
     oai = record_of(
         "Oai",
@@ -69,7 +69,7 @@ def test_an_origin_access_identity_is_the_siblings_canonical_user(answers: Answe
     assert principals(read, Oai=oai) == [{"CanonicalUser": "canonical-1"}]
 
 
-def test_an_origin_access_identity_outside_the_stack_is_asked_for_once(answers: Answers, read: Read) -> None:
+def test_external_origin_access_identity_is_cached(answers: Answers, read: Read) -> None:
     policy(answers, [statement({"AWS": f"{OAI_USER} EOUTSIDE"})])
     answers["cloudfront:GetCloudFrontOriginAccessIdentity"] = {
         "CloudFrontOriginAccessIdentity": {"Id": "EOUTSIDE", "S3CanonicalUserId": "canonical-2"}
@@ -78,9 +78,7 @@ def test_an_origin_access_identity_outside_the_stack_is_asked_for_once(answers: 
     assert answers.asked("cloudfront:GetCloudFrontOriginAccessIdentity") == [{"Id": "EOUTSIDE"}]
 
 
-def test_an_origin_access_identity_that_was_deleted_stays_as_s3_answers_it(
-    answers: Answers, read: Read
-) -> None:
+def test_deleted_origin_access_identity_is_unchanged(answers: Answers, read: Read) -> None:
     policy(answers, [statement({"AWS": f"{OAI_USER} EDELETED"})])
     answers.fails(
         "cloudfront:GetCloudFrontOriginAccessIdentity", "NoSuchCloudFrontOriginAccessIdentity", status=404
@@ -88,9 +86,7 @@ def test_an_origin_access_identity_that_was_deleted_stays_as_s3_answers_it(
     assert principals(read) == [{"AWS": f"{OAI_USER} EDELETED"}]
 
 
-def test_a_denied_origin_access_identity_is_unreadable_and_no_false_drift(
-    answers: Answers, read: Read
-) -> None:
+def test_denied_origin_access_identity_is_unreadable_and_no_false_drift(answers: Answers, read: Read) -> None:
     policy(answers, [statement({"AWS": f"{OAI_USER} EDENIED"})])
     answers.fails("cloudfront:GetCloudFrontOriginAccessIdentity", "AccessDenied", status=403)
     result = unreadable(read("AWS::S3::BucketPolicy", "b"))
@@ -100,9 +96,7 @@ def test_a_denied_origin_access_identity_is_unreadable_and_no_false_drift(
 ORPHAN = {"AWS": "AIDAJQABLZS4A3QDU576Q"}
 
 
-def test_an_orphaned_id_is_the_canonical_user_of_the_equal_template_statement(
-    answers: Answers, read: Read
-) -> None:
+def test_orphaned_id_is_resolved_from_template(answers: Answers, read: Read) -> None:
     policy(answers, [statement(ORPHAN)])
     template = [statement({"CanonicalUser": "c"}), statement({"CanonicalUser": "other"}, Action="s3:*")]
     assert principals(read, template) == [{"CanonicalUser": "c"}]
@@ -117,7 +111,7 @@ def test_an_orphaned_id_is_the_canonical_user_of_the_equal_template_statement(
         [statement({"AWS": "arn:aws:iam::111122223333:root"})],
     ],
 )
-def test_an_orphaned_id_without_one_equal_statement_stays(
+def test_orphaned_id_without_unique_match_is_unchanged(
     answers: Answers, read: Read, template: list[dict[str, Any]]
 ) -> None:
     policy(answers, [statement(ORPHAN)])
@@ -132,6 +126,6 @@ def test_an_orphaned_id_without_one_equal_statement_stays(
         {"Service": "logging.s3.amazonaws.com"},
     ],
 )
-def test_other_principals_stay_as_s3_answers_them(answers: Answers, read: Read, principal: object) -> None:
+def test_other_principals_are_unchanged(answers: Answers, read: Read, principal: object) -> None:
     policy(answers, [statement(principal)])
     assert principals(read, [statement({"CanonicalUser": "c"})]) == [principal]

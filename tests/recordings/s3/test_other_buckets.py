@@ -25,9 +25,7 @@ def directory(answers: Answers) -> Answers:
     return answers
 
 
-def test_a_directory_bucket_is_tagged_by_an_arn_in_the_callers_partition(
-    directory: Answers, read: Read
-) -> None:
+def test_directory_bucket_is_tagged_by_arn_in_callers_partition(directory: Answers, read: Read) -> None:
     assert live(read("AWS::S3Express::DirectoryBucket", DIRECTORY)) == {
         "BucketName": DIRECTORY,
         "DataRedundancy": "SingleAvailabilityZone",
@@ -50,14 +48,14 @@ def test_a_directory_bucket_is_tagged_by_an_arn_in_the_callers_partition(
         ("s3control:ListTagsForResource", "AccessDenied", "s3express:ListTagsForResource"),
     ],
 )
-def test_a_denied_call_on_a_directory_bucket_names_the_action_that_iam_knows(
+def test_denied_call_on_directory_bucket_names_iam_action(
     directory: Answers, read: Read, operation: str, code: str, action: str
 ) -> None:
     directory.fails(operation, code, status=403)
     assert unreadable(read("AWS::S3Express::DirectoryBucket", DIRECTORY)).action == action
 
 
-def test_a_table_bucket_keeps_all_its_tags(answers: Answers, read: Read) -> None:
+def test_table_bucket_keeps_all_its_tags(answers: Answers, read: Read) -> None:
     answers["s3tables:GetTableBucket"] = {"name": "app"}
     answers["s3tables:ListTagsForResource"] = {"tags": {"b": "2", "aws:x": "y", "a": "1"}}
     assert live(read("AWS::S3Tables::TableBucket", TABLES)) == {
@@ -66,7 +64,7 @@ def test_a_table_bucket_keeps_all_its_tags(answers: Answers, read: Read) -> None
     }
 
 
-def test_denied_tags_of_a_table_bucket_are_unreadable_and_never_empty(answers: Answers, read: Read) -> None:
+def test_denied_tags_of_table_bucket_are_unreadable_and_never_empty(answers: Answers, read: Read) -> None:
     answers["s3tables:GetTableBucket"] = {"name": "app"}
     answers.fails("s3tables:ListTagsForResource", "AccessDeniedException", status=403)
     assert unreadable(read("AWS::S3Tables::TableBucket", TABLES)).action == "s3tables:ListTagsForResource"
@@ -80,7 +78,7 @@ def test_denied_tags_of_a_table_bucket_are_unreadable_and_never_empty(answers: A
         (TABLE_ARN, {"tableArn": TABLE_ARN}),
     ],
 )
-def test_a_table_is_named_by_its_parts_or_by_its_arn(
+def test_table_is_named_by_its_parts_or_by_its_arn(
     answers: Answers, read: Read, physical_id: str, request_members: dict[str, str]
 ) -> None:
     answers["s3tables:GetTable"] = {
@@ -103,9 +101,7 @@ def test_a_table_is_named_by_its_parts_or_by_its_arn(
     assert answers.asked("s3tables:ListTagsForResource") == [{"resourceArn": TABLE_ARN}]
 
 
-def test_a_table_answer_without_its_name_is_unreadable_and_never_a_deletion(
-    answers: Answers, read: Read
-) -> None:
+def test_table_response_without_its_name_is_unreadable(answers: Answers, read: Read) -> None:
     answers["s3tables:GetTable"] = {}
     assert unreadable(read("AWS::S3Tables::Table", TABLE_ARN)).empty_answer
 
@@ -119,14 +115,14 @@ def test_a_table_answer_without_its_name_is_unreadable_and_never_a_deletion(
         ("AWS::S3Tables::Namespace", f"{TABLES}|"),
     ],
 )
-def test_an_id_that_names_nothing_cannot_be_read(
+def test_malformed_id_is_unsupported(
     answers: Answers, read: Read, resource_type: str, physical_id: str
 ) -> None:
     assert isinstance(read(resource_type, physical_id), Unsupported)
     assert answers.calls == []
 
 
-def test_a_namespace_is_nothing_but_its_identity(answers: Answers, read: Read) -> None:
+def test_namespace_has_only_identifiers(answers: Answers, read: Read) -> None:
     answers["s3tables:GetNamespace"] = {"namespace": ["sales"], "createdBy": "1", "ownerAccountId": "1"}
     assert live(read("AWS::S3Tables::Namespace", f"{TABLES}|sales")) == {
         "TableBucketARN": TABLES,
@@ -143,7 +139,7 @@ def test_a_namespace_is_nothing_but_its_identity(answers: Answers, read: Read) -
         ({}, None),
     ],
 )
-def test_a_vector_bucket_shows_a_key_only_where_it_is_used(
+def test_vector_bucket_key_requires_kms_encryption(
     answers: Answers, read: Read, encryption: dict[str, Any], expected: dict[str, str] | None
 ) -> None:
     answers["s3vectors:GetVectorBucket"] = {
@@ -159,14 +155,12 @@ def test_a_vector_bucket_shows_a_key_only_where_it_is_used(
     assert properties["Tags"] == [{"Key": "team", "Value": "red"}]
 
 
-def test_a_vector_bucket_without_an_arn_has_no_tags_to_ask_for(answers: Answers, read: Read) -> None:
+def test_vector_bucket_without_arn_skips_tags(answers: Answers, read: Read) -> None:
     answers["s3vectors:GetVectorBucket"] = {}
     assert live(read("AWS::S3Vectors::VectorBucket", "vec")) == {"VectorBucketName": "vec"}
 
 
-def test_a_directory_bucket_shows_the_configurations_that_are_declared(
-    directory: Answers, read: Read
-) -> None:
+def test_directory_bucket_shows_configurations_that_are_declared(directory: Answers, read: Read) -> None:
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}, "BucketKeyEnabled": True}
     directory["s3:GetBucketEncryption"] = {"ServerSideEncryptionConfiguration": {"Rules": [rule]}}
     directory["s3:GetBucketLifecycleConfiguration"] = {
@@ -188,7 +182,7 @@ def test_a_directory_bucket_shows_the_configurations_that_are_declared(
 LAKE = "arn:aws:s3tables:eu-central-1:111122223333:bucket/lake"
 
 
-def test_a_table_bucket_shows_the_settings_that_are_declared(answers: Answers, read: Read) -> None:
+def test_table_bucket_shows_settings_that_are_declared(answers: Answers, read: Read) -> None:
     answers["s3tables:GetTableBucket"] = {"name": "lake"}
     answers["s3tables:ListTagsForResource"] = {"tags": {}}
     answers["s3tables:GetTableBucketEncryption"] = {"encryptionConfiguration": {"sseAlgorithm": "AES256"}}
@@ -216,7 +210,7 @@ def test_a_table_bucket_shows_the_settings_that_are_declared(answers: Answers, r
     }
 
 
-def test_a_table_shows_how_it_is_maintained(answers: Answers, read: Read) -> None:
+def test_table_maintenance_is_read(answers: Answers, read: Read) -> None:
     answers["s3tables:GetTable"] = {"name": "orders", "tableARN": f"{LAKE}/table/1"}
     answers["s3tables:ListTagsForResource"] = {"tags": {}}
     answers["s3tables:GetTableMaintenanceConfiguration"] = {

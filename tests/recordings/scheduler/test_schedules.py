@@ -18,15 +18,13 @@ def properties(result: Any) -> Any:
 
 
 @pytest.mark.parametrize(("template", "group"), [({}, "default"), ({"GroupName": "nightly"}, "nightly")])
-def test_the_group_comes_from_the_template(
-    answers: Any, read: Any, template: dict[str, Any], group: str
-) -> None:
+def test_group_comes_from_template(answers: Any, read: Any, template: dict[str, Any], group: str) -> None:
     answers["scheduler:GetSchedule"] = {"Name": "backup"}
     read(SCHEDULE, "backup", template)
     assert answers.asked("scheduler:GetSchedule") == [{"Name": "backup", "GroupName": group}]
 
 
-def test_the_default_group_counts_only_where_declared(answers: Any, read: Any) -> None:
+def test_default_group_is_omitted_unless_declared(answers: Any, read: Any) -> None:
     answers["scheduler:GetSchedule"] = {"Name": "backup", "GroupName": "default"}
     assert properties(read(SCHEDULE, "backup")) == {"Name": "backup"}
     assert properties(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"

@@ -10,14 +10,14 @@ ARN = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:app-AbCdEf"
 SECRET = "AWS::SecretsManager::Secret"
 
 
-def test_a_plain_secret(answers: Any, read: Any) -> None:
+def test_minimal_secret_is_read(answers: Any, read: Any) -> None:
     answers["secretsmanager:DescribeSecret"] = {"Name": "app"}
     assert read(SECRET, ARN) == Live(
         {"Name": "app", "Description": "", "KmsKeyId": "", "ReplicaRegions": [], "Tags": []}
     )
 
 
-def test_replicas_keep_their_region_and_key_alone(answers: Any, read: Any) -> None:
+def test_replicas_have_only_region_and_key(answers: Any, read: Any) -> None:
     answers["secretsmanager:DescribeSecret"] = {
         "Name": "app",
         "ReplicationStatus": [
@@ -33,7 +33,7 @@ def test_replicas_keep_their_region_and_key_alone(answers: Any, read: Any) -> No
     ]
 
 
-def test_the_value_of_a_secret_is_never_asked_for(answers: Any, read: Any) -> None:
+def test_value_of_secret_is_never_requested(answers: Any, read: Any) -> None:
     answers["secretsmanager:DescribeSecret"] = {"Name": "app"}
     read(SECRET, ARN)
     assert [name for name, _ in answers.calls] == ["secretsmanager:DescribeSecret"]

@@ -27,7 +27,7 @@ def cloud_map(answers: Any) -> Any:
 
 
 @pytest.mark.parametrize("kind", ["PrivateDnsNamespace", "PublicDnsNamespace"])
-def test_a_dns_namespace_has_a_time_to_live(cloud_map: Any, read: Any, kind: str) -> None:
+def test_dns_namespace_has_time_to_live(cloud_map: Any, read: Any, kind: str) -> None:
     assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == Live(
         {
             "Name": "local",
@@ -38,12 +38,12 @@ def test_a_dns_namespace_has_a_time_to_live(cloud_map: Any, read: Any, kind: str
     )
 
 
-def test_an_http_namespace_has_no_dns_properties(cloud_map: Any, read: Any) -> None:
+def test_http_namespace_has_no_dns_properties(cloud_map: Any, read: Any) -> None:
     assert "Properties" not in read("AWS::ServiceDiscovery::HttpNamespace", "ns-1").properties
 
 
 @pytest.mark.parametrize("kind", NAMESPACES)
-def test_a_namespace_is_gone_only_when_it_is_not_found_itself(cloud_map: Any, read: Any, kind: str) -> None:
+def test_only_namespace_not_found_means_deleted(cloud_map: Any, read: Any, kind: str) -> None:
     cloud_map.fails("servicediscovery:ListTagsForResource", "ResourceNotFoundException")
     assert "Tags" not in read(f"AWS::ServiceDiscovery::{kind}", "ns-1").properties
 
@@ -51,7 +51,7 @@ def test_a_namespace_is_gone_only_when_it_is_not_found_itself(cloud_map: Any, re
     assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == Gone()
 
 
-def test_a_service(cloud_map: Any, read: Any) -> None:
+def test_service_is_read(cloud_map: Any, read: Any) -> None:
     assert read(SERVICE, "srv-1") == Live(
         {
             "Name": "api",

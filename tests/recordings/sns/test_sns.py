@@ -19,7 +19,7 @@ def topic(answers: Answers, **attributes: str) -> None:
     answers["sns:ListTagsForResource"] = {"Tags": []}
 
 
-def test_a_plain_topic_has_every_placeholder(answers: Answers, read: Read) -> None:
+def test_plain_topic_has_every_placeholder(answers: Answers, read: Read) -> None:
     topic(answers)
     assert live(read("AWS::SNS::Topic", TOPIC)) == {
         "TopicName": "orders",
@@ -32,7 +32,7 @@ def test_a_plain_topic_has_every_placeholder(answers: Answers, read: Read) -> No
     }
 
 
-def test_a_fifo_topic_reads_back_in_cloudformation_shape(answers: Answers, read: Read) -> None:
+def test_fifo_topic_reads_back_in_cloudformation_shape(answers: Answers, read: Read) -> None:
     topic(
         answers,
         FifoTopic="true",
@@ -53,14 +53,12 @@ def test_a_fifo_topic_reads_back_in_cloudformation_shape(answers: Answers, read:
     assert [tag["Key"] for tag in properties["Tags"]] == ["Env", "team"]
 
 
-def test_only_fifo_topics_have_a_throughput_scope(answers: Answers, read: Read) -> None:
+def test_only_fifo_topics_have_throughput_scope(answers: Answers, read: Read) -> None:
     topic(answers, FifoTopic="false", FifoThroughputScope="Topic")
     assert "FifoThroughputScope" not in live(read("AWS::SNS::Topic", TOPIC))
 
 
-def test_delivery_logging_is_one_entry_per_protocol_spelt_as_in_the_template(
-    answers: Answers, read: Read
-) -> None:
+def test_delivery_logging_uses_template_protocol_names(answers: Answers, read: Read) -> None:
     topic(
         answers,
         SQSSuccessFeedbackRoleArn="arn:role",
@@ -76,7 +74,7 @@ def test_delivery_logging_is_one_entry_per_protocol_spelt_as_in_the_template(
     ]
 
 
-def test_subscriptions_are_read_on_all_pages_if_the_template_has_any(answers: Answers, read: Read) -> None:
+def test_declared_subscriptions_are_paginated(answers: Answers, read: Read) -> None:
     topic(answers)
     answers["sns:ListSubscriptionsByTopic"] = [
         {"Subscriptions": [{"Protocol": "sqs", "Endpoint": "b", "Owner": "1"}], "NextToken": "2"},
@@ -90,7 +88,7 @@ def test_subscriptions_are_read_on_all_pages_if_the_template_has_any(answers: An
     ]
 
 
-def test_a_topic_that_only_the_call_for_tags_does_not_find_is_not_gone(answers: Answers, read: Read) -> None:
+def test_not_found_in_sub_call_is_not_topic_deletion(answers: Answers, read: Read) -> None:
     topic(answers)
     answers.fails("sns:ListTagsForResource", "NotFound", status=404)
     assert unreadable(read("AWS::SNS::Topic", TOPIC)).operation == "sns:ListTagsForResource"
@@ -108,20 +106,18 @@ def test_any_denied_call_is_unreadable_and_names_its_action(
     assert unreadable(read("AWS::SNS::Topic", TOPIC, {"Subscription": []})).action == f"sns:{operation}"
 
 
-def test_throttling_that_outlasts_the_retries_is_unreadable(answers: Answers, read: Read) -> None:
+def test_persistent_throttling_is_unreadable(answers: Answers, read: Read) -> None:
     topic(answers)
     answers.fails("sns:ListTagsForResource", "Throttled", status=429)
     assert unreadable(read("AWS::SNS::Topic", TOPIC)).code == "Throttled"
 
 
-def test_an_answer_without_attributes_is_unreadable_and_never_a_deletion(
-    answers: Answers, read: Read
-) -> None:
+def test_response_without_attributes_is_unreadable(answers: Answers, read: Read) -> None:
     answers["sns:GetTopicAttributes"] = {}
     assert unreadable(read("AWS::SNS::Topic", TOPIC)).empty_answer
 
 
-def test_a_topic_policy_reads_the_first_of_its_topics(answers: Answers, read: Read) -> None:
+def test_topic_policy_reads_first_of_its_topics(answers: Answers, read: Read) -> None:
     topic(answers, Policy=json.dumps(POLICY))
     assert live(read("AWS::SNS::TopicPolicy", f"{TOPIC},{TOPIC}-2")) == {
         "Topics": [TOPIC, f"{TOPIC}-2"],
@@ -130,7 +126,7 @@ def test_a_topic_policy_reads_the_first_of_its_topics(answers: Answers, read: Re
     assert answers.asked("sns:GetTopicAttributes") == [{"TopicArn": TOPIC}]
 
 
-def test_a_subscription_parses_its_documents(answers: Answers, read: Read) -> None:
+def test_subscription_parses_its_documents(answers: Answers, read: Read) -> None:
     answers["sns:GetSubscriptionAttributes"] = {
         "Attributes": {
             "TopicArn": TOPIC,
@@ -154,8 +150,6 @@ def test_a_subscription_parses_its_documents(answers: Answers, read: Read) -> No
 
 
 @pytest.mark.parametrize("physical_id", ["PendingConfirmation", "pending confirmation"])
-def test_a_subscription_that_nobody_confirmed_cannot_be_asked_for(
-    answers: Answers, read: Read, physical_id: str
-) -> None:
+def test_pending_subscription_is_unsupported(answers: Answers, read: Read, physical_id: str) -> None:
     assert isinstance(read("AWS::SNS::Subscription", physical_id), Unsupported)
     assert answers.calls == []

@@ -25,7 +25,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_parameter(parameter: Any, read: Any) -> None:
+def test_minimal_parameter_is_read(parameter: Any, read: Any) -> None:
     assert properties(read(PARAMETER, NAME)) == {
         "Name": NAME,
         "Type": "String",
@@ -38,12 +38,12 @@ def test_a_plain_parameter(parameter: Any, read: Any) -> None:
     }
 
 
-def test_a_secure_value_is_never_decrypted(parameter: Any, read: Any) -> None:
+def test_secure_value_is_never_decrypted(parameter: Any, read: Any) -> None:
     read(PARAMETER, NAME)
     assert parameter.asked("ssm:GetParameter") == [{"Name": NAME, "WithDecryption": False}]
 
 
-def test_tags_are_a_sorted_map(parameter: Any, read: Any) -> None:
+def test_tags_are_sorted_map(parameter: Any, read: Any) -> None:
     tags = [{"Key": "b", "Value": "1"}, {"Key": "aws:x", "Value": "2"}, {"Key": "B", "Value": "3"}]
     parameter["ssm:ListTagsForResource"] = {"TagList": tags}
     found = properties(read(PARAMETER, NAME))["Tags"]
@@ -60,7 +60,7 @@ def test_policies_are_parsed_where_they_are_json(parameter: Any, read: Any) -> N
     assert properties(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
 
 
-def test_an_empty_page_before_the_parameter_is_passed_over(parameter: Any, read: Any) -> None:
+def test_empty_page_is_skipped(parameter: Any, read: Any) -> None:
     parameter["ssm:DescribeParameters"] = [
         {"Parameters": [], "NextToken": "more"},
         {"Parameters": [{"Name": NAME, "Description": "a limit"}]},
@@ -68,11 +68,11 @@ def test_an_empty_page_before_the_parameter_is_passed_over(parameter: Any, read:
     assert properties(read(PARAMETER, NAME))["Description"] == "a limit"
 
 
-def test_tags_that_are_not_found_are_left_out(parameter: Any, read: Any) -> None:
+def test_tags_that_are_not_found_are_omitted(parameter: Any, read: Any) -> None:
     parameter.fails("ssm:ListTagsForResource", "InvalidResourceId")
     assert "Tags" not in properties(read(PARAMETER, NAME))
 
 
-def test_a_throttled_description_is_no_empty_description(parameter: Any, read: Any) -> None:
+def test_throttled_description_is_unreadable(parameter: Any, read: Any) -> None:
     parameter.fails("ssm:DescribeParameters", "ThrottlingException")
     assert isinstance(read(PARAMETER, NAME), Unreadable)

@@ -29,7 +29,7 @@ def properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_machine(machine: Any, read: Any) -> None:
+def test_minimal_state_machine_is_read(machine: Any, read: Any) -> None:
     assert properties(read(MACHINE, ARN)) == {
         "StateMachineName": "flow",
         "StateMachineType": "STANDARD",
@@ -62,13 +62,13 @@ def test_configurations_have_cloudformation_spelling(machine: Any, read: Any) ->
     }
 
 
-def test_a_machine_whose_tags_are_not_found_still_exists(machine: Any, read: Any) -> None:
+def test_machine_whose_tags_are_not_found_still_exists(machine: Any, read: Any) -> None:
     machine.fails("stepfunctions:ListTagsForResource", "ResourceNotFound")
     assert properties(read(MACHINE, ARN))["StateMachineName"] == "flow"
 
 
 @pytest.mark.parametrize("operation", ["DescribeStateMachine", "ListTagsForResource"])
-def test_a_denied_call_names_the_missing_permission(machine: Any, read: Any, operation: str) -> None:
+def test_denied_call_names_missing_permission(machine: Any, read: Any, operation: str) -> None:
     machine.fails(f"stepfunctions:{operation}", "AccessDeniedException")
     result = read(MACHINE, ARN)
     assert isinstance(result, Unreadable)

@@ -32,7 +32,7 @@ def statement(acl: Any, read: Any, live: dict[str, Any], ours: dict[str, Any] | 
     return rule["Statement"]
 
 
-def test_a_web_acl(acl: Any, read: Any) -> None:
+def test_web_acl_is_read(acl: Any, read: Any) -> None:
     assert read(WEB_ACL, ARN) == Live(
         {
             "Name": "shop",
@@ -48,12 +48,12 @@ def test_a_web_acl(acl: Any, read: Any) -> None:
     assert acl.asked("wafv2:GetWebACL") == [{"Name": "shop", "Scope": "REGIONAL", "Id": "id-1"}]
 
 
-def test_an_acl_for_cloudfront_is_asked_for_in_that_scope(acl: Any, read: Any) -> None:
+def test_global_arn_uses_cloudfront_scope(acl: Any, read: Any) -> None:
     assert read(WEB_ACL, GLOBAL_ARN).properties["Scope"] == "CLOUDFRONT"
     assert acl.asked("wafv2:GetWebACL")[0]["Scope"] == "CLOUDFRONT"
 
 
-def test_an_id_that_is_no_arn_names_nothing(acl: Any, read: Any) -> None:
+def test_non_arn_id_is_unsupported(acl: Any, read: Any) -> None:
     assert isinstance(read(WEB_ACL, "shop"), Unsupported)
 
 
@@ -69,7 +69,7 @@ def test_an_id_that_is_no_arn_names_nothing(acl: Any, read: Any) -> None:
         (b"\xff\xfe", None, {"SearchStringBase64": b64encode(b"\xff\xfe").decode()}),
     ],
 )
-def test_a_search_string_is_spelt_as_the_template_does(
+def test_search_string_follows_template_encoding(
     acl: Any, read: Any, found: bytes, ours: Any, expected: Any
 ) -> None:
     live = {"ByteMatchStatement": {"SearchString": found, "PositionalConstraint": "EXACTLY"}}
@@ -99,7 +99,7 @@ def test_statements_are_converted_at_every_depth(acl: Any, read: Any) -> None:
     assert made == {"NotStatement": {"Statement": {"RegexPatternSetReferenceStatement": {"Arn": "arn:set"}}}}
 
 
-def test_an_acl_whose_tags_are_not_found_still_exists(acl: Any, read: Any) -> None:
+def test_acl_whose_tags_are_not_found_still_exists(acl: Any, read: Any) -> None:
     acl.fails("wafv2:ListTagsForResource", "WAFNonexistentItemException")
 
     assert "Tags" not in read(WEB_ACL, ARN).properties

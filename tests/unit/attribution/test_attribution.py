@@ -1,4 +1,4 @@
-"""Who did it: only what an event itself says, how sure that is, and never a reason to fail."""
+"""Attribution of changes to CloudTrail events."""
 
 from __future__ import annotations
 
@@ -55,11 +55,11 @@ class TestHowSureItIs:
             ({"DelaySeconds": "5"}, "resource only"),
         ],
     )
-    def test_by_what_the_request_sets(self, attributes: dict[str, str], certainty: str) -> None:
+    def test_depends_on_request_parameters(self, attributes: dict[str, str], certainty: str) -> None:
         parameters = {"queueUrl": URL, "attributes": attributes}
         assert found(event(requestParameters=parameters)).certainty == certainty
 
-    def test_the_surest_event_wins_and_of_those_the_newest(self) -> None:
+    def test_prefers_most_certain_then_newest_event(self) -> None:
         late = event(
             eventID="late",
             eventTime="2026-03-01T11:30:00Z",
@@ -69,7 +69,7 @@ class TestHowSureItIs:
         again = event(eventID="again", eventTime="2026-03-01T11:10:00Z")
         assert found(event(), again, late).deed.event_id == "again"
 
-    def test_a_deletion_is_told_by_an_event_that_deletes(self) -> None:
+    def test_delete_event_explains_deletion(self) -> None:
         gone = event(eventName="DeleteQueue", requestParameters={"queueUrl": URL})
         assert found(gone, changes=()).certainty == "operation"
 
@@ -86,7 +86,7 @@ class TestHowSureItIs:
         ],
         ids=str,
     )
-    def test_what_only_resembles_explains_nothing(self, more: dict[str, Any]) -> None:
+    def test_unrelated_events_are_ignored(self, more: dict[str, Any]) -> None:
         assert found(event(**more)) is None
 
 
@@ -102,7 +102,7 @@ class TestHowSureItIs:
         ),
         ({"type": "AWSAccount", "accountId": "999988887777"}, "account 999988887777"),
         ({**SSO, "sessionContext": {"sourceIdentity": "ann"}}, "ann"),
-        ({"type": "IdentityCenterUser", "onBehalfOf": {"userId": "u-1"}}, "identity centre user u-1"),
+        ({"type": "IdentityCenterUser", "onBehalfOf": {"userId": "u-1"}}, "Identity Center user u-1"),
         (
             {
                 "type": "WebIdentityUser",
@@ -111,12 +111,12 @@ class TestHowSureItIs:
             },
             "repo:shop/api (token.actions)",
         ),
-        ({}, "nobody named"),
-        (None, "nobody named"),
+        ({}, "unknown principal"),
+        (None, "unknown principal"),
     ],
     ids=str,
 )
-def test_the_person_is_as_near_to_a_human_as_the_event_tells(identity: Any, person: str) -> None:
+def test_person_is_most_specific_identity(identity: Any, person: str) -> None:
     assert found(event(userIdentity=identity)).deed.person == person
 
 
@@ -131,11 +131,11 @@ def test_the_person_is_as_near_to_a_human_as_the_event_tells(identity: Any, pers
         ({"userAgent": ""}, "unknown"),
     ],
 )
-def test_the_tool_is_told_by_the_agent(more: dict[str, str], tool: str) -> None:
+def test_tool_is_derived_from_user_agent(more: dict[str, str], tool: str) -> None:
     assert found(event(**more)).deed.tool == tool
 
 
-def test_nothing_of_a_request_is_kept() -> None:
+def test_request_parameters_are_not_retained() -> None:
     secret = event(requestParameters={"queueUrl": URL, "attributes": {"Policy": "hunter2-hunter2"}})
     assert "hunter2" not in repr(found(secret))
 
@@ -148,7 +148,7 @@ def test_sources_and_regions_by_type() -> None:
 
 
 class Trail:
-    """A CloudTrail that answers what it is told to, and notes what it was asked."""
+    """A CloudTrail client that returns queued responses and records requests."""
 
     def __init__(self, *answers: Any) -> None:
         self.answers = [*answers]
@@ -171,19 +171,19 @@ class Trail:
 
 
 class TestAsking:
-    def test_the_first_answer_that_names_somebody_is_enough(self) -> None:
+    def test_stops_at_first_match(self) -> None:
         trail = Trail([event()])
         assert trail.ask().suspect.deed.person == "ann@shop.example"
         assert len(trail.asked) == 1
 
-    def test_every_name_is_tried_and_then_the_service_with_pauses(self) -> None:
+    def test_tries_names_then_event_source_with_delays(self) -> None:
         trail = Trail([], [], [event()])
         assert trail.ask().suspect is not None
         keys = [asked["LookupAttributes"][0]["AttributeKey"] for asked in trail.asked]
         assert keys == ["ResourceName", "ResourceName", "EventSource"]
         assert trail.paused == [0.5, 0.5]
 
-    def test_nobody_is_an_answer_and_the_calls_are_bounded(self) -> None:
+    def test_no_match_returns_empty_result_within_call_limit(self) -> None:
         trail = Trail()
         assert trail.ask() == type(trail.ask())()
         assert len(trail.asked) <= 2 * MOST_CALLS
@@ -195,29 +195,27 @@ class TestAsking:
         trail.ask(since=NOW - timedelta(days=400))
         assert trail.asked[-1]["StartTime"] == NOW - timedelta(days=90)
 
-    def test_what_was_done_in_the_last_second_is_found_although_requests_hold_whole_ones(self) -> None:
+    def test_window_includes_last_second(self) -> None:
         trail = Trail()
         trail.ask()
         assert trail.asked[0]["EndTime"] >= NOW + timedelta(seconds=1)
 
-    def test_a_refusal_names_the_permission(self) -> None:
+    def test_access_denied_names_permission(self) -> None:
         denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
         assert Trail(denied).ask().problem.endswith("allow cloudtrail:LookupEvents")
 
-    def test_no_failure_is_raised(self) -> None:
+    def test_connection_error_is_returned(self) -> None:
         lost = EndpointConnectionError(endpoint_url="https://cloudtrail")
         assert Trail(lost).ask().problem
 
     @pytest.mark.parametrize("text", ["{", "", "[]", "5"])
-    def test_what_is_no_record_is_left_out(self, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_malformed_records_are_skipped(self, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
         trail = Trail()
         monkeypatch.setattr(trail, "lookup_events", lambda **_: {"Events": [{"CloudTrailEvent": text}, {}]})
         assert trail.ask().suspect is None
 
 
 class TestInquiry:
-    """Asking about a whole scan."""
-
     def inquiry(self, trail: Trail, *logical_ids: str) -> Inquiry:
         records = {
             name: Record(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
@@ -235,25 +233,25 @@ class TestInquiry:
             clients=cast(Clients, SimpleNamespace(reader=lambda *_: trail)),
         )
 
-    def test_who_is_found_is_told_by_resource(self) -> None:
+    def test_returns_attributions_by_logical_id(self) -> None:
         trail = Trail([event()], [], [], [event()])
         found = self.inquiry(trail, "A", "B").ask(["B", "A", "Unreadable"], NOW, pause=trail.paused.append)
         assert {name: one.deed.person for name, one in found.items()} == dict.fromkeys(
             "BA", "ann@shop.example"
         )
 
-    def test_what_the_deploy_did_itself_is_not_looked_at(self) -> None:
+    def test_excludes_events_before_last_deploy(self) -> None:
         trail = Trail()
         self.inquiry(trail, "A").ask(["A"], NOW, pause=trail.paused.append)
         assert {asked["StartTime"].isoformat() for asked in trail.asked} == {"2026-03-01T10:00:00+00:00"}
 
-    def test_a_refusal_ends_it_without_a_word_in_the_report(self) -> None:
+    def test_stops_at_first_error(self) -> None:
         denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
         trail = Trail(denied)
         assert self.inquiry(trail, "A", "B").ask(["A", "B"], NOW, pause=trail.paused.append) == {}
         assert len(trail.asked) == 1
 
-    def test_the_worst_are_asked_about_and_the_rest_is_not(self) -> None:
+    def test_limits_number_of_resources(self) -> None:
         trail = Trail()
         names = [f"R{number}" for number in range(40)]
         self.inquiry(trail, *names).ask(names, NOW, pause=trail.paused.append)

@@ -1,4 +1,4 @@
-"""The command line on an emulated AWS: one state bucket, one account, captured streams."""
+"""Fixtures that run the CLI against moto and capture its output."""
 
 from __future__ import annotations
 

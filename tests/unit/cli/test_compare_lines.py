@@ -1,4 +1,4 @@
-"""Offline comparison: one answer a line, whatever stands on the line."""
+"""Offline comparison returns one result per input line."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_a_clean_resource() -> None:
     assert answer() == {"id": "case-1", "outcome": "clean", "changes": []}
 
 
-def test_a_drifted_resource_with_dotted_paths_and_only_the_sides_that_exist() -> None:
+def test_drift_has_dotted_paths_and_omits_absent_values() -> None:
     found = answer(
         resourceType="AWS::S3::Bucket",
         properties={
@@ -49,7 +49,7 @@ def test_a_drifted_resource_with_dotted_paths_and_only_the_sides_that_exist() ->
     ]
 
 
-def test_what_appeared_is_reported_beside_a_clean_outcome() -> None:
+def test_undeclared_values_keep_outcome_clean() -> None:
     admin = ["arn:aws:iam::aws:policy/AdministratorAccess"]
     found = answer(
         resourceType="AWS::IAM::Role",
@@ -61,7 +61,7 @@ def test_what_appeared_is_reported_beside_a_clean_outcome() -> None:
     assert found["appeared"] == [{"path": "ManagedPolicyArns", "stateValue": [], "awsValue": admin}]
 
 
-def test_siblings_and_their_attributes_explain() -> None:
+def test_sibling_resources_explain_live_values() -> None:
     policy = {"resourceType": "AWS::IAM::Policy", "physicalId": "p", "attributes": {}}
     policy["properties"] = {"PolicyName": "p", "Roles": ["https://queue"]}
     found = answer(
@@ -84,7 +84,7 @@ def test_siblings_and_their_attributes_explain() -> None:
         ({"resourceType": "AWS::CloudFormation::Stack"}, "unsupported"),
     ],
 )
-def test_resources_that_are_not_compared_say_so(fields: Any, outcome: str) -> None:
+def test_outcomes_of_uncompared_resources(fields: Any, outcome: str) -> None:
     assert answer(**fields)["outcome"] == outcome
 
 
@@ -111,7 +111,7 @@ def test_a_reference_does_not_hide_another_edit() -> None:
     assert "hunter2" not in json.dumps(found)
 
 
-def test_positions_of_no_echo_parameters_are_left_alone() -> None:
+def test_no_echo_paths_are_ignored() -> None:
     masked = {"MasterUsername": "***"}
     found = answer(
         resourceType="AWS::RDS::DBInstance",
@@ -122,7 +122,7 @@ def test_positions_of_no_echo_parameters_are_left_alone() -> None:
     assert found == {"id": "case-1", "outcome": "clean", "changes": []}
 
 
-def test_any_other_mask_is_drift_with_a_mask_on_both_sides() -> None:
+def test_other_masks_are_masked_drift() -> None:
     found = answer(
         resourceType="AWS::SSM::Parameter", properties={"Value": "***"}, aws={"Value": "hunter2-live"}
     )
@@ -144,7 +144,7 @@ def test_any_other_mask_is_drift_with_a_mask_on_both_sides() -> None:
         (json.dumps({"id": "case-1"}), "case-1"),
     ],
 )
-def test_a_line_that_is_no_case_is_an_error_and_the_rest_goes_on(line: Any, identity: Any) -> None:
+def test_invalid_line_does_not_stop_processing(line: Any, identity: Any) -> None:
     first, second = compare_lines([line, "\n", json.dumps(case())])
     assert first["id"] == identity
     assert first["outcome"] == "error"
@@ -161,16 +161,16 @@ def test_a_line_that_is_no_case_is_an_error_and_the_rest_goes_on(line: Any, iden
         (case(aws=[]), "aws must be an object"),
     ],
 )
-def test_an_error_says_what_a_case_lacks(line: Any, said: str) -> None:
+def test_error_names_missing_field(line: Any, said: str) -> None:
     (found,) = compare_lines([json.dumps(line)])
     assert said in found["error"]
 
 
-def test_metadata_is_compared_with_nothing() -> None:
+def test_metadata_is_skipped() -> None:
     assert answer(resourceType="AWS::CDK::Metadata", aws={})["outcome"] == "skipped"
 
 
-def test_an_error_shows_nothing_of_the_line() -> None:
+def test_error_does_not_quote_input() -> None:
     (found,) = compare_lines([json.dumps(case(aws="hunter2-live"))])
     assert "hunter2" not in json.dumps(found)
 
@@ -225,7 +225,7 @@ def policy(sid: str) -> dict[str, Any]:
         ),
     ],
 )
-def test_a_property_under_another_name_or_spelling_shows_no_hidden_value(
+def test_property_aliases_do_not_leak_secrets(
     kind: str, template: Any, answered: Any, leaf: list[Any], hidden: str, captured: bool
 ) -> None:
     found = answer(

@@ -1,4 +1,4 @@
-"""The streams of the command line under encodings that lack characters of a report."""
+"""Console encoding and line wrapping."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def _stdout(monkeypatch: pytest.MonkeyPatch, encoding: str) -> io.BytesIO:
     return raw
 
 
-def test_a_character_that_the_stream_lacks_does_not_end_the_report(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unencodable_characters_are_escaped(monkeypatch: pytest.MonkeyPatch) -> None:
     raw = _stdout(monkeypatch, "ascii")
     write_any_text(sys.stdout, sys.stderr)
     out = Output(json=False, redactor=Redactor())
@@ -28,7 +28,7 @@ def test_a_character_that_the_stream_lacks_does_not_end_the_report(monkeypatch: 
     assert raw.getvalue() == b"\\u2713 Shop\n"
 
 
-def test_a_payload_is_utf8_whatever_the_locale_says(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_json_is_utf8_in_any_locale(monkeypatch: pytest.MonkeyPatch) -> None:
     raw = _stdout(monkeypatch, "latin-1")
     Output(json=True, redactor=Redactor()).payload({"name": "Müller"})
     assert json.loads(raw.getvalue().decode("utf-8")) == {"name": "Müller"}
@@ -55,9 +55,7 @@ class TestATerminal:
     )
 
     @pytest.mark.parametrize("columns", [60, 80, 120])
-    def test_long_lines_go_on_under_their_own_indent(
-        self, monkeypatch: pytest.MonkeyPatch, columns: int
-    ) -> None:
+    def test_terminal_wraps_with_hanging_indent(self, monkeypatch: pytest.MonkeyPatch, columns: int) -> None:
         raw = _stdout(monkeypatch, "utf-8")
         monkeypatch.setenv("FORCE_COLOR", "1")
         monkeypatch.setenv("NO_COLOR", "1")
@@ -70,7 +68,7 @@ class TestATerminal:
         folded = [line for line in lines if "new new" in line]
         assert all(line.startswith(" " * 10) for line in folded)
 
-    def test_a_pipe_gets_one_line_each(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_piped_output_is_not_wrapped(self, monkeypatch: pytest.MonkeyPatch) -> None:
         raw = _stdout(monkeypatch, "utf-8")
         Output(json=False, redactor=Redactor()).reports([self.REPORT])
         assert any(len(line) > 120 for line in raw.getvalue().decode().splitlines())

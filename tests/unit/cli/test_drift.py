@@ -1,4 +1,4 @@
-"""`driftwarden drift`: streams, selection, exit status, and bad input that never looks clean."""
+"""`driftwarden drift`: output streams, stack selection, exit codes and invalid input."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.state.store import StateStore
 from tests.unit.cli.conftest import BUCKET, REGION, SECRET, Run, put_state, queue, record
 
 
-def test_an_untouched_stack_exits_with_0_and_a_tick(run: Run) -> None:
+def test_clean_stack_exits_0(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="60"), VisibilityTimeout=60)})
     done = run("drift")
     assert done.status == 0
@@ -39,7 +39,7 @@ def test_a_deleted_resource_is_drift(run: Run) -> None:
     assert done.reports[0]["deleted"] == [{"logicalId": "Queue", "type": "AWS::SQS::Queue"}]
 
 
-def test_under_json_stdout_is_the_payload_and_nothing_else(run: Run) -> None:
+def test_json_mode_prints_only_json_on_stdout(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders"))})
     done = run("drift", "--all", "--json", "--verbose", "--region", REGION)
     (report,) = done.reports
@@ -57,13 +57,13 @@ def test_under_json_stdout_is_the_payload_and_nothing_else(run: Run) -> None:
     assert "Queue (AWS::SQS::Queue): clean" in done.err
 
 
-def test_verbose_prints_one_line_per_resource_however_long_its_name(run: Run) -> None:
+def test_verbose_lines_are_not_wrapped(run: Run) -> None:
     name = "Queue" * 40
     put_state("Shop", {name: record(queue("orders"))})
     assert f"debug: Shop/{name} (AWS::SQS::Queue): clean" in run("drift", "--verbose").out.splitlines()
 
 
-def test_stacks_come_in_order_of_name_and_resources_of_logical_id(run: Run) -> None:
+def test_stacks_and_resources_are_sorted(run: Run) -> None:
     url = queue("orders")
     for stack in ("Zebra", "Alpha"):
         put_state(stack, {"B": record(url), "A": record(url)})
@@ -81,7 +81,7 @@ def test_custom_resources_are_skipped_and_metadata_is_invisible(run: Run) -> Non
     assert "NOTHING was compared — 0 of 1 resource checked (1 skipped)" in done.out
 
 
-def test_an_empty_stack_never_gets_a_tick(run: Run) -> None:
+def test_empty_stack_has_no_check_mark(run: Run) -> None:
     put_state("Shop", {})
     done = run("drift")
     assert done.status == 0
@@ -100,18 +100,14 @@ def test_an_empty_stack_never_gets_a_tick(run: Run) -> None:
         ),
     ],
 )
-def test_a_row_that_cannot_be_read_makes_the_comparison_incomplete(
-    run: Run, resources: object, cause: str
-) -> None:
+def test_malformed_entry_exits_2(run: Run, resources: object, cause: str) -> None:
     put_state("Shop", resources)
     done = run("drift", "Shop", "--json")
     assert done.status == 2
     assert [row["cause"] for row in done.reports[0]["notCompared"]] == [cause]
 
 
-def test_a_denied_read_is_incomplete_names_the_action_and_spares_the_others(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_denied_read_names_action_and_continues(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     from botocore.client import BaseClient
     from botocore.exceptions import ClientError
 
@@ -142,7 +138,7 @@ def test_drift_outranks_an_incomplete_comparison(run: Run) -> None:
 @pytest.mark.parametrize(
     "body", [b"{broken", b"[]", json.dumps({"version": 12, "resources": {}}).encode(), b"\xff\xfe"]
 )
-def test_a_state_that_cannot_be_understood_is_an_error_of_one_line(run: Run, body: bytes) -> None:
+def test_invalid_state_prints_single_line_error(run: Run, body: bytes) -> None:
     put_state("Shop", {}, body=body)
     done = run("drift", "Shop")
     assert done.status == 1
@@ -151,7 +147,7 @@ def test_a_state_that_cannot_be_understood_is_an_error_of_one_line(run: Run, bod
     assert "Traceback" not in done.err
 
 
-def test_one_unusable_state_does_not_keep_the_other_stacks_from_being_scanned(run: Run) -> None:
+def test_unreadable_state_does_not_stop_other_stacks(run: Run) -> None:
     put_state("Alpha", {"Queue": record(queue("orders"))})
     put_state("Broken", {}, version=12)
     done = run("drift", "--all", "--json")
@@ -168,13 +164,13 @@ def test_one_unusable_state_does_not_keep_the_other_stacks_from_being_scanned(ru
         (("drift", "Nope"), "Nope"),
         (("drift", "--stack-region"), "requires an argument"),
         (("drift", "--frobnicate"), "--frobnicate"),
-        (("drift", "--all", "--accept", "--revert"), "exclude each other"),
+        (("drift", "--all", "--accept", "--revert"), "mutually exclusive"),
         (("drift", "--state-bucket", "not-there"), "not-there"),
         (("drift", "--profile", "nobody"), "nobody"),
         (("drift", "--undeclared", "maybe"), "maybe"),
     ],
 )
-def test_a_bad_request_exits_with_1_and_says_why(run: Run, arguments: tuple[str, ...], said: str) -> None:
+def test_invalid_arguments_exit_1(run: Run, arguments: tuple[str, ...], said: str) -> None:
     put_state("Shop", {})
     put_state("Shop", {}, region="eu-west-1")
     done = run(*arguments)
@@ -183,7 +179,7 @@ def test_a_bad_request_exits_with_1_and_says_why(run: Run, arguments: tuple[str,
     assert done.out == ""
 
 
-def test_two_regions_of_one_stack_need_a_choice(run: Run) -> None:
+def test_multi_region_stack_requires_stack_region(run: Run) -> None:
     put_state("Shop", {})
     put_state("Shop", {}, region="eu-west-1")
     done = run("drift", "Shop")
@@ -217,7 +213,7 @@ def _function_with_a_secret(live: str) -> None:
     put_state("Shop", {"Url": record})
 
 
-def test_a_secret_that_matches_is_clean_and_printed_nowhere(run: Run) -> None:
+def test_matching_secret_is_clean_and_not_printed(run: Run) -> None:
     _function_with_a_secret(f"postgres://app:{SECRET}@db/app")
     done = run("drift", "Shop", "--json", "--verbose")
     assert done.status == 0
@@ -227,7 +223,7 @@ def test_a_secret_that_matches_is_clean_and_printed_nowhere(run: Run) -> None:
     assert SECRET not in done.out + done.err
 
 
-def test_a_secret_that_differs_is_drift_and_the_live_value_is_masked(run: Run) -> None:
+def test_changed_secret_is_masked_drift(run: Run) -> None:
     _function_with_a_secret(f"postgres://app:{SECRET}-old@db/app")
     done = run("drift", "Shop", "--json", "--verbose")
     assert done.status == 1
@@ -237,7 +233,7 @@ def test_a_secret_that_differs_is_drift_and_the_live_value_is_masked(run: Run) -
     assert SECRET not in done.out + done.err
 
 
-def test_reading_one_resource_masks_what_a_report_would_mask(run: Run) -> None:
+def test_read_masks_secrets(run: Run) -> None:
     _function_with_a_secret(f"postgres://app:{SECRET}@db/app")
     done = run("read", "Shop", "Url")
     assert done.status == 0
@@ -245,14 +241,14 @@ def test_reading_one_resource_masks_what_a_report_would_mask(run: Run) -> None:
     assert SECRET not in done.out + done.err
 
 
-def test_reading_an_unknown_resource_names_the_known_ones(run: Run) -> None:
+def test_read_suggests_known_resources(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders"))})
     done = run("read", "Shop", "Nope")
     assert done.status == 1
     assert "Queue" in done.err
 
 
-def test_permissions_are_the_reads_of_the_recorded_types(run: Run) -> None:
+def test_permissions_match_recorded_types(run: Run) -> None:
     put_state(
         "Shop",
         {"Queue": record("u"), "X": {"physicalId": "x", "resourceType": "AWS::Foo::Bar", "properties": {}}},
@@ -267,7 +263,7 @@ def test_permissions_are_the_reads_of_the_recorded_types(run: Run) -> None:
     assert "AWS::Foo::Bar" in done.err
 
 
-def test_the_program_says_its_version_and_its_commands(run: Run) -> None:
+def test_version_and_help(run: Run) -> None:
     from driftwarden import __version__
 
     assert __version__ in run("--version").out
@@ -286,7 +282,7 @@ def _drifted_queue() -> None:
     put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="77"), VisibilityTimeout=60)})
 
 
-def test_rules_in_the_state_bucket_hide_drift_and_the_report_says_so(run: Run) -> None:
+def test_bucket_ignore_rules_apply_and_are_reported(run: Run) -> None:
     _drifted_queue()
     boto3.client("s3").put_object(Bucket=BUCKET, Key="cdkd/_driftwarden/ignore.toml", Body=RULE)
     done = run("drift", "--json")
@@ -295,9 +291,7 @@ def test_rules_in_the_state_bucket_hide_drift_and_the_report_says_so(run: Run) -
     assert ignored["changes"][0]["reason"] == "tuned during the sale"
 
 
-def test_the_rules_are_read_while_the_stacks_are_looked_for(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_ignore_rules_load_concurrently_with_listing(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     _drifted_queue()
     both = threading.Barrier(2)
     for name in ("ignore_rules", "select"):
@@ -311,7 +305,7 @@ def test_the_rules_are_read_while_the_stacks_are_looked_for(
     assert run("drift", "--json").status == 1
 
 
-def test_an_ignore_file_takes_the_place_of_the_rules_in_the_bucket(run: Run, tmp_path: Path) -> None:
+def test_ignore_file_overrides_bucket_rules(run: Run, tmp_path: Path) -> None:
     _drifted_queue()
     boto3.client("s3").put_object(Bucket=BUCKET, Key="cdkd/_driftwarden/ignore.toml", Body=RULE)
     rules = tmp_path / "rules.toml"
@@ -322,7 +316,7 @@ def test_an_ignore_file_takes_the_place_of_the_rules_in_the_bucket(run: Run, tmp
 
 
 @pytest.mark.parametrize("text", ["[[ignore]]\npath = 'A'\n", "not toml", "\udc80"])
-def test_a_bad_ignore_file_is_an_error_that_names_it(run: Run, tmp_path: Path, text: str) -> None:
+def test_invalid_ignore_file_error_names_file(run: Run, tmp_path: Path, text: str) -> None:
     _drifted_queue()
     rules = tmp_path / "rules.toml"
     rules.write_bytes(text.encode("utf-8", "surrogateescape"))
@@ -333,7 +327,7 @@ def test_a_bad_ignore_file_is_an_error_that_names_it(run: Run, tmp_path: Path, t
 
 
 @pytest.mark.parametrize("arguments", [(), ("revert",)])
-def test_without_a_command_the_help_is_shown_as_lines(run: Run, arguments: tuple[str, ...]) -> None:
+def test_missing_command_prints_help(run: Run, arguments: tuple[str, ...]) -> None:
     done = run(*arguments)
     assert done.status == 1
     assert done.out == ""
@@ -342,7 +336,7 @@ def test_without_a_command_the_help_is_shown_as_lines(run: Run, arguments: tuple
 
 
 @pytest.mark.parametrize("name", ["not-there", "not a name"])
-def test_a_bucket_that_cannot_be_used_is_said_once_and_shortly(run: Run, name: str) -> None:
+def test_invalid_bucket_prints_one_short_error(run: Run, name: str) -> None:
     done = run("drift", "--json", "--state-bucket", name)
     assert done.status == 1
     assert done.out == ""
@@ -351,37 +345,35 @@ def test_a_bucket_that_cannot_be_used_is_said_once_and_shortly(run: Run, name: s
     assert len(done.err) < 250
 
 
-def test_an_endpoint_that_is_no_address_is_no_fault_of_the_program(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_invalid_endpoint_is_not_internal_error(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_ENDPOINT_URL_STS", "no-address")
     done = run("drift")
     assert done.status == 1
-    assert "Check the credentials, the profile and the endpoint" in done.err
+    assert "Check your credentials, profile and endpoint" in done.err
 
 
 @pytest.mark.parametrize("kind", ["Custom::Thing", "AWS::CDK::Metadata"])
-def test_reading_what_is_never_read_says_so(run: Run, kind: str) -> None:
+def test_read_rejects_skipped_types(run: Run, kind: str) -> None:
     put_state("Shop", {"X": {"physicalId": "x", "resourceType": kind, "properties": {}}})
     done = run("read", "Shop", "X")
     assert done.status == 1
     assert "never read or compared" in done.err
 
 
-def test_reading_a_damaged_row_does_not_say_that_there_is_none(run: Run) -> None:
+def test_read_reports_malformed_entry(run: Run) -> None:
     put_state("Shop", {"X": 5})
     done = run("read", "Shop", "X")
     assert done.status == 1
     assert "the row is not an object" in done.err
 
 
-def test_permissions_name_what_the_policy_does_not_hold(run: Run) -> None:
+def test_permissions_warns_about_additional_grants(run: Run) -> None:
     metadata = {"physicalId": "m", "resourceType": "AWS::CDK::Metadata", "properties": {}}
     secret = record("u", KmsMasterKeyId="{{resolve:secretsmanager:db}}")
     put_state("Shop", {"CDKMetadata": metadata, "Queue": secret, "Row": 5})
     done = run("permissions", "Shop")
     assert "CDK" not in done.out + done.err
-    assert "a reference names db in us-east-1 (secretsmanager)" in done.err
+    assert "a dynamic reference uses db in us-east-1 (secretsmanager)" in done.err
     assert "secretsmanager:GetSecretValue" in done.err
-    assert "Row is left out" in done.err
+    assert "Row is skipped" in done.err
     assert "s3:GetObject on the state bucket" in done.err

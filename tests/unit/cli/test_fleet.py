@@ -1,4 +1,4 @@
-"""One run over the state buckets of several accounts, which a file names."""
+"""CLI commands with `--fleet`, across several accounts."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _as_role() -> dict[str, str]:
 
 @pytest.fixture
 def two_accounts(aws: None) -> None:
-    """`Shop` in both accounts, its queue changed in the other one; `Billing` here, `Shop-preview` there."""
+    """The default account has `Shop` and `Billing`; the other has drifted `Shop` and `Shop-preview`."""
     put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="60"), VisibilityTimeout=60)})
     put_state("Billing", {"Queue": record(queue("bills"))})
     there = boto3.Session(**_as_role())
@@ -75,7 +75,7 @@ def _told(reports: Any) -> list[tuple[str, str, int]]:
     return [(one["account"], one["stack"], len(one["drifted"])) for one in reports]
 
 
-def test_the_same_stack_name_in_two_accounts_is_two_stacks(
+def test_same_stack_name_in_two_accounts_is_distinct(
     run: Run, two_accounts: None, fleet_file: FleetFile
 ) -> None:
     done = run("drift", "--all", "--fleet", fleet_file(BOTH), "--json")
@@ -87,9 +87,7 @@ def test_the_same_stack_name_in_two_accounts_is_two_stacks(
     assert "Billing" not in text
 
 
-def test_the_same_finding_in_two_accounts_is_two_findings_to_other_tools(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_finding_keys_differ_by_account(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     put_state("Shop", {"Queue": record(queue("changed", VisibilityTimeout="77"), VisibilityTimeout=60)})
     done = run("drift", "Shop", "--fleet", fleet_file(BOTH), "--format", "jsonl")
     found = [json.loads(line) for line in done.out.splitlines()]
@@ -110,9 +108,7 @@ def test_stacks_are_listed_with_account_and_owner(
     assert rows[1] == {"stack": "Shop", "region": REGION, "account": OTHER, "owner": "team-shop"}
 
 
-def test_the_file_of_the_deployment_names_what_is_scanned_too(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_deployment_config_works_as_fleet_file(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     watched = f"""
     [defaults]
     schedule = "rate(1 hour)"
@@ -129,46 +125,36 @@ def test_the_file_of_the_deployment_names_what_is_scanned_too(
     assert _told(done.reports) == [(ACCOUNT, "Shop", 0), (OTHER, "Shop-preview", 1)]
 
 
-def test_a_bucket_that_cannot_be_read_is_one_line_and_keeps_nobody_from_the_others(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_unreadable_bucket_warns_and_continues(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     gone = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
     done = run("drift", "--all", "--fleet", fleet_file(gone + BOTH), "--json")
     assert len(done.reports) == 3
     assert done.status == 1
     (line,) = done.err.splitlines()
-    assert "fleet gone, bucket no-such-bucket: none of its stacks was looked at. There is no state" in line
+    assert "fleet gone, bucket no-such-bucket: none of its stacks was scanned. There is no state" in line
 
 
-def test_a_run_without_drift_fails_where_a_bucket_could_not_be_read(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_unreadable_bucket_fails_clean_run(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     mine = '[[fleets]]\nname = "mine"\n'
     assert run("drift", "--all", "--fleet", fleet_file(mine)).status == 0
     gone = '[[fleets]]\nstate_bucket = "no-such-bucket"\n'
     assert run("drift", "--all", "--fleet", fleet_file(mine + gone)).status == 1
 
 
-def test_a_name_that_stands_for_nothing_is_told_with_what_may_be_meant(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_unknown_stack_gets_suggestion(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     done = run("drift", "--all", "--fleet", fleet_file('[[fleets]]\ninclude = ["Shop", "Biling"]\n'))
     assert done.status == 1
     assert "The fleet has no stack Biling. Did you mean: Billing?" in done.err
     assert "The fleet has no stack Zzz" in run("drift", "Zzz", "--fleet", fleet_file(BOTH)).err
 
 
-def test_a_stack_that_two_tables_name_is_scanned_once(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_overlapping_fleets_list_stack_once(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     twice = '[[fleets]]\ninclude = ["Shop"]\nowner = "first"\n[[fleets]]\nowner = "second"\n'
     rows = run("stacks", "--fleet", fleet_file(twice), "--json").reports
     assert [(row["stack"], row["owner"]) for row in rows] == [("Shop", "first"), ("Billing", "second")]
 
 
-def test_two_records_of_one_stack_are_told_and_the_first_is_looked_at(
-    run: Run, two_accounts: None, fleet_file: FleetFile
-) -> None:
+def test_duplicate_state_warns_and_uses_first(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
     other = {"version": 8, "stackName": "Shop", "region": REGION, "resources": {}}
     boto3.client("s3").put_object(
         Bucket=f"cdkd-state-{ACCOUNT}", Key=f"old/Shop/{REGION}/state.json", Body=json.dumps(other).encode()
@@ -185,12 +171,12 @@ def test_two_records_of_one_stack_are_told_and_the_first_is_looked_at(
     [(), ("--all", "Shop"), ("--all", "--only", "Queue"), ("--all", "--revert"), ("--all", "--accept")],
     ids=" ".join,
 )
-def test_a_fleet_is_only_looked_at_and_as_a_whole_or_by_name(
+def test_rejects_invalid_fleet_options(
     run: Run, two_accounts: None, fleet_file: FleetFile, options: tuple[str, ...]
 ) -> None:
     done = run("drift", "--fleet", fleet_file(BOTH), *options)
     assert done.status == 1
-    assert "--fleet detects drift" in done.err
+    assert "--fleet requires" in done.err
 
 
 def test_the_examples_are_valid() -> None:
@@ -210,12 +196,12 @@ def test_the_examples_are_valid() -> None:
         ('[[fleets]]\nexlude = ["a"]\n', "fleets.toml:2: fleets.0.exlude: no such setting"),
         (
             '[[fleets]]\n\nrole_arns = ["reader"]\n',
-            "fleets.toml:3: fleets.0.role_arns.0: does not look right",
+            "fleets.toml:3: fleets.0.role_arns.0: invalid value",
         ),
         ("[[fleets]\n", "not valid TOML"),
     ],
 )
-def test_a_mistake_is_told_with_its_line(fleet_file: FleetFile, text: str, says: str) -> None:
+def test_config_error_includes_line(fleet_file: FleetFile, text: str, says: str) -> None:
     with pytest.raises(ConfigurationError, match=r"fleets\.toml") as failure:
         read_places(Path(fleet_file(text)))
     assert says in str(failure.value)
@@ -228,7 +214,9 @@ class TestTheReportOnAllOfThem:
         run("drift", "--all", "--fleet", fleet_file(BOTH), "--keep", str(tmp_path / "reports"))
         return str(tmp_path / "reports")
 
-    def test_names_what_nobody_watches(self, run: Run, kept: str, fleet_file: FleetFile) -> None:
+    def test_lists_unwatched_stacks_buckets_and_accounts(
+        self, run: Run, kept: str, fleet_file: FleetFile
+    ) -> None:
         put_state("Forgotten", {"Queue": record("q")})
         boto3.client("s3").create_bucket(Bucket="cdkd-state-of-somebody")
         boto3.client("organizations").create_organization(FeatureSet="ALL")
@@ -248,10 +236,10 @@ class TestTheReportOnAllOfThem:
         assert report["unwatched"][2]["account"] == made["CreateAccountStatus"]["AccountId"]
         assert report["unread"] == []
 
-    def test_a_place_that_cannot_be_read_is_in_it(self, run: Run, kept: str, fleet_file: FleetFile) -> None:
+    def test_lists_unreadable_source(self, run: Run, kept: str, fleet_file: FleetFile) -> None:
         gone = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
         done = run("index", "--kept", kept, "--fleet", fleet_file(gone + BOTH))
         assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in done.out
 
-    def test_needs_to_know_where_the_reports_are(self, run: Run) -> None:
-        assert "Say where the reports are" in run("index").err
+    def test_requires_reports_location(self, run: Run) -> None:
+        assert "Specify --reports-bucket" in run("index").err

@@ -1,4 +1,4 @@
-"""The help text: it fits a terminal, and its examples are commands that there are."""
+"""Help text fits a terminal and its examples are valid."""
 
 from __future__ import annotations
 
@@ -24,20 +24,19 @@ ALL = dict(commands())
 
 
 @pytest.mark.parametrize("words", sorted(ALL))
-def test_the_help_of_a_command_fits_80_columns_and_has_examples(words: str) -> None:
+def test_help_fits_80_columns_and_has_examples(words: str) -> None:
     context = click.Context(ALL[words], info_name=f"driftwarden {words}".strip(), terminal_width=80)
     lines = ALL[words].get_help(context).splitlines()
     assert [line for line in lines if len(line) > 80] == []
     assert lines[-len(EXAMPLES[words]) :] == [f"    {example}" for example in EXAMPLES[words]]
 
 
-def test_there_are_examples_for_what_there_is_alone() -> None:
+def test_examples_match_commands() -> None:
     assert EXAMPLES.keys() == ALL.keys()
 
 
 @pytest.mark.parametrize("example", sorted({each for some in EXAMPLES.values() for each in some}))
-def test_an_example_is_taken(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
-    """Parsed as if it were typed, and not carried out."""
+def test_example_parses(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
     taken = []
     monkeypatch.setattr(click.Command, "invoke", lambda self, context: taken.append(self.name))
     given = shlex.split(re.split(r" (?:<|>>?) ", example)[0])[1:]
@@ -46,6 +45,6 @@ def test_an_example_is_taken(monkeypatch: pytest.MonkeyPatch, example: str) -> N
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_a_shell_is_told_how_to_complete(shell: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_prints_completion_script(shell: str, capsys: pytest.CaptureFixture[str]) -> None:
     program(["completion", shell], standalone_mode=False)
     assert f"_DRIFTWARDEN_COMPLETE={shell}_complete" in capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""A definition that a hidden value fills, on the command line: shown, taken over and sent nowhere."""
+"""State machine definitions with secret substitutions are never printed, accepted or reverted."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def shows_nothing(done: Done) -> bool:
 
 @each_way
 @each_value
-def test_an_untouched_one_is_partially_compared_and_stays(
+def test_unchanged_definition_is_partially_compared(
     run: Run, given: str, leaves: list[Any], text: bool
 ) -> None:
     arn = machine(given, leaves, text=text)
@@ -69,7 +69,7 @@ def test_an_untouched_one_is_partially_compared_and_stays(
 
 @each_way
 @each_value
-def test_an_edited_one_is_drift_that_is_neither_reverted_nor_accepted(
+def test_changed_definition_cannot_be_reverted_or_accepted(
     run: Run, given: str, leaves: list[Any], text: bool
 ) -> None:
     arn = machine(given, leaves, text=text)

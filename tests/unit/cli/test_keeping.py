@@ -1,4 +1,4 @@
-"""Long runs: reports are kept as they are made, an interrupted run goes on, and what is fresh is left out."""
+"""Saving reports, resuming interrupted runs and skipping recent stacks."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ NAMES = ("Alpha", "Beta", "Gamma")
 
 @pytest.fixture(autouse=True)
 def three_stacks(aws: None, monkeypatch: pytest.MonkeyPatch) -> None:
-    """`Alpha` drifted. Every stack is a part of its own."""
+    """Three stacks, one per batch. `Alpha` has drifted."""
     for name in NAMES:
         url = queue(name, VisibilityTimeout="77" if name == "Alpha" else "60")
         put_state(name, {"Queue": record(url, VisibilityTimeout=60)})
@@ -41,7 +41,7 @@ def keep(run: Run, tmp_path: Path) -> Callable[..., Done]:
 
 @pytest.fixture
 def interrupted(keep: Callable[..., Done], monkeypatch: pytest.MonkeyPatch) -> Done:
-    """A run that ended while it scanned the third stack."""
+    """A run interrupted during the third stack."""
     scans: list[Any] = []
 
     def until_the_third(*arguments: Any, **options: Any) -> list[StackReport]:
@@ -59,9 +59,7 @@ def _told(done: Done) -> list[str]:
     return [report["stack"] for report in done.reports]
 
 
-def test_every_report_is_kept_as_the_scanner_would_store_it(
-    keep: Callable[..., Done], tmp_path: Path
-) -> None:
+def test_reports_are_saved_in_scanner_format(keep: Callable[..., Done], tmp_path: Path) -> None:
     assert keep().status == 1
     reports = ReportFolder(tmp_path / "reports")
     kept = last_reports(reports, sorted(reports.stacks(LATEST)))
@@ -72,19 +70,19 @@ def test_every_report_is_kept_as_the_scanner_would_store_it(
     ]
 
 
-def test_an_interrupted_run_goes_on_where_it_was(interrupted: Done, keep: Callable[..., Done]) -> None:
+def test_resume_scans_remaining_stacks(interrupted: Done, keep: Callable[..., Done]) -> None:
     assert interrupted.status == 130
-    assert "2 stacks are done; the same command with --resume goes on with the rest." in interrupted.err
+    assert "2 stacks are done; rerun with --resume to scan the rest." in interrupted.err
     rest = keep("--resume")
     assert _told(rest) == ["Gamma"]
-    assert "2 stacks were scanned before the interruption, and are left out." in rest.err
+    assert "2 stacks were scanned before the interruption and are skipped." in rest.err
     assert rest.status == 1, "what drifted before the interruption counts"
-    assert "3 stacks in all: 1 drifted or failed, 0 not wholly compared" in rest.err
+    assert "3 stacks in total: 1 drifted or failed, 0 not fully compared" in rest.err
     assert "before the interruption: Alpha (us-east-1)" in rest.err
-    assert _told(keep()) == [*NAMES], "a run that came to its end leaves nothing to go on with"
+    assert _told(keep()) == [*NAMES], "a finished run clears the journal"
 
 
-def test_a_note_that_was_cut_off_has_its_stack_scanned_again(
+def test_truncated_journal_entry_is_rescanned(
     interrupted: Done, keep: Callable[..., Done], tmp_path: Path
 ) -> None:
     journal = tmp_path / "reports" / "unfinished.jsonl"
@@ -92,13 +90,13 @@ def test_a_note_that_was_cut_off_has_its_stack_scanned_again(
     assert _told(keep("--resume")) == ["Beta", "Gamma"]
 
 
-def test_there_must_be_something_to_go_on_with(run: Run, keep: Callable[..., Done]) -> None:
-    assert "--resume goes on with a run that kept its reports" in run("drift", "--all", "--resume").err
+def test_resume_requires_interrupted_run(run: Run, keep: Callable[..., Done]) -> None:
+    assert "no interrupted run to resume" in run("drift", "--all", "--resume").err
     keep()
-    assert "there is none" in keep("--resume").err
+    assert "no interrupted run" in keep("--resume").err
 
 
-def test_stacks_that_were_just_deployed_are_left_out(run: Run) -> None:
+def test_since_skips_recently_deployed_stacks(run: Run) -> None:
     done = run("drift", "--all", "--json", "--since", "1h")
     assert (done.status, done.reports) == (0, [])
     assert "3 stacks were deployed or scanned since" in done.err
@@ -106,7 +104,7 @@ def test_stacks_that_were_just_deployed_are_left_out(run: Run) -> None:
     assert _told(run("drift", "--all", "--json", "--since", tomorrow)) == [*NAMES]
 
 
-def test_stacks_that_were_just_scanned_are_left_out(
+def test_since_skips_recently_scanned_stacks(
     keep: Callable[..., Done], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(StateStore, "written", lambda _: {})
@@ -116,20 +114,18 @@ def test_stacks_that_were_just_scanned_are_left_out(
     assert _told(keep("--since", "2d")) == ["Beta"]
 
 
-def test_a_stack_that_could_not_be_scanned_is_not_left_out(
-    keep: Callable[..., Done], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_since_retries_failed_stacks(keep: Callable[..., Done], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(StateStore, "written", lambda _: {})
     put_state("Beta", {}, version=99)
     keep()
     assert _told(keep("--since", "2d")) == ["Beta"]
 
 
-def test_an_age_that_nobody_understands_is_refused(run: Run) -> None:
+def test_since_rejects_invalid_age(run: Run) -> None:
     assert "give an age (30m, 6h, 2d, 1w) or a date" in run("drift", "--all", "--since", "lately").err
 
 
-def test_no_secret_is_kept(run: Run, tmp_path: Path) -> None:
+def test_saved_report_contains_no_secret(run: Run, tmp_path: Path) -> None:
     url = queue("Delta", VisibilityTimeout="77")
     environment = {"Variables": {"DB_PASSWORD": SECRET}}
     put_state("Delta", {"Queue": record(url, VisibilityTimeout=SECRET, Environment=environment)})

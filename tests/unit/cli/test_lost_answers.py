@@ -1,4 +1,4 @@
-"""A fault at each single writing request of a run over ten resources, before and after it took effect."""
+"""Inject a network fault at each write request of a revert or accept."""
 
 from __future__ import annotations
 
@@ -28,24 +28,24 @@ Sent = tuple[Any, Exception | None]
 
 
 def lost_before(line: Line, send: Callable[[], Sent], url: str) -> Sent:
-    """The connection breaks before the request gets anywhere."""
+    """Close the connection before the request is sent."""
     return None, ConnectionClosedError(endpoint_url=url)
 
 
 def lost_after(line: Line, send: Callable[[], Sent], url: str) -> Sent:
-    """The request takes effect, and its answer is lost."""
+    """Apply the request, then lose the response."""
     send()
     return None, ConnectionClosedError(endpoint_url=url)
 
 
 def signed_in(line: Line, send: Callable[[], Sent], url: str) -> Sent:
-    """The request takes effect, and a sign-in page is the answer."""
+    """Apply the request, then return a proxy's sign-in page."""
     with line.answering(200, {"content-type": "text/html"}, b"<html><body>Sign in</body></html>"):
         return send()
 
 
 def empty(line: Line, send: Callable[[], Sent], url: str) -> Sent:
-    """The request takes effect, and the answer is empty."""
+    """Apply the request, then return an empty response."""
     with line.answering(200, {}, b""):
         return send()
 
@@ -54,7 +54,7 @@ FAULTS = {lost_before: "lost before it took effect", lost_after: "the answer is 
 
 
 class Line:
-    """Stands in the connection: counts the writing requests, and does a fault to the one of a number."""
+    """Counter of write requests that injects a fault into one of them."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.writes: list[str] = []
@@ -83,12 +83,12 @@ class Line:
         monkeypatch.setattr("botocore.endpoint.convert_to_response_dict", converted)
 
     def breaks(self, number: int, fault: Any = lost_before) -> None:
-        """The next run's writing request of that number meets the fault; 0: none does."""
+        """Reset the count and fail the write with this 1-based number; 0 disables faults."""
         self.writes, self._number, self._fault = [], number, fault
 
     @contextmanager
     def answering(self, status: int, headers: dict[str, str], body: bytes) -> Iterator[None]:
-        """Whatever is answered meanwhile arrives as this."""
+        """Replace every response within the context."""
         self._instead = status, headers, body
         try:
             yield
@@ -112,7 +112,6 @@ def drift(queues: list[str]) -> None:
 
 
 def put_back(queues: list[str]) -> int:
-    """How many have the recorded value again; the others still have the edited one."""
     sqs = boto3.client("sqs")
     found = [
         sqs.get_queue_attributes(QueueUrl=u, AttributeNames=["All"])["Attributes"]["VisibilityTimeout"]
@@ -127,7 +126,6 @@ def state() -> Any:
 
 
 def outlive_the_lock() -> None:
-    """The lock that a dead run left behind expires."""
     s3 = boto3.client("s3")
     if s3.list_objects_v2(Bucket=BUCKET, Prefix=LOCK)["KeyCount"]:
         lock = json.loads(s3.get_object(Bucket=BUCKET, Key=LOCK)["Body"].read())
@@ -137,7 +135,7 @@ def outlive_the_lock() -> None:
 REVERT = ("drift", STACK, "--revert", "--yes", "--concurrency", "1")
 ACCEPT = ("drift", STACK, "--accept", "--yes")
 WRITES = NUMBER + 2
-"""The lock, a value for each queue, the lock again."""
+"""Acquire the lock, update each queue, release the lock."""
 
 
 def drifted(run: Run) -> list[str]:
@@ -148,7 +146,6 @@ def drifted(run: Run) -> list[str]:
 
 
 def told(done: Done) -> str:
-    """What a run says of itself."""
     if not done.status:
         return "said to be done"
     unsure = "may or may not have taken effect" in done.out or "not known whether" in done.err
@@ -157,9 +154,7 @@ def told(done: Done) -> str:
 
 @pytest.mark.parametrize("fault", [lost_before, lost_after])
 @pytest.mark.parametrize("number", range(1, WRITES + 1))
-def test_a_revert_that_lost_a_request_says_so_and_a_second_run_finishes(
-    number: int, fault: Any, run: Run, line: Line
-) -> None:
+def test_revert_reports_lost_write_and_rerun_completes(number: int, fault: Any, run: Run, line: Line) -> None:
     queues = drifted(run)
     before = state()
     line.breaks(number, fault)
@@ -168,7 +163,7 @@ def test_a_revert_that_lost_a_request_says_so_and_a_second_run_finishes(
     back = put_back(queues)
     assert state() == before
     assert "Traceback" not in done.err
-    assert "fault of driftwarden" not in done.err + done.out
+    assert "internal error" not in done.err + done.out
     line.breaks(0)
     outlive_the_lock()
     assert run(*REVERT).status == 0
@@ -180,13 +175,11 @@ def test_a_revert_that_lost_a_request_says_so_and_a_second_run_finishes(
 
 @pytest.mark.parametrize("fault", [signed_in, empty])
 @pytest.mark.parametrize("number", [1, 2, WRITES])
-def test_a_revert_that_was_answered_by_a_proxy_knows_no_more_than_one_that_lost_the_answer(
-    number: int, fault: Any, run: Run, line: Line
-) -> None:
+def test_revert_treats_proxy_response_as_unknown(number: int, fault: Any, run: Run, line: Line) -> None:
     queues = drifted(run)
     line.breaks(number, fault)
     done = run(*REVERT)
-    assert "fault of driftwarden" not in done.err + done.out
+    assert "internal error" not in done.err + done.out
     assert (done.status == 0) == (put_back(queues) == NUMBER)
     assert number == 2 or "not known whether the write took effect" in done.err
     line.breaks(0)
@@ -197,14 +190,12 @@ def test_a_revert_that_was_answered_by_a_proxy_knows_no_more_than_one_that_lost_
 
 @pytest.mark.parametrize("fault", [lost_before, lost_after, signed_in, empty])
 @pytest.mark.parametrize("number", [1, 2, 3])
-def test_an_accept_that_lost_a_request_leaves_a_whole_state_and_a_second_run_finishes(
-    number: int, fault: Any, run: Run, line: Line
-) -> None:
+def test_accept_is_atomic_and_rerun_completes(number: int, fault: Any, run: Run, line: Line) -> None:
     queues = drifted(run)
     line.breaks(number, fault)
     done = run(*ACCEPT)
     assert len(line.writes) >= number
-    assert "fault of driftwarden" not in done.err + done.out
+    assert "internal error" not in done.err + done.out
     (written,) = {str(row["properties"]["VisibilityTimeout"]) for row in state()["resources"].values()}
     came = f"{'all' if written == '77' else 'nothing'} accepted, {told(done)}"
     step = ("takes the lock", "writes the state", "gives the lock back")[number - 1]

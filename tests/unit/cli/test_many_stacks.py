@@ -1,4 +1,4 @@
-"""Thousands of stacks in one run: what is held, what is told meanwhile, and that the parts do not show."""
+"""Batched scans: memory use, progress and output."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ RESOURCES = 50
 
 
 class Bucket:
-    """A state bucket of equal stacks that counts how many were fetched."""
+    """State store that returns identical stacks and counts loads."""
 
     def __init__(self) -> None:
         self.loaded = 0
@@ -56,7 +56,7 @@ def no_reading(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
         monkeypatch.setattr(sweep, "scan", _scan)
 
 
-def test_of_10000_stacks_only_a_part_is_held() -> None:
+def test_loaded_states_are_bounded_by_batch_size() -> None:
     bucket = Bucket()
     names = [f"S{number:05}" for number in range(10_000)]
     ahead = []
@@ -67,7 +67,7 @@ def test_of_10000_stacks_only_a_part_is_held() -> None:
     assert max(ahead) <= sweep.PART // RESOURCES + 16
 
 
-def test_progress_counts_resources_of_all_accounts_and_estimates_those_that_nobody_saw_yet() -> None:
+def test_progress_estimates_total_across_accounts() -> None:
     heard: list[tuple[int, int]] = []
     accounts = [_stacks(Bucket(), [f"{name}{number}" for number in range(100)]) for name in "ABC"]
     found = list(sweep.sweep(accounts, lambda done, total: heard.append((done, total))))
@@ -79,7 +79,7 @@ def test_progress_counts_resources_of_all_accounts_and_estimates_those_that_nobo
 @pytest.mark.parametrize(
     "options", [("--json",), ("--format", "jsonl"), ("--format", "csv"), ()], ids=" ".join
 )
-def test_parts_do_not_show_in_what_is_told(
+def test_batching_does_not_change_output(
     run: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, options: tuple[str, ...]
 ) -> None:
     url = queue("orders", VisibilityTimeout="77")
@@ -95,9 +95,7 @@ def test_parts_do_not_show_in_what_is_told(
     assert "Shop2" in (tmp_path / "file").read_text()
 
 
-def test_an_ignore_rule_is_of_no_use_only_where_no_part_needs_it(
-    run: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_ignore_rule_usage_spans_batches(run: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     for name in ("Alpha", "Beta", "Gamma"):
         put_state(name, {name: record(queue(name, VisibilityTimeout="77"), VisibilityTimeout=60)})
     rules = tmp_path / "ignore.toml"
@@ -105,17 +103,17 @@ def test_an_ignore_rule_is_of_no_use_only_where_no_part_needs_it(
     rules.write_text(rule.format("Beta") + rule.format("Gone"))
     monkeypatch.setattr(sweep, "PART", 1)
     monkeypatch.setattr(sweep, "LOADS_AT_ONCE", 1)
-    done = run("drift", "--all", "--ignore-file", str(rules))
-    assert "ignore rule 2 (line 5: tuned) matches nothing" in done.err
-    assert "matches nothing" not in done.out
-    assert "ignore rule 1" not in done.err
+    result = run("drift", "--all", "--ignore-file", str(rules))
+    assert "ignore rule 2 (line 5: tuned) matches nothing" in result.err
+    assert "matches nothing" not in result.out
+    assert "ignore rule 1" not in result.err
 
 
 def _without_times(text: str) -> list[str]:
     return [line.partition("20")[0] for line in text.splitlines()]
 
 
-def test_an_array_that_breaks_off_is_no_json(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_output_is_invalid_json(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("Alpha", "Beta"):
         put_state(name, {"Queue": record(queue("orders"))})
     monkeypatch.setattr(sweep, "PART", 1)
@@ -129,8 +127,8 @@ def test_an_array_that_breaks_off_is_no_json(run: Run, monkeypatch: pytest.Monke
         return real(*arguments, **options)
 
     monkeypatch.setattr(sweep, "scan", interrupted)
-    done = run("drift", "--all", "--json")
-    assert done.status == 130
-    assert '"stack": "Alpha"' in done.out
+    result = run("drift", "--all", "--json")
+    assert result.status == 130
+    assert '"stack": "Alpha"' in result.out
     with pytest.raises(json.JSONDecodeError):
-        json.loads(done.out)
+        json.loads(result.out)

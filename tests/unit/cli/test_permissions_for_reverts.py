@@ -1,4 +1,4 @@
-"""`driftwarden permissions STACK --revert`: what pushing recorded values back takes."""
+"""`driftwarden permissions STACK --revert`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def _statements(done: Any) -> dict[str, list[str]]:
     return {s["Sid"]: s["Action"] for s in json.loads(done.out)["Statement"]}
 
 
-def test_writes_are_a_statement_of_their_own_beside_the_reads(run: Run) -> None:
+def test_writes_are_separate_statement(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders"))})
     reads = _statements(run("permissions", "Shop"))
     both = _statements(run("permissions", "Shop", "--revert"))
@@ -23,7 +23,7 @@ def test_writes_are_a_statement_of_their_own_beside_the_reads(run: Run) -> None:
     assert "RevertWatchedResources" not in reads
 
 
-def test_what_cannot_be_derived_is_said(run: Run) -> None:
+def test_warns_about_underivable_actions(run: Run) -> None:
     put_state("Shop", {"X": UNHEARD})
     done = run("permissions", "Shop", "--revert")
     assert _statements(done)["RevertWatchedResources"] == [
@@ -34,7 +34,7 @@ def test_what_cannot_be_derived_is_said(run: Run) -> None:
     assert "iam:PassRole" in done.err
 
 
-def test_what_a_handler_of_cloud_control_reads_with_is_in_the_policy(run: Run) -> None:
+def test_includes_cloud_control_handler_reads(run: Run) -> None:
     put_state("Shop", {"X": {**UNHEARD, "resourceType": "AWS::IoT::Authorizer"}})
     done = run("permissions", "Shop")
     reads = _statements(done)["ReadWatchedResources"]
@@ -42,7 +42,7 @@ def test_what_a_handler_of_cloud_control_reads_with_is_in_the_policy(run: Run) -
     assert "Cloud Control" not in done.err
 
 
-def test_a_queue_that_cloud_control_made_is_updated_by_it(run: Run) -> None:
+def test_cloud_control_provisioned_resource_needs_cloud_control_actions(run: Run) -> None:
     made = {**record(queue("orders")), "provisionedBy": "cc-api"}
     put_state("Shop", {"Queue": made})
     allowed = _statements(run("permissions", "Shop", "--revert"))
@@ -50,7 +50,7 @@ def test_a_queue_that_cloud_control_made_is_updated_by_it(run: Run) -> None:
     assert "cloudformation:UpdateResource" in allowed["RevertWatchedResources"]
 
 
-def test_a_type_that_cloud_control_updates_is_named_for_the_calls_of_its_handler(run: Run) -> None:
+def test_warns_about_cloud_control_update_handler(run: Run) -> None:
     put_state("Shop", {"Acl": {**UNHEARD, "resourceType": "AWS::WAFv2::WebACL"}})
     done = run("permissions", "Shop", "--revert")
     assert "cloudformation:UpdateResource" in _statements(done)["RevertWatchedResources"]

@@ -1,4 +1,4 @@
-"""`driftwarden drift --accept` and `--revert`: plan, prompt, streams, exit status, what is left alone."""
+"""`driftwarden drift --accept` and `--revert`: plans, prompts, output and exit codes."""
 
 from __future__ import annotations
 
@@ -46,25 +46,25 @@ def answer(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
     return lambda text: monkeypatch.setattr("sys.stdin", io.StringIO(text))
 
 
-def test_a_revert_pushes_the_recorded_value_and_says_so(run: Run) -> None:
+def test_revert_restores_recorded_value(run: Run) -> None:
     url = drifted()
-    done = run("drift", "Shop", "--revert", "--yes")
-    assert (done.status, done.err) == (0, "")
+    result = run("drift", "Shop", "--revert", "--yes")
+    assert (result.status, result.err) == (0, "")
     assert timeout_of(url) == "60"
-    assert "+/- VisibilityTimeout: 77 -> 60" in done.out
-    assert "✓ Shop/Queue (AWS::SQS::Queue): reverted" in done.out
-    assert "Revert summary: 1 reverted" in done.out
+    assert "+/- VisibilityTimeout: 77 -> 60" in result.out
+    assert "✓ Shop/Queue (AWS::SQS::Queue): reverted" in result.out
+    assert "Revert summary: 1 reverted" in result.out
     assert not locked()
     assert run("drift", "Shop").status == 0
 
 
-def test_an_accept_takes_the_live_value_over_and_says_so(run: Run) -> None:
+def test_accept_records_live_value(run: Run) -> None:
     url = drifted()
-    done = run("drift", "Shop", "--accept", "-y")
-    assert (done.status, done.err) == (0, "")
+    result = run("drift", "Shop", "--accept", "-y")
+    assert (result.status, result.err) == (0, "")
     assert timeout_of(url) == "77"
     assert stored()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
-    assert "✓ State updated" in done.out
+    assert "✓ State updated" in result.out
     assert not locked()
     assert run("drift", "Shop").status == 0
 
@@ -73,10 +73,10 @@ def test_an_accept_takes_the_live_value_over_and_says_so(run: Run) -> None:
 def test_a_dry_run_prints_the_plan_and_changes_nothing(run: Run, direction: str) -> None:
     url = drifted()
     before = stored()
-    done = run("drift", "Shop", f"--{direction}", "--dry-run")
-    assert done.status == 0
-    assert "VisibilityTimeout" in done.out
-    assert "Dry run" in done.out
+    result = run("drift", "Shop", f"--{direction}", "--dry-run")
+    assert result.status == 0
+    assert "VisibilityTimeout" in result.out
+    assert "Dry run" in result.out
     assert (timeout_of(url), stored(), locked()) == ("77", before, False)
 
 
@@ -84,69 +84,67 @@ def test_a_dry_run_prints_the_plan_and_changes_nothing(run: Run, direction: str)
 @pytest.mark.parametrize(
     ("typed", "changes"), [("y\n", True), ("yes\n", True), ("n\n", False), ("\n", False)]
 )
-def test_only_a_plain_yes_is_one(
+def test_prompt_requires_explicit_yes(
     run: Run, answer: Callable[[str], None], direction: str, typed: str, changes: bool
 ) -> None:
     url = drifted()
     before = stored()
     answer(typed)
-    done = run("drift", "Shop", f"--{direction}")
-    assert done.status == 0
+    result = run("drift", "Shop", f"--{direction}")
+    assert result.status == 0
     assert ((timeout_of(url) == "60") or (stored() != before)) is changes
-    assert ("Cancelled" in done.out) is not changes
+    assert ("Cancelled" in result.out) is not changes
 
 
-def test_where_nobody_can_be_asked_nothing_is_done(run: Run, answer: Callable[[str], None]) -> None:
+def test_closed_stdin_changes_nothing(run: Run, answer: Callable[[str], None]) -> None:
     url = drifted()
     answer("")
-    done = run("drift", "Shop", "--revert")
-    assert done.status == 1
-    assert "--yes" in done.err
+    result = run("drift", "Shop", "--revert")
+    assert result.status == 1
+    assert "--yes" in result.err
     assert timeout_of(url) == "77"
 
 
 @pytest.mark.parametrize("direction", ["accept", "revert"])
-def test_under_json_everything_human_goes_to_stderr(
-    run: Run, answer: Callable[[str], None], direction: str
-) -> None:
+def test_json_mode_prints_text_to_stderr(run: Run, answer: Callable[[str], None], direction: str) -> None:
     drifted()
     answer("y\n")
-    done = run("drift", "Shop", f"--{direction}", "--json")
-    (report,) = done.reports
+    result = run("drift", "Shop", f"--{direction}", "--json")
+    (report,) = result.reports
     assert [one["logicalId"] for one in report["drifted"]] == ["Queue"]
     for text in (
         f"--{direction} plan",
         "[y/N]",
         "State updated" if direction == "accept" else "Revert summary",
     ):
-        assert text in done.err
-        assert text not in done.out
+        assert text in result.err
+        assert text not in result.out
 
 
 @pytest.mark.parametrize("direction", ["accept", "revert"])
 def test_a_clean_stack_has_nothing_to_resolve(run: Run, direction: str) -> None:
     put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="60"), VisibilityTimeout=60)})
-    done = run("drift", "Shop", f"--{direction}", "--yes")
-    assert done.status == 0
-    assert f"No drift detected — nothing to {direction}." in done.out
+    result = run("drift", "Shop", f"--{direction}", "--yes")
+    assert result.status == 0
+    assert f"No drift detected — nothing to {direction}." in result.out
 
 
 @pytest.mark.parametrize("direction", ["accept", "revert"])
-def test_a_stack_that_was_not_wholly_compared_is_never_called_clean(
+def test_incomplete_comparison_is_not_reported_clean(
     run: Run, direction: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     custom = {"physicalId": "x", "resourceType": "Custom::Thing", "properties": {}}
     refused = {**record(queue("orders")), "observedBaselineRefused": True}
     put_state("Shop", {"C": custom, "Q": refused}, version=10)
-    done = run("drift", "Shop", f"--{direction}", "--yes")
-    assert done.status == 0
-    assert INCOMPLETE.format(direction) in done.out
-    assert "2 of 2 resources" in done.out
-    assert "1 uncertain" in done.out
-    assert "! Q (AWS::SQS::Queue) [baselineRefused]" in done.out
-    assert "1 never drift-checked by design" in done.out
-    assert "? C (Custom::Thing)" in done.out
-    assert "No drift detected" not in done.out
+    result = run("drift", "Shop", f"--{direction}", "--yes")
+    assert result.status == 0
+    assert INCOMPLETE.format(direction) in result.out
+    assert "2 of 2 resources" in result.out
+    assert "1 uncertain" in result.out
+    assert "! Q (AWS::SQS::Queue) [baselineRefused]" in result.out
+    assert "1 never drift-checked by design" in result.out
+    assert "? C (Custom::Thing)" in result.out
+    assert "No drift detected" not in result.out
 
 
 def test_a_deleted_resource_keeps_its_record(run: Run) -> None:
@@ -154,24 +152,24 @@ def test_a_deleted_resource_keeps_its_record(run: Run) -> None:
     gone = queue("gone")
     put_state("Shop", {"Queue": record(url, VisibilityTimeout=60), "Gone": record(gone)})
     boto3.client("sqs").delete_queue(QueueUrl=gone)
-    done = run("drift", "Shop", "--accept", "--yes")
-    assert done.status == 2
-    assert "deleted in AWS; its record is kept" in done.out
+    result = run("drift", "Shop", "--accept", "--yes")
+    assert result.status == 2
+    assert "deleted in AWS; its record is kept" in result.out
     assert stored()["resources"]["Gone"] == record(gone)
     assert stored()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
 
 
-def test_a_deleted_resource_cannot_be_reverted_and_the_others_are(run: Run) -> None:
+def test_revert_continues_past_deleted_resource(run: Run) -> None:
     url, gone = queue("orders", VisibilityTimeout="77"), queue("gone")
     put_state("Shop", {"Queue": record(url, VisibilityTimeout=60), "Gone": record(gone)})
     boto3.client("sqs").delete_queue(QueueUrl=gone)
-    done = run("drift", "Shop", "--revert", "--yes")
-    assert done.status == 2
+    result = run("drift", "Shop", "--revert", "--yes")
+    assert result.status == 2
     assert timeout_of(url) == "60"
-    assert "Revert summary: 1 reverted, 1 deleted" in done.out
+    assert "Revert summary: 1 reverted, 1 deleted" in result.out
 
 
-def test_what_cannot_be_updated_in_place_has_a_glyph_and_advice_of_its_own(run: Run) -> None:
+def test_immutable_property_gets_replacement_advice(run: Run) -> None:
     url = queue("orders", VisibilityTimeout="77")
     put_state(
         "Shop",
@@ -180,34 +178,34 @@ def test_what_cannot_be_updated_in_place_has_a_glyph_and_advice_of_its_own(run: 
             "Other": {**record(queue("b")), "observedProperties": {"QueueName": "another"}},
         },
     )
-    done = run("drift", "Shop", "--revert", "--yes")
-    assert done.status == 2
-    assert "⊘ Shop/Other (AWS::SQS::Queue): could not revert — QueueName can only be set" in done.out
-    assert "cdkd deploy --replace" in done.out
-    assert "Revert summary: 1 reverted, 1 update-not-supported" in done.out
+    result = run("drift", "Shop", "--revert", "--yes")
+    assert result.status == 2
+    assert "⊘ Shop/Other (AWS::SQS::Queue): could not revert — QueueName can only be set" in result.out
+    assert "cdkd deploy --replace" in result.out
+    assert "Revert summary: 1 reverted, 1 update-not-supported" in result.out
     assert timeout_of(url) == "60"
 
 
 @pytest.mark.parametrize("direction", ["accept", "revert"])
-def test_a_stack_with_a_row_that_cannot_be_read_is_refused_whole(run: Run, direction: str) -> None:
+def test_malformed_entry_blocks_remediation(run: Run, direction: str) -> None:
     url = queue("orders", VisibilityTimeout="77")
     put_state("Shop", {"Queue": record(url, VisibilityTimeout=60), "Row": "text"})
     before = stored()
-    done = run("drift", "Shop", f"--{direction}", "--yes")
-    assert done.status == 1
-    assert "rows that cannot be read (Row)" in done.err
+    result = run("drift", "Shop", f"--{direction}", "--yes")
+    assert result.status == 1
+    assert "entries that cannot be read (Row)" in result.err
     assert (timeout_of(url), stored(), locked()) == ("77", before, False)
 
 
 @pytest.mark.parametrize("direction", ["accept", "revert"])
-def test_a_lock_that_somebody_holds_names_the_holder(run: Run, direction: str) -> None:
+def test_lock_error_names_holder(run: Run, direction: str) -> None:
     url = drifted()
     body = {"owner": "ada@build:7", "timestamp": 1, "expiresAt": 99999999999999, "operation": "deploy"}
     boto3.client("s3").put_object(Bucket=BUCKET, Key=LOCK, Body=json.dumps(body).encode())
     before = stored()
-    done = run("drift", "Shop", f"--{direction}", "--yes")
-    assert done.status == 1
-    assert "ada@build:7" in done.err
+    result = run("drift", "Shop", f"--{direction}", "--yes")
+    assert result.status == 1
+    assert "ada@build:7" in result.err
     assert (timeout_of(url), stored(), stored(LOCK)) == ("77", before, body)
 
 
@@ -217,8 +215,8 @@ def test_one_locked_stack_does_not_stop_the_others(run: Run) -> None:
     put_state("Zoo", {"Queue": record(second, VisibilityTimeout=60)})
     body = {"owner": "ada", "timestamp": 1, "expiresAt": 99999999999999, "operation": "deploy"}
     boto3.client("s3").put_object(Bucket=BUCKET, Key=LOCK, Body=json.dumps(body).encode())
-    done = run("drift", "--all", "--revert", "--yes")
-    assert done.status == 1
+    result = run("drift", "--all", "--revert", "--yes")
+    assert result.status == 1
     assert (timeout_of(first), timeout_of(second)) == ("77", "60")
 
 
@@ -240,16 +238,14 @@ def display_name() -> str:
     return str(attributes["DisplayName"])
 
 
-def test_a_revert_sends_the_secret_itself_and_shows_only_the_reference(
-    run: Run, leaks: Callable[[str, str], bool]
-) -> None:
+def test_revert_sends_secret_but_prints_reference(run: Run, leaks: Callable[[str, str], bool]) -> None:
     url_parameter("db stale-password")
-    done = run("drift", "Shop", "--revert", "--yes", "--json", "--verbose")
-    assert done.status == 0
+    result = run("drift", "Shop", "--revert", "--yes", "--json", "--verbose")
+    assert result.status == 0
     assert display_name() == f"db {SECRET}"
-    assert "{{resolve:secretsmanager:db" in done.err
-    assert not leaks(done.out + done.err, SECRET)
-    assert not leaks(done.out + done.err, "stale-password")
+    assert "{{resolve:secretsmanager:db" in result.err
+    assert not leaks(result.out + result.err, SECRET)
+    assert not leaks(result.out + result.err, "stale-password")
 
 
 def test_an_accept_refuses_a_secret_by_name_and_exits_with_0(
@@ -258,29 +254,27 @@ def test_an_accept_refuses_a_secret_by_name_and_exits_with_0(
     url_parameter("db stale-password")
     before = stored()
     for arguments in (("--dry-run",), ("--yes",)):
-        done = run("drift", "Shop", "--accept", *arguments)
-        assert done.status == 0
-        assert "! DisplayName: NOT accepted" in done.out
-        assert not leaks(done.out + done.err, "stale-password")
+        result = run("drift", "Shop", "--accept", *arguments)
+        assert result.status == 0
+        assert "! DisplayName: NOT accepted" in result.out
+        assert not leaks(result.out + result.err, "stale-password")
     assert stored() == before
     assert run("drift", "Shop").status == 1
 
 
-def test_a_reference_that_cannot_be_resolved_is_counted_as_unresolvable(run: Run) -> None:
+def test_counts_unresolvable_reference(run: Run) -> None:
     url_parameter("db stale-password")
     topic = stored()["resources"]["Topic"]
     topic["properties"] = {"DisplayName": "{{resolve:secretsmanager:gone}}", "SignatureVersion": "2"}
     put_state("Shop", {"Topic": topic})
-    done = run("drift", "Shop", "--revert", "--yes")
-    assert done.status == 2
-    assert "Revert summary: 0 reverted, 1 unresolvable" in done.out
+    result = run("drift", "Shop", "--revert", "--yes")
+    assert result.status == 2
+    assert "Revert summary: 0 reverted, 1 unresolvable" in result.out
     assert display_name() == "db stale-password"
 
 
-def test_a_masked_position_with_nothing_live_refuses_the_resource(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    # The emulator does not keep the other property: nobody needs to wait until it does.
+def test_mask_without_live_value_blocks_revert(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    # moto never stores the other property, so skip waiting for it.
     monkeypatch.setattr("driftwarden.remedy.revert._pause", lambda stop: lambda seconds: None)
     boto3.client("sns").create_topic(Name="t")
     row = {
@@ -289,40 +283,38 @@ def test_a_masked_position_with_nothing_live_refuses_the_resource(
         "properties": {"ArchivePolicy": {"KEY": "***"}, "SignatureVersion": "2"},
     }
     put_state("Shop", {"Topic": row})
-    done = run("drift", "Shop", "--revert", "--yes")
-    assert done.status == 2
-    assert "recorded only as a mask" in done.out
-    assert "1 unresolvable" in done.out
+    result = run("drift", "Shop", "--revert", "--yes")
+    assert result.status == 2
+    assert "recorded only as a mask" in result.out
+    assert "1 unresolvable" in result.out
 
 
-def test_accept_and_revert_exclude_each_other(run: Run) -> None:
+def test_accept_and_revert_are_mutually_exclusive(run: Run) -> None:
     drifted()
-    done = run("drift", "Shop", "--accept", "--revert")
-    assert done.status == 1
-    assert "exclude each other" in done.err
+    result = run("drift", "Shop", "--accept", "--revert")
+    assert result.status == 1
+    assert "mutually exclusive" in result.err
 
 
-def test_only_what_was_chosen_is_pushed_back(run: Run) -> None:
+def test_only_limits_revert(run: Run) -> None:
     one, other = queue("one", VisibilityTimeout="77"), queue("other", VisibilityTimeout="77")
     put_state(
         "Shop", {"One": record(one, VisibilityTimeout=60), "Other": record(other, VisibilityTimeout=60)}
     )
-    done = run("drift", "Shop", "--revert", "--yes", "--only", "One:VisibilityTimeout")
-    assert done.status == 0
+    result = run("drift", "Shop", "--revert", "--yes", "--only", "One:VisibilityTimeout")
+    assert result.status == 0
     assert (timeout_of(one), timeout_of(other)) == ("60", "77")
 
 
 @pytest.mark.parametrize("more", [(), ("--accept",), ("--revert",)])
-def test_a_choice_that_no_stack_records_is_an_error_and_never_no_drift(
-    run: Run, more: tuple[str, ...]
-) -> None:
+def test_only_rejects_unknown_resource(run: Run, more: tuple[str, ...]) -> None:
     put_state("Shop", {"One": record(queue("one"), VisibilityTimeout=60)})
-    done = run("drift", "Shop", "--only", "Misspelt", *more)
-    assert done.status == 1
-    assert "--only names what no selected stack records: Misspelt" in done.err
+    result = run("drift", "Shop", "--only", "Misspelt", *more)
+    assert result.status == 1
+    assert "--only: not found in any selected stack: Misspelt" in result.err
 
 
-def test_removing_what_came_up_is_asked_for_with_its_number_and_names(run: Run) -> None:
+def test_removal_requires_remove_undeclared(run: Run) -> None:
     url = queue("one")
     put_state("Shop", {"One": record(url)})
     boto3.client("sqs").tag_queue(QueueUrl=url, Tags={"hand": "1"})
@@ -331,13 +323,12 @@ def test_removing_what_came_up_is_asked_for_with_its_number_and_names(run: Run) 
     planned = run("drift", "Shop", "--revert", "--remove-undeclared", "--dry-run")
     assert "1 undeclared value to REMOVE" in planned.out
     assert boto3.client("sqs").list_queue_tags(QueueUrl=url)["Tags"] == {"hand": "1"}
-    done = run("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
-    assert (left.status, done.status) == (0, 0)
+    result = run("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
+    assert (left.status, result.status) == (0, 0)
     assert not boto3.client("sqs").list_queue_tags(QueueUrl=url).get("Tags")
 
 
 def _reads(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
-    """How often each queue is read from here on."""
     reads: Counter[str] = Counter()
     call = botocore.client.BaseClient._make_api_call
 
@@ -350,14 +341,12 @@ def _reads(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
     return reads
 
 
-def test_a_revert_of_all_stacks_reads_what_it_leaves_alone_once(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_revert_reads_clean_resources_once(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     drifted("orders", Other=record(queue("other", VisibilityTimeout="60"), VisibilityTimeout=60))
     put_state("Shed", {"Quiet": record(queue("quiet", VisibilityTimeout="60"), VisibilityTimeout=60)})
     reads = _reads(monkeypatch)
     assert run("drift", "--all", "--revert", "--yes").status == 0
-    # Looked at, read again under the lock, and proved.
+    # Scan, re-read under the lock, verify.
     assert reads == {"orders": 3, "other": 1, "quiet": 1}
 
 
@@ -368,14 +357,12 @@ def test_a_revert_follows_the_dependencies_of_the_stack(run: Run) -> None:
         for name, needed in needs.items()
     }
     put_state("Shop", rows)
-    done = run("drift", "Shop", "--revert", "--yes")
-    told = [line.split("/")[1][0] for line in done.out.splitlines() if line.strip().startswith("✓ Shop/")]
+    result = run("drift", "Shop", "--revert", "--yes")
+    told = [line.split("/")[1][0] for line in result.out.splitlines() if line.strip().startswith("✓ Shop/")]
     assert told == ["C", "B", "A"]
 
 
-def test_a_revert_counts_what_it_has_done_where_people_watch(
-    run: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_revert_reports_progress(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     drifted("orders", Other=record(queue("other", VisibilityTimeout="77"), VisibilityTimeout=60))
     told: list[tuple[str, int, int]] = []
 
@@ -388,9 +375,7 @@ def test_a_revert_counts_what_it_has_done_where_people_watch(
     assert told[-3:] == [("reverting Shop", number, 2) for number in range(3)]
 
 
-def test_a_resource_that_another_stack_records_otherwise_is_said_before_it_is_written(
-    run: Run, answer: Callable[[str], None]
-) -> None:
+def test_warns_about_conflicting_state_in_other_stack(run: Run, answer: Callable[[str], None]) -> None:
     url = drifted()
     put_state("Shed", {"Mine": record(url, VisibilityTimeout=77)})
     put_state("Barn", {"Same": record(url, VisibilityTimeout=60)})
@@ -400,4 +385,4 @@ def test_a_resource_that_another_stack_records_otherwise_is_said_before_it_is_wr
     assert "stack Barn records another" not in said
     assert timeout_of(url) == "77"
     run("drift", "Shop", "Shed", "--revert", "--yes", "--only", "Queue")
-    assert timeout_of(url) == "60", "a warning keeps nobody from it"
+    assert timeout_of(url) == "60", "the warning does not block the revert"

@@ -1,4 +1,4 @@
-"""Streams that are worked on at once and read one after another."""
+"""Ordered concurrent consumption of iterators."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ def _stream(name: str, length: int, made: list[str] | None = None) -> Iterator[s
         yield f"{name}{number}"
 
 
-def test_items_come_in_the_order_of_the_streams() -> None:
+def test_preserves_order() -> None:
     streams = (_stream(name, 5) for name in "abcde")
     found = list(side_by_side(streams, at_once=3, ahead=2, over=threading.Event()))
     assert found == [f"{name}{number}" for name in "abcde" for number in range(5)]
 
 
-def test_later_streams_are_worked_on_meanwhile() -> None:
+def test_streams_run_concurrently() -> None:
     both = threading.Barrier(2, timeout=60)
 
     def meeting(name: str) -> Iterator[str]:
@@ -33,7 +33,7 @@ def test_later_streams_are_worked_on_meanwhile() -> None:
     assert list(side_by_side(map(meeting, "ab"), at_once=2, ahead=1, over=threading.Event())) == ["a", "b"]
 
 
-def test_no_stream_gets_further_ahead_than_it_may() -> None:
+def test_buffer_is_bounded() -> None:
     made: list[str] = []
     taken = side_by_side(
         (_stream(name, 100, made) for name in "ab"), at_once=2, ahead=3, over=threading.Event()
@@ -44,7 +44,7 @@ def test_no_stream_gets_further_ahead_than_it_may() -> None:
     taken.close()
 
 
-def test_an_error_comes_at_its_place_and_ends_the_others() -> None:
+def test_error_is_raised_in_order_and_stops_workers() -> None:
     def broken() -> Iterator[str]:
         yield "b0"
         raise ValueError("no more")
@@ -57,7 +57,7 @@ def test_an_error_comes_at_its_place_and_ends_the_others() -> None:
     assert over.is_set()
 
 
-def test_who_stops_reading_waits_for_no_stream_to_end() -> None:
+def test_close_stops_workers() -> None:
     over = threading.Event()
 
     def endless() -> Iterator[int]:

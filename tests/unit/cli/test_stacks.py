@@ -1,4 +1,4 @@
-"""`driftwarden stacks`, and stacks that are named by a pattern."""
+"""`driftwarden stacks` and stack name patterns."""
 
 from __future__ import annotations
 
@@ -13,30 +13,30 @@ def three_stacks(aws: None) -> None:
         put_state(name, {"Queue": record(queue(name))})
 
 
-def test_every_stack_with_state_is_listed_with_its_region(run: Run) -> None:
+def test_lists_stacks_with_region(run: Run) -> None:
     done = run("stacks")
     assert (done.status, done.err) == (0, "")
     assert done.out.splitlines() == [f"{name} ({REGION})" for name in ("Billing", "Shop-api", "Shop-web")]
 
 
-def test_programs_get_an_array(run: Run) -> None:
+def test_json_output(run: Run) -> None:
     done = run("stacks", "Shop-*", "--json")
     assert done.reports == [{"stack": f"Shop-{end}", "region": REGION} for end in ("api", "web")]
 
 
-def test_reports_come_in_the_order_asked(run: Run) -> None:
+def test_reports_follow_argument_order(run: Run) -> None:
     done = run("drift", "Shop-web", "B*", "Shop-*", "--json")
     assert [report["stack"] for report in done.reports] == ["Shop-web", "Billing", "Shop-api"]
 
 
-def test_a_command_on_one_stack_takes_no_pattern_for_several(run: Run) -> None:
+def test_read_rejects_ambiguous_pattern(run: Run) -> None:
     done = run("read", "Shop-*", "Queue")
     assert done.status == 1
-    assert "Shop-* stands for 2 stacks. Name one of them." in done.err
+    assert "Shop-* matches 2 stacks. Specify one of them." in done.err
     assert run("read", "Bill*", "Queue").status == 0
 
 
-def test_an_unknown_resource_is_answered_with_close_names_and_not_with_all(run: Run) -> None:
+def test_unknown_resource_suggestions_are_limited(run: Run) -> None:
     resources = {f"Resource{number:03}": record("q") for number in range(40)} | {"Invoices": record("q")}
     put_state("Large", resources)
     assert "Large records no resource invoice. Did you mean: Invoices?" in run("read", "Large", "invoice").err

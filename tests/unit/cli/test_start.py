@@ -1,4 +1,4 @@
-"""Whoever types `driftwarden drift` waits for what a detection needs, and for nothing else."""
+"""`driftwarden drift` imports only the modules that detection needs."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ import pytest
 
 LOADED_WHERE_IT_IS_USED = {
     "boto3": "the clients are botocore's",
-    "driftwarden.fleet": "most people ask about one account",
-    "driftwarden.gate": "nobody decides on a plan",
-    "driftwarden.life": "nobody asks for the history",
-    "driftwarden.permissions": "nobody asks for a policy",
-    "driftwarden.remedy": "nothing is undone",
-    "driftwarden.report.document": "no report is kept",
+    "driftwarden.fleet": "only needed for --fleet",
+    "driftwarden.gate": "only needed for the revert commands",
+    "driftwarden.life": "only needed for finding history",
+    "driftwarden.permissions": "only needed for the permissions command",
+    "driftwarden.remedy": "only needed for --accept and --revert",
+    "driftwarden.report.document": "only needed to save reports",
 }
 
 
@@ -26,6 +26,6 @@ def loaded() -> frozenset[str]:
 
 
 @pytest.mark.parametrize(("module", "why"), LOADED_WHERE_IT_IS_USED.items())
-def test_a_detection_starts_without(module: str, why: str, loaded: frozenset[str]) -> None:
+def test_detection_does_not_import_module(module: str, why: str, loaded: frozenset[str]) -> None:
     assert "driftwarden.scan" in loaded
     assert module not in loaded, why

@@ -1,4 +1,4 @@
-"""`driftwarden history`, `explain`, `index`, `--format` and `--fail-on`: what on-call looks at first."""
+"""`driftwarden history`, `explain`, `index`, `--format` and `--fail-on`."""
 
 from __future__ import annotations
 
@@ -76,21 +76,21 @@ class TestHistory:
         done = run("history", "Shop", "--reports-bucket", "reports")
         lines = done.out.splitlines()
         assert (done.status, done.err) == (0, "")
-        assert lines.index("  OPEN") < lines.index("  OVER")
+        assert lines.index("  OPEN") < lines.index("  CLOSED")
         assert "    high: Queue (AWS::SQS::Queue) VisibilityTimeout [D-QUEUE]" in lines
         told = "persisting since 2026-03-02T08:00:00Z, first seen 2026-03-01T08:00:00Z, seen 6 times"
         assert any(told in line for line in lines)
 
-    def test_json_is_the_history_itself(self, run: Run) -> None:
+    def test_json_output(self, run: Run) -> None:
         keep("Shop", life())
         done = run("history", "Shop", "--json", "--reports-bucket", "reports")
         assert [each["state"] for each in json.loads(done.out)["lives"]] == ["persisting"]
 
-    def test_a_stack_without_one_says_so(self, run: Run) -> None:
+    def test_missing_history(self, run: Run) -> None:
         done = run("history", "Shop", "--reports-bucket", "reports")
-        assert "no history is kept" in done.out
+        assert "finding history is missing" in done.out
 
-    def test_a_bucket_that_is_not_there_is_an_error(self, run: Run) -> None:
+    def test_missing_bucket_is_error(self, run: Run) -> None:
         done = run("history", "Shop", "--reports-bucket", "nowhere")
         assert done.status == 1
         assert "nowhere" in done.err
@@ -101,7 +101,7 @@ class TestHistory:
 
 
 class TestExplain:
-    def test_one_screen_with_difference_level_history_and_next_step(self, run: Run) -> None:
+    def test_shows_drift_severity_history_and_next_step(self, run: Run) -> None:
         keep("Shop", life())
         done = run("explain", "Shop", "Queue", "--reports-bucket", "reports")
         assert done.status == 0
@@ -123,16 +123,16 @@ class TestExplain:
     @pytest.mark.parametrize(
         ("answer", "told"),
         [
-            (Answer(problem="CloudTrail did not answer (AccessDenied)"), "CloudTrail did not answer"),
-            (Answer(), "nobody found in CloudTrail yet"),
+            (Answer(problem="CloudTrail lookup failed (AccessDenied)"), "CloudTrail lookup failed"),
+            (Answer(), "no matching CloudTrail event"),
             (
                 Answer(suspect=Suspect(deed=DEED, certainty="exact")),
                 "ann\\u001b@shop as Admin, SetQueueAttributes at 2026-03-01T11:00:00Z, by console",
             ),
         ],
-        ids=["refused", "nobody", "somebody"],
+        ids=["denied", "no-match", "match"],
     )
-    def test_who_did_it_is_asked_on_demand_and_changes_no_verdict(
+    def test_attribution_is_opt_in(
         self, run: Run, monkeypatch: pytest.MonkeyPatch, answer: Answer, told: str
     ) -> None:
         asked: list[str] = []
@@ -148,24 +148,24 @@ class TestExplain:
         assert told in done.out
         assert "+/- VisibilityTimeout: 60 -> 77" in done.out
 
-    def test_what_is_as_recorded_needs_nothing(self, run: Run) -> None:
+    def test_clean_resource_needs_no_action(self, run: Run) -> None:
         put_state("Shop", {"Queue": record(queue("other", VisibilityTimeout="60"), VisibilityTimeout=60)})
         done = run("explain", "Shop", "Queue")
-        assert "every property that can be compared is the same" in done.out
-        assert "Nothing has to be done." in done.out
+        assert "all comparable properties match the state" in done.out
+        assert "No action is needed." in done.out
 
-    def test_a_deleted_resource_is_deployed_again(self, run: Run) -> None:
+    def test_deleted_resource_suggests_deploy(self, run: Run) -> None:
         put_state("Shop", {"Queue": record("https://sqs.us-east-1.amazonaws.com/123456789012/gone")})
         assert "Deploy the stack again" in run("explain", "Shop", "Queue").out
 
-    def test_a_wrong_name_is_answered_with_the_right_ones(self, run: Run) -> None:
+    def test_unknown_resource_gets_suggestion(self, run: Run) -> None:
         done = run("explain", "Shop", "Quue")
         assert done.status == 1
         assert "Queue" in done.err
 
 
 class TestIndex:
-    def test_all_stacks_the_worst_first(self, run: Run, tmp_path: Path) -> None:
+    def test_sorts_stacks_by_severity(self, run: Run, tmp_path: Path) -> None:
         keep("Shop", life())
         keep("Quiet")
         keep("Billing", life(level=Level.CRITICAL))
@@ -179,27 +179,27 @@ class TestIndex:
         assert "nothing open" in text
         assert ": critical" in text
 
-    def test_hostile_names_are_text(self, run: Run) -> None:
+    def test_escapes_hostile_names(self, run: Run) -> None:
         keep(EVIL, life(EVIL))
         text = run("index", "--reports-bucket", "reports").out
         assert "&lt;img src=x" in text
         assert "<img" not in text
 
-    def test_no_stack_at_all(self, run: Run) -> None:
-        assert "No stack was scanned yet." in run("index", "--reports-bucket", "reports").out
+    def test_no_stacks(self, run: Run) -> None:
+        assert "No stack has been scanned yet." in run("index", "--reports-bucket", "reports").out
 
 
 class TestFormats:
-    def test_a_file_gets_the_document_and_stdout_nothing(self, run: Run, tmp_path: Path) -> None:
+    def test_output_file_leaves_stdout_empty(self, run: Run, tmp_path: Path) -> None:
         file = tmp_path / "report.sarif"
         done = run("drift", "Shop", "--format", "sarif", "-o", str(file))
         assert (done.status, done.out) == (1, "")
         assert json.loads(file.read_text())["version"] == "2.1.0"
 
-    def test_json_by_either_name_is_the_same(self, run: Run) -> None:
+    def test_json_flag_equals_json_format(self, run: Run) -> None:
         assert run("drift", "Shop", "--format", "json").out == run("drift", "Shop", "--json").out
 
-    def test_text_goes_into_a_file_too(self, run: Run, tmp_path: Path) -> None:
+    def test_writes_text_to_file(self, run: Run, tmp_path: Path) -> None:
         file = tmp_path / "report.txt"
         run("drift", "Shop", "-o", str(file))
         assert "+/- VisibilityTimeout: 60 -> 77" in file.read_text(encoding="utf-8")
@@ -208,10 +208,10 @@ class TestFormats:
         "arguments",
         [("--json", "--format", "csv"), ("--accept", "--format", "csv"), ("--revert", "--fail-on", "high")],
     )
-    def test_what_excludes_each_other_is_refused(self, run: Run, arguments: tuple[str, ...]) -> None:
+    def test_rejects_conflicting_options(self, run: Run, arguments: tuple[str, ...]) -> None:
         done = run("drift", "Shop", *arguments)
         assert (done.status, done.out) == (1, "")
 
-    def test_a_gate_by_level(self, run: Run) -> None:
+    def test_fail_on_threshold(self, run: Run) -> None:
         assert run("drift", "Shop", "--fail-on", "high").status == 0
         assert run("drift", "Shop", "--fail-on", "medium").status == 1

@@ -1,4 +1,4 @@
-"""`driftwarden types`: what is known of resource types, without asking AWS."""
+"""`driftwarden types`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from driftwarden.resources.registry import all_types
 from tests.unit.cli.conftest import Run
 
 
-def test_a_type_tells_how_it_is_read_and_reverted_and_what_that_takes(run: Run) -> None:
+def test_shows_operations_and_iam_actions(run: Run) -> None:
     done = run("types", "AWS::SQS::Queue", "--json")
     (queue,) = json.loads(done.out)
     assert done.status == 0
@@ -23,33 +23,33 @@ def test_a_type_tells_how_it_is_read_and_reverted_and_what_that_takes(run: Run) 
     assert "VisibilityTimeout" in queue["written"]
 
 
-def test_what_is_not_read_is_named_with_the_reason(run: Run) -> None:
+def test_shows_unread_properties_with_reason(run: Run) -> None:
     text = run("types", "AWS::DocDB::DBCluster").out
-    assert "not read: MasterUserPassword (a password)" in text
+    assert "not read: MasterUserPassword (passwords are never returned)" in text
 
 
-def test_a_type_without_a_declaration_goes_through_cloud_control(run: Run) -> None:
+def test_unregistered_type_uses_cloud_control(run: Run) -> None:
     (unknown,) = json.loads(run("types", "AWS::Foo::Bar", "--json").out)
     assert (unknown["readBy"], unknown["writes"]) == ("Cloud Control", ["UpdateResource"])
     assert unknown["readActions"] == ["cloudformation:GetResource"]
 
 
-def test_a_type_that_no_call_updates_says_so(run: Run) -> None:
+def test_shows_type_cannot_be_reverted(run: Run) -> None:
     assert "cannot be reverted in place" in run("types", "AWS::ApiGateway::Deployment").out
 
 
 @pytest.mark.parametrize("name", ["Queue", "AWS::SQS", "AWS::SQS::", "Custom::Thing"])
-def test_a_name_that_is_no_type_is_refused(run: Run, name: str) -> None:
+def test_rejects_invalid_type_name(run: Run, name: str) -> None:
     done = run("types", name)
     assert done.status == 1
-    assert f"{name} is no resource type that is compared" in done.err
+    assert f"{name} is not a comparable resource type" in done.err
 
 
-def test_without_names_all_declared_types_are_told() -> None:
+def test_lists_all_types_by_default() -> None:
     assert [facts.name for facts in facts_of(())] == [spec.name for spec in all_types()]
 
 
-def test_no_property_is_both_read_and_not() -> None:
+def test_read_and_unread_properties_are_disjoint() -> None:
     for spec in all_types():
         (facts,) = facts_of([spec.name])
         silent = {name for name, prop in spec.properties.items() if prop.unread}

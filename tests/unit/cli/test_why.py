@@ -1,4 +1,4 @@
-"""`drift STACK --why RESOURCE`: the rule behind every verdict, and no value."""
+"""`drift STACK --why RESOURCE` prints rules but no values."""
 
 from __future__ import annotations
 
@@ -7,25 +7,25 @@ import json
 from tests.unit.cli.conftest import Run, put_state, queue, record
 
 
-def test_a_resource_is_explained_path_by_path(run: Run) -> None:
+def test_explains_each_path(run: Run) -> None:
     url = queue("orders", VisibilityTimeout="77", DelaySeconds="5")
     put_state("Shop", {"Queue": record(url, VisibilityTimeout=60, DelaySeconds="5")})
     done = run("drift", "Shop", "--why", "Queue")
     assert done.status == 0
     lines = done.out.splitlines()
     assert any(line.startswith("VisibilityTimeout: drift. No rule") for line in lines)
-    assert "DelaySeconds: the same. A number, a flag or a moment and its text are the same." in done.out
+    assert "DelaySeconds: the same. A number, boolean or timestamp equals its string form." in done.out
     assert "[resources/sqs.py]" in done.out
     assert "77" not in done.out
 
 
-def test_a_program_gets_the_same_as_json(run: Run) -> None:
+def test_json_output(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="77"), VisibilityTimeout=60)})
     rows = {row["path"]: row for row in json.loads(run("drift", "Shop", "--why", "Queue", "--json").out)}
     assert rows["VisibilityTimeout"]["accepted"] is False
 
 
-def test_a_resource_that_is_not_recorded_is_an_error(run: Run) -> None:
+def test_unknown_resource_is_error(run: Run) -> None:
     put_state("Shop", {"Queue": record(queue("orders"))})
     done = run("drift", "Shop", "--why", "Quue")
     assert done.status == 1

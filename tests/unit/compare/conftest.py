@@ -1,4 +1,4 @@
-"""How the tests of this folder write a comparison down: a resource, its two sides, its neighbours."""
+"""Fixtures for comparing one resource within a stack."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def record(logical_id: str, resource_type: str, **fields: Any) -> Record:
 
 @pytest.fixture
 def neighbour() -> Callable[..., Record]:
-    """Another resource of the stack: `neighbour(type, physical_id=..., properties=..., attributes=...)`."""
+    """Build another resource of the stack from a type name and `ResourceState` fields."""
 
     def make(resource_type: str, **fields: Any) -> Record:
         return record("Neighbour", resource_type, **fields)

@@ -1,4 +1,4 @@
-"""What a read-back may leave out without being drift, and what it may not."""
+"""Properties that are missing from the baseline or the live resource."""
 
 from __future__ import annotations
 
@@ -25,20 +25,16 @@ UNREAD = [
     ("AWS::DocDB::DBInstance", "CertificateRotationRestart", True),
     ("AWS::Location::Tracker", "PricingPlan", "RequestBasedUsage"),
 ]
-"""Inputs that are never returned, what the registry calls deprecated, and single values that a resource
-cannot be without.
-"""
+"""Write-only, deprecated and required scalar properties."""
 
 
 @pytest.mark.parametrize(("resource_type", "name", "value"), UNREAD)
-def test_what_cannot_be_gone_may_be_missing_from_a_read_back(
-    diff: Diff, resource_type: str, name: str, value: Any
-) -> None:
+def test_omittable_property_may_be_missing(diff: Diff, resource_type: str, name: str, value: Any) -> None:
     assert diff(resource_type, {name: value}, {}).changes == ()
 
 
 @pytest.mark.parametrize(("resource_type", "name", "value"), UNREAD)
-def test_it_is_compared_all_the_same_when_it_is_there(
+def test_omittable_property_is_compared_when_returned(
     diff: Diff, resource_type: str, name: str, value: Any
 ) -> None:
     other = {3: 4, 2: 9, 5439: 5446, True: False}.get(value, f"{value}-edited")
@@ -57,19 +53,17 @@ def test_it_is_compared_all_the_same_when_it_is_there(
         ("AWS::IAM::Role", {"AssumeRolePolicyDocument": {"Statement": [{"Effect": "Allow"}]}}),
         ("AWS::KMS::Key", {"Enabled": True, "EnableKeyRotation": True}),
         ("AWS::SQS::Queue", {"RedrivePolicy": {"maxReceiveCount": 3}}),
-        # Cloud Control cannot read these; the services themselves answer them.
+        # Cloud Control does not return these, but the service APIs do.
         ("AWS::ApiGatewayV2::Route", {"AuthorizerId": "a1b2c3"}),
         ("AWS::Cognito::UserPool", {"EnabledMfas": ["SOFTWARE_TOKEN_MFA"]}),
         ("AWS::ECS::Cluster", {"ServiceConnectDefaults": {"Namespace": "shop"}}),
     ],
 )
-def test_a_setting_that_somebody_can_take_away_is_missed(
-    diff: Diff, resource_type: str, template: Any
-) -> None:
+def test_removed_setting_is_drift(diff: Diff, resource_type: str, template: Any) -> None:
     assert diff(resource_type, template, {}).changes
 
 
-def test_a_part_is_missed_that_cloud_control_cannot_read_and_the_service_answers(diff: Diff) -> None:
+def test_removed_field_returned_only_by_service_api_is_drift(diff: Diff) -> None:
     def stream(**more: Any) -> dict[str, Any]:
         return {"SplunkDestinationConfiguration": {"HECEndpoint": "https://splunk.example.org", **more}}
 
@@ -78,19 +72,19 @@ def test_a_part_is_missed_that_cloud_control_cannot_read_and_the_service_answers
     assert diff("AWS::KinesisFirehose::DeliveryStream", redacting, stream()).changes
 
 
-def test_a_switch_that_is_off_may_be_left_out_unless_it_is_on_by_default(diff: Diff) -> None:
+def test_only_false_flags_may_be_omitted(diff: Diff) -> None:
     assert diff("AWS::EC2::NetworkAclEntry", {"Egress": False}, {}).changes == ()
     assert diff("AWS::EC2::NetworkAclEntry", {"Egress": "false"}, {}).changes == ()
     assert diff("AWS::Amplify::Branch", {"EnableAutoBuild": True}, {}).changes
 
 
-def test_an_observed_baseline_is_held_to_the_letter(diff: Diff) -> None:
+def test_missing_observed_property_is_drift(diff: Diff) -> None:
     before: Mapping[str, Any] = {"IsLogging": True, "IncludeGlobalServiceEvents": False}
     found = diff("AWS::CloudTrail::Trail", before, {}, observed=before)
     assert {change.path for change in found.changes} == {("IsLogging",), ("IncludeGlobalServiceEvents",)}
 
 
-def test_a_document_without_a_version_has_the_first_one(diff: Diff) -> None:
+def test_policy_version_defaults_to_2008(diff: Diff) -> None:
     def queue_policy(**head: str) -> dict[str, Any]:
         allow = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}
         return {"PolicyDocument": {**head, "Statement": [allow]}}
@@ -110,7 +104,7 @@ def origins(**custom: Any) -> dict[str, Any]:
     return {"DistributionConfig": {"Origins": [held]}}
 
 
-def test_a_setting_that_a_service_learned_after_the_capture_is_no_change_while_it_does_nothing(
+def test_new_service_setting_is_ignored_while_inactive(
     diff: Diff,
 ) -> None:
     for kind, block, idle, used in (
@@ -127,13 +121,13 @@ def test_a_setting_that_a_service_learned_after_the_capture_is_no_change_while_i
         assert diff(kind, captured, block(**used), observed=captured).changes
 
 
-def test_a_switch_that_is_on_by_default_was_turned_where_it_comes_up_as_off(diff: Diff) -> None:
+def test_disabling_a_default_on_flag_is_drift(diff: Diff) -> None:
     before = {"ResourcesVpcConfig": {"SubnetIds": ["subnet-0706a713159293eeb"]}}
     private = {"ResourcesVpcConfig": {**before["ResourcesVpcConfig"], "EndpointPublicAccess": False}}
     assert diff("AWS::EKS::Cluster", before, private, observed=before).changes
 
 
-def test_a_feature_that_a_service_offers_since_the_capture_is_no_change_while_it_is_off(diff: Diff) -> None:
+def test_new_service_feature_is_ignored_while_disabled(diff: Diff) -> None:
     before = {"Features": [{"Name": "S3_DATA_EVENTS", "Status": "ENABLED"}]}
     for status, drifted in (("DISABLED", False), ("ENABLED", True)):
         after = {"Features": [*before["Features"], {"Name": "LAMBDA_NETWORK_LOGS", "Status": status}]}

@@ -1,4 +1,4 @@
-"""Values that came up where the template declared, and the deploy captured, nothing."""
+"""Live values that the baseline does not contain."""
 
 from __future__ import annotations
 
@@ -18,33 +18,33 @@ ADMIN = ["arn:aws:iam::aws:policy/AdministratorAccess"]
 
 
 @pytest.mark.parametrize("captured", [[], {}, None])
-def test_an_undeclared_key_that_was_captured_empty_appears_and_is_no_drift(diff: Diff, captured: Any) -> None:
+def test_value_in_property_observed_empty_is_undeclared(diff: Diff, captured: Any) -> None:
     found = diff("AWS::IAM::Role", {}, {"ManagedPolicyArns": ADMIN}, observed={"ManagedPolicyArns": captured})
     assert found.changes == ()
     assert found.appeared == (Change(path=("ManagedPolicyArns",), state=captured, aws=ADMIN),)
 
 
-def test_a_declared_empty_list_that_is_filled_is_drift(diff: Diff) -> None:
+def test_value_in_declared_empty_list_is_drift(diff: Diff) -> None:
     observed: dict[str, Any] = {"ManagedPolicyArns": []}
     found = diff("AWS::IAM::Role", observed, {"ManagedPolicyArns": ADMIN}, observed=observed)
     assert found.changes
     assert found.appeared == ()
 
 
-def test_an_undeclared_key_that_was_captured_with_a_value_is_drift(diff: Diff) -> None:
+def test_change_to_observed_undeclared_property_is_drift(diff: Diff) -> None:
     for before in ("", "text", 0, False):
         observed = {"Description": before}
         assert diff("AWS::IAM::Role", {}, {"Description": "edited"}, observed=observed).changes
 
 
-def test_nothing_appears_where_nothing_came_up(diff: Diff) -> None:
+def test_empty_values_are_not_reported(diff: Diff) -> None:
     nothing: tuple[dict[str, Any], ...] = ({}, {"ManagedPolicyArns": []}, {"ManagedPolicyArns": None})
     for live in nothing:
         found = diff("AWS::IAM::Role", {}, live, observed={"ManagedPolicyArns": []})
         assert found.appeared == ()
 
 
-def test_tags_and_policies_that_the_capture_did_not_even_name_appear(diff: Diff) -> None:
+def test_new_tags_and_policies_are_undeclared(diff: Diff) -> None:
     tags, policy = [{"Key": "edited-by", "Value": "console"}], {"Statement": [{"Effect": "Allow"}]}
     found = diff(
         "AWS::Events::EventBus", {}, {"Name": "bus", "Tags": tags, "Policy": policy}, observed={"Name": "bus"}
@@ -54,14 +54,12 @@ def test_tags_and_policies_that_the_capture_did_not_even_name_appear(diff: Diff)
     assert all(change.state is ABSENT for change in found.appeared)
 
 
-def test_other_keys_that_the_capture_did_not_name_belong_to_aws(diff: Diff) -> None:
+def test_other_unobserved_properties_are_ignored(diff: Diff) -> None:
     live = {"Name": "bus", "LogConfig": {"Level": "OFF"}, "Tags": [{"Key": "aws:x", "Value": "y"}]}
     assert diff("AWS::Events::EventBus", {}, live, observed={"Name": "bus"}).appeared == ()
 
 
-def test_a_policy_that_another_resource_of_the_stack_sets_does_not_appear(
-    diff: Diff, neighbour: Neighbour
-) -> None:
+def test_policy_set_by_sibling_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
     owner = neighbour("AWS::Events::EventBusPolicy", properties={"EventBusName": "subject"})
     live = {"Name": "bus", "Policy": {"Statement": [{"Effect": "Allow"}]}}
     context = {"observed": {"Name": "bus"}, "neighbours": (owner,)}
@@ -69,7 +67,7 @@ def test_a_policy_that_another_resource_of_the_stack_sets_does_not_appear(
 
 
 class TestOnATemplateBaseline:
-    """Nothing was captured, so only what AWS never does by itself, or documents otherwise, can be told."""
+    """Without an observed baseline, only values that cannot be AWS defaults are reported."""
 
     @pytest.mark.parametrize(
         ("kind", "live"),
@@ -87,7 +85,7 @@ class TestOnATemplateBaseline:
             ("AWS::Pipes::Pipe", {"DesiredState": "STOPPED"}),
         ],
     )
-    def test_what_somebody_put_there_appears(self, diff: Diff, kind: str, live: Any) -> None:
+    def test_user_added_value_is_undeclared(self, diff: Diff, kind: str, live: Any) -> None:
         found = diff(kind, {}, live)
         assert found.changes == ()
         assert [(change.path, change.state) for change in found.appeared] == [((*live,), ABSENT)]
@@ -108,10 +106,10 @@ class TestOnATemplateBaseline:
             ("AWS::EC2::TransitGateway", {"EncryptionSupport": {"State": "disabled"}}),
         ],
     )
-    def test_what_aws_holds_for_everybody_does_not(self, diff: Diff, kind: str, live: Any) -> None:
+    def test_aws_default_is_ignored(self, diff: Diff, kind: str, live: Any) -> None:
         assert diff(kind, {}, live).appeared == ()
 
-    def test_a_variable_beside_the_declared_ones_appears_by_its_own_path(self, diff: Diff) -> None:
+    def test_added_variable_is_reported_at_its_own_path(self, diff: Diff) -> None:
         declared = {"Environment": {"Variables": {"MODE": "live"}}}
         live = {"Environment": {"Variables": {"MODE": "live", "EXTRA": "1"}}}
         found = diff("AWS::Lambda::Function", declared, live)
@@ -146,7 +144,7 @@ class TestOnATemplateBaseline:
             ),
         ],
     )
-    def test_what_is_set_otherwise_than_documented_appears_inside_of_blocks_too(
+    def test_nested_non_default_value_is_undeclared(
         self, diff: Diff, kind: str, template: Any, live: Any, path: tuple[str, ...]
     ) -> None:
         found = diff(kind, template, live)
@@ -172,13 +170,11 @@ class TestOnATemplateBaseline:
             ("AWS::IoT::RoleAlias", {}, {"CredentialDurationSeconds": 3600}),
         ],
     )
-    def test_what_aws_documents_for_everybody_does_not_appear_inside_of_blocks_either(
-        self, diff: Diff, kind: str, template: Any, live: Any
-    ) -> None:
+    def test_nested_default_is_ignored(self, diff: Diff, kind: str, template: Any, live: Any) -> None:
         found = diff(kind, template, live)
         assert (found.changes, found.appeared) == ((), ())
 
-    def test_a_setting_inside_of_a_declared_element_appears_with_its_list(self, diff: Diff) -> None:
+    def test_undeclared_element_field_is_reported_at_the_list(self, diff: Diff) -> None:
         def task(**more: Any) -> dict[str, Any]:
             mounts = [{"SourceVolume": "v", "ContainerPath": "/v", **more}]
             return {"ContainerDefinitions": [{"Name": "api", "Image": "i", "MountPoints": mounts}]}
@@ -191,9 +187,9 @@ class TestOnATemplateBaseline:
 
 
 class TestDeclaredAndNotCaptured:
-    """The deploy tool's capture lacks it: then the template says what should be there."""
+    """Properties missing from the observed baseline are compared with the template."""
 
-    def test_it_is_held_against_the_template_and_a_difference_is_drift(self, diff: Diff) -> None:
+    def test_difference_from_template_is_drift(self, diff: Diff) -> None:
         template = {"VpcId": "vpc-1", "Tags": [{"Key": "Name", "Value": "private"}]}
         captured = {"VpcId": "vpc-1"}
         same = diff("AWS::EC2::RouteTable", template, template, observed=captured)
@@ -204,7 +200,7 @@ class TestDeclaredAndNotCaptured:
             assert found.changes == (Change(path=("Tags",), state=template["Tags"], aws=tags),)
             assert found.appeared == ()
 
-    def test_it_is_compared_as_a_template_is(self, diff: Diff) -> None:
+    def test_template_normalization_applies(self, diff: Diff) -> None:
         template = {"Role": "crawler", "Name": "lake"}
         arn = "arn:aws:iam::111122223333:role/{}"
         for name, drifted in (("crawler", False), ("other", True)):
@@ -212,7 +208,7 @@ class TestDeclaredAndNotCaptured:
             found = diff("AWS::Glue::Crawler", template, live, observed={"Name": "lake"})
             assert bool(found.changes) is drifted
 
-    def test_a_retention_that_was_cut_is_drift(self, diff: Diff) -> None:
+    def test_shortened_retention_is_drift(self, diff: Diff) -> None:
         kind, captured = "AWS::RDS::DBInstance", {"Engine": "postgres"}
         template = {**captured, "BackupRetentionPeriod": 7}
         for days, drifted in ((7, False), ("7", False), (0, True)):
@@ -220,12 +216,12 @@ class TestDeclaredAndNotCaptured:
             assert bool(found.changes) is drifted
             assert found.appeared == ()
 
-    def test_what_nobody_answers_is_not_known(self, diff: Diff) -> None:
+    def test_unreturned_property_is_not_drift(self, diff: Diff) -> None:
         template = {"Engine": "postgres", "BackupRetentionPeriod": 7}
         live = {"Engine": "postgres"}
         assert diff("AWS::RDS::DBInstance", template, live, observed=live).changes == ()
 
-    def test_a_member_of_a_captured_block_is_held_against_the_template_too(self, diff: Diff) -> None:
+    def test_nested_field_is_compared_with_template(self, diff: Diff) -> None:
         def service(**network: Any) -> dict[str, Any]:
             return {"NetworkConfiguration": {"AwsvpcConfiguration": {"Subnets": ["subnet-1"], **network}}}
 
@@ -237,7 +233,7 @@ class TestDeclaredAndNotCaptured:
         undeclared = diff(kind, captured, service(AssignPublicIp="ENABLED"), observed=captured)
         assert undeclared.changes == (Change(path=path, aws="ENABLED"),)
 
-    def test_a_member_of_a_captured_element_is_held_against_the_template_too(self, diff: Diff) -> None:
+    def test_element_field_is_compared_with_template(self, diff: Diff) -> None:
         def task(**more: Any) -> dict[str, Any]:
             return {"ContainerDefinitions": [{"Name": "api", "Image": "i", **more}]}
 
@@ -246,7 +242,7 @@ class TestDeclaredAndNotCaptured:
         for live in (task(User="0"), task(User="1000", Privileged=True)):
             assert diff(kind, template, live, observed=captured).changes
 
-    def test_what_only_another_element_declares_is_an_edit_of_this_one(self, diff: Diff) -> None:
+    def test_field_declared_on_another_element_is_drift(self, diff: Diff) -> None:
         def tasks(sidecar: dict[str, Any], app: dict[str, Any]) -> dict[str, Any]:
             own = {"Name": "sidecar", "Image": "s", **sidecar}, {"Name": "app", "Image": "a", **app}
             return {"ContainerDefinitions": list(own)}
@@ -267,9 +263,7 @@ class TestDeclaredAndNotCaptured:
             found = diff("AWS::EC2::SecurityGroup", group({}, order), group({}), observed=group({}))
             assert found.changes == ()
 
-    def test_which_element_it_is_shows_what_was_captured_and_where_that_is_not_enough_its_place(
-        self, diff: Diff
-    ) -> None:
+    def test_ambiguous_elements_are_matched_by_index(self, diff: Diff) -> None:
         def rules(*texts: str) -> dict[str, Any]:
             rule = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "CidrIp": "192.0.2.0/24"}
             named = [{**rule, **({"Description": text} if text else {})} for text in texts]
@@ -279,7 +273,7 @@ class TestDeclaredAndNotCaptured:
         assert diff(kind, template, template, observed=captured).changes == ()
         assert diff(kind, template, rules("old", "old"), observed=captured).changes
 
-    def test_a_new_entry_of_a_map_with_the_value_of_another_is_an_edit(self, diff: Diff) -> None:
+    def test_added_map_entry_with_duplicate_value_is_drift(self, diff: Diff) -> None:
         def function(**variables: str) -> dict[str, Any]:
             return {"Environment": {"Variables": variables}}
 
@@ -289,7 +283,7 @@ class TestDeclaredAndNotCaptured:
         )
         assert found.changes == (Change(path=("Environment", "Variables", "TRACE"), aws="debug"),)
 
-    def test_a_reference_in_it_tells_nothing_and_the_rest_does(self, diff: Diff) -> None:
+    def test_reference_is_skipped_and_other_fields_are_compared(self, diff: Diff) -> None:
         for text in ("{{resolve:secretsmanager:db:SecretString:user}}", "***"):
             template = {"Settings": [{"Name": "user", "Value": text}]}
             for name, drifted in (("user", False), ("other", True)):
@@ -299,7 +293,7 @@ class TestDeclaredAndNotCaptured:
                 assert found.appeared == ()
 
 
-def test_a_policy_by_a_sibling_that_names_the_role_does_not_appear(diff: Diff, neighbour: Neighbour) -> None:
+def test_sibling_policy_attached_by_role_name_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
     owner = neighbour("AWS::IAM::Policy", properties={"PolicyName": "p", "Roles": ["runner"]})
     template = {"RoleName": "runner"}
     for name, appears in (("p", False), ("rogue", True)):

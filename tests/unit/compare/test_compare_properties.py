@@ -1,4 +1,4 @@
-"""What holds for any JSON: equal is clean, an edit is found, the order of keys never matters."""
+"""Property-based tests of comparison and normalization on arbitrary JSON."""
 
 from __future__ import annotations
 
@@ -46,7 +46,6 @@ def run(resource_type: str, baseline: Any, live: Any, *, observed: bool = True) 
 
 
 def backwards(value: Any) -> Any:
-    """The same JSON with the keys of every object in another order."""
     if isinstance(value, dict):
         return {key: backwards(value[key]) for key in reversed(value)}
     return [backwards(item) for item in value] if isinstance(value, list) else value
@@ -54,16 +53,14 @@ def backwards(value: Any) -> Any:
 
 @quick
 @given(types, bags, st.booleans())
-def test_a_value_compared_with_itself_is_clean(resource_type: str, value: Any, observed: bool) -> None:
+def test_identical_values_are_clean(resource_type: str, value: Any, observed: bool) -> None:
     found = run(resource_type, value, copy.deepcopy(value), observed=observed)
     assert found.changes == found.appeared == ()
 
 
 @quick
 @given(types, bags, bags, st.booleans())
-def test_the_order_of_keys_never_matters(
-    resource_type: str, baseline: Any, live: Any, observed: bool
-) -> None:
+def test_key_order_is_ignored(resource_type: str, baseline: Any, live: Any, observed: bool) -> None:
     def paths(found: Any) -> Any:
         return {change.path for change in found.changes}, {change.path for change in found.appeared}
 
@@ -100,9 +97,7 @@ readable = st.dictionaries(
 
 @quick
 @given(readable, st.data(), st.booleans())
-def test_an_edit_of_any_leaf_is_found_at_its_top_level_property(
-    value: Any, data: st.DataObject, observed: bool
-) -> None:
+def test_any_leaf_edit_is_detected(value: Any, data: st.DataObject, observed: bool) -> None:
     path = data.draw(st.sampled_from(sorted(places(value), key=repr)))
     live = copy.deepcopy(value)
     node = live
@@ -115,14 +110,14 @@ def test_an_edit_of_any_leaf_is_found_at_its_top_level_property(
 
 @quick
 @given(texts)
-def test_canonicalising_twice_changes_nothing(text: str) -> None:
+def test_string_normalizers_are_idempotent(text: str) -> None:
     for form in (dns_name, network, ip_protocol, schedule, instant, units, pem, log_group, hosted_zone):
         assert form(form(text)) == form(text)
 
 
 @quick
 @given(json_values)
-def test_a_parsed_document_stays_as_it_is(value: Any) -> None:
+def test_json_parsing_is_idempotent(value: Any) -> None:
     once = parsed(value)
     assert isinstance(once, str) or parsed(once) is once
 
@@ -144,14 +139,14 @@ statements = st.fixed_dictionaries(
 
 @quick
 @given(st.lists(statements, max_size=3))
-def test_a_policy_is_canonicalised_once_and_for_all(listed: Any) -> None:
+def test_policy_normalization_is_idempotent(listed: Any) -> None:
     once = policy({"Version": "2012-10-17", "Statement": listed})
     assert policy(once) == once
 
 
 @quick
 @given(st.lists(st.integers(0, 5), max_size=8), st.lists(st.integers(0, 5), max_size=8))
-def test_pairing_leaves_over_exactly_what_one_side_has_too_many_of(left: Any, right: Any) -> None:
+def test_unmatched_elements_are_the_multiset_difference(left: Any, right: Any) -> None:
     def same(a: Any, b: Any) -> Any:
         return a == b
 
@@ -162,7 +157,7 @@ def test_pairing_leaves_over_exactly_what_one_side_has_too_many_of(left: Any, ri
 
 @quick
 @given(st.permutations(["a", "b", "ab", "abc"]))
-def test_pairing_never_spends_an_element_on_the_wrong_partner(wanted: list[str]) -> None:
+def test_pairing_finds_a_maximum_matching(wanted: list[str]) -> None:
     covers = {"a": {"ab", "abc"}, "b": {"ab"}, "ab": {"abc", "x"}, "abc": {"x"}}
     missing, extra = leftovers(wanted[:3], ["ab!", "abc!", "x!"], lambda a, b: b[:-1] in covers[a])
     assert missing == extra == []

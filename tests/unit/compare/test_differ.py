@@ -1,4 +1,4 @@
-"""The rules that every comparison follows: which keys are judged, how deep, and what a change says."""
+"""General comparison behaviour that applies to all resource types."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Diff = Callable[..., Comparison]
 QUEUE = "AWS::SQS::Queue"
 
 
-def test_a_changed_value_carries_both_original_sides(diff: Diff) -> None:
+def test_change_contains_both_original_values(diff: Diff) -> None:
     found = diff(QUEUE, {"VisibilityTimeout": 30}, {"VisibilityTimeout": 77})
     assert found.changes == (Change(path=("VisibilityTimeout",), state=30, aws=77),)
 
@@ -46,7 +46,7 @@ def test_a_nested_key_that_only_aws_has_is_drift_on_an_observed_baseline_only(di
     assert found.changes == (Change(path=("Environment", "Variables", "EXTRA"), state=ABSENT, aws="1"),)
 
 
-def test_a_property_that_is_gone_is_drift_without_a_live_side(diff: Diff) -> None:
+def test_removed_property_has_absent_live_value(diff: Diff) -> None:
     block = {"Environment": {"Variables": {"MODE": "live"}}}
     assert diff("AWS::Lambda::Function", block, {}).changes[0].aws is ABSENT
 
@@ -68,25 +68,25 @@ def test_an_empty_environment_variable_is_not_the_same_as_none(diff: Diff) -> No
     assert diff("AWS::Lambda::Function", before, after, observed=before).changes
 
 
-def test_inputs_that_no_read_returns_are_not_drift_on_a_template_baseline(diff: Diff) -> None:
+def test_missing_write_only_property_is_not_drift(diff: Diff) -> None:
     template = {"Code": {"ZipFile": "x = 1"}, "MemorySize": 128}
     assert diff("AWS::Lambda::Function", template, {"MemorySize": 128}).changes == ()
     assert diff("AWS::RDS::DBInstance", {"MasterUserPassword": "p"}, {}).changes == ()
 
 
-def test_a_switch_about_a_password_is_no_password(diff: Diff) -> None:
+def test_password_flag_is_not_treated_as_a_credential(diff: Diff) -> None:
     template = {"ManageMasterUserPassword": True}
     assert diff("AWS::RDS::DBInstance", template, {}).changes
     assert diff("AWS::RDS::DBInstance", template, template).changes == ()
 
 
-def test_a_write_only_input_that_is_returned_all_the_same_is_compared(diff: Diff) -> None:
+def test_returned_write_only_property_is_compared(diff: Diff) -> None:
     template = {"SnapStart": {"ApplyOn": "PublishedVersions"}}
     assert diff("AWS::Lambda::Function", template, {}).changes == ()
     assert diff("AWS::Lambda::Function", template, {"SnapStart": {"ApplyOn": "None"}}).changes
 
 
-def test_read_only_members_belong_to_aws(diff: Diff) -> None:
+def test_read_only_properties_are_ignored(diff: Diff) -> None:
     before = {"Name": "api", "RootResourceId": "a"}
     assert (
         diff("AWS::ApiGateway::RestApi", {}, {"Name": "api", "RootResourceId": "b"}, observed=before).changes
@@ -94,12 +94,12 @@ def test_read_only_members_belong_to_aws(diff: Diff) -> None:
     )
 
 
-def test_a_create_only_input_that_is_not_read_back_cannot_have_been_edited(diff: Diff) -> None:
+def test_missing_create_only_property_is_not_drift(diff: Diff) -> None:
     assert diff("AWS::DocDB::DBCluster", {"DBSubnetGroupName": "g"}, {}).changes == ()
     assert diff("AWS::DocDB::DBCluster", {"DBSubnetGroupName": "g"}, {"DBSubnetGroupName": "h"}).changes
 
 
-def test_defaults_that_a_service_adds_to_list_elements_are_not_edits_but_declared_members_are(
+def test_defaults_added_to_list_elements_are_ignored(
     diff: Diff,
 ) -> None:
     template = {"PortMappings": [{"ContainerPort": 80}], "Name": "web", "Image": "i:1"}
@@ -110,22 +110,22 @@ def test_defaults_that_a_service_adds_to_list_elements_are_not_edits_but_declare
     assert diff(kind, {"ContainerDefinitions": [template]}, {"ContainerDefinitions": [edited]}).changes
 
 
-def test_a_scalar_where_a_list_was_recorded_is_a_difference_not_a_crash(diff: Diff) -> None:
+def test_scalar_replacing_list_is_drift(diff: Diff) -> None:
     before = {"Targets": [{"Id": "t", "Arn": "arn:aws:sqs:eu-west-1:111122223333:q"}]}
     assert diff("AWS::Events::Rule", before, {"Targets": "none"}, observed=before).changes
 
 
-def test_nulls_inside_lists_mean_nothing(diff: Diff) -> None:
+def test_null_list_elements_are_ignored(diff: Diff) -> None:
     tags = [{"Key": "Env", "Value": "dev"}]
     assert diff("AWS::S3::Bucket", {"Tags": tags}, {"Tags": [*tags, None]}).changes == ()
 
 
-def test_a_type_that_no_schema_knows_is_compared_literally(diff: Diff) -> None:
+def test_unknown_type_is_compared_literally(diff: Diff) -> None:
     assert diff("AWS::Unheard::Of", {"A": {"B": "1"}}, {"A": {"B": "1"}}).changes == ()
     assert diff("AWS::Unheard::Of", {"A": ["x", "y"]}, {"A": ["y", "x"]}).changes
 
 
-def test_member_names_may_differ_from_the_schema_in_case_only(diff: Diff) -> None:
+def test_field_names_match_schema_ignoring_case(diff: Diff) -> None:
     step = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"sourceColumn": "a"}}}
     spelled = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"SourceColumn": "a"}}}
     other = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"SourceColumn": "b"}}}
@@ -133,14 +133,14 @@ def test_member_names_may_differ_from_the_schema_in_case_only(diff: Diff) -> Non
     assert diff("AWS::DataBrew::Recipe", {"Steps": [step]}, {"Steps": [other]}).changes
 
 
-def test_a_property_may_be_answered_under_its_other_name(diff: Diff) -> None:
+def test_property_is_matched_under_its_alternate_name(diff: Diff) -> None:
     machine, kind = {"StartAt": "A", "States": {}}, "AWS::StepFunctions::StateMachine"
     text = '{"States": {}, "StartAt": "A"}'
     assert diff(kind, {"DefinitionString": text}, {"Definition": machine}).changes == ()
     assert diff(kind, {"DefinitionString": text}, {"Definition": {**machine, "StartAt": "B"}}).changes
 
 
-def test_what_a_service_rewrites_at_run_time_is_not_drift_unless_declared(diff: Diff) -> None:
+def test_service_written_value_is_drift_only_if_declared(diff: Diff) -> None:
     def table(location: str) -> dict[str, object]:
         return {"TableInput": {"Parameters": {"table_type": "ICEBERG", "metadata_location": location}}}
 

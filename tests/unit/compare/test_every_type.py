@@ -1,4 +1,4 @@
-"""For every type of the registry: an edit of a declared value is reported, whatever rules the type has."""
+"""Check that no resource type's rules hide an edit to a declared value."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ DEEP = 5
 
 
 def sample(shape: Shape, pick: random.Random, depth: int = 0) -> Any:
-    """A value of this shape; None where the schema goes too deep."""
+    """Generate a value for a schema shape, or None beyond the depth limit."""
     if depth > DEEP:
         return None
     if shape.properties:
@@ -55,7 +55,6 @@ def scalar(kinds: tuple[str, ...], pick: random.Random) -> Any:
 
 
 def told_apart(items: list[Any]) -> list[Any]:
-    """Elements that do not share an identity, as AWS would have them."""
     for number, item in enumerate(items):
         for name in IDENTITIES if isinstance(item, dict) else ():
             if name in item:

@@ -1,4 +1,4 @@
-"""Every declared fact speaks of a property that exists, and says what the schema does not say."""
+"""Property declarations must match the registry schema without duplicating it."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def paths_of(resource_type: str) -> Any:
 
 
 @each_described_type
-def test_every_fact_names_a_property_of_the_registry_schema(resource_type: str) -> None:
+def test_declared_paths_exist_in_schema(resource_type: str) -> None:
     schema = schema_of(resource_type)
     assert schema is not None
     for path in paths_of(resource_type):
@@ -48,7 +48,7 @@ def test_every_fact_names_a_property_of_the_registry_schema(resource_type: str) 
 
 
 @each_described_type
-def test_what_the_schema_calls_write_only_is_not_said_twice(resource_type: str) -> None:
+def test_write_only_properties_are_not_redeclared(resource_type: str) -> None:
     known = declared(resource_type)
     schema = schema_of(resource_type)
     assert known is not None
@@ -58,7 +58,7 @@ def test_what_the_schema_calls_write_only_is_not_said_twice(resource_type: str) 
 
 
 @each_described_type
-def test_a_list_without_order_by_schema_or_name_is_not_declared_to_be_one(resource_type: str) -> None:
+def test_known_unordered_lists_are_not_redeclared(resource_type: str) -> None:
     known = declared(resource_type)
     assert known is not None
     sets = [path for path, prop in known.properties.items() if prop.kind is Kind.SET]
@@ -73,7 +73,7 @@ def at(place: Place, path: str) -> Place:
 
 
 def is_known_set(place: Place) -> bool:
-    """Nobody has to say of the list that it has no order."""
+    """Return whether the schema or a name rule already treats the list as unordered."""
     shape, name = place.shape, place.list_name
     if name in names.SEQUENCES or place.free or place.matcher:
         return False
@@ -96,7 +96,7 @@ def test_no_name_is_both_a_set_and_a_sequence() -> None:
     assert not (names.SETS | names.HEADERS) & names.SEQUENCES
 
 
-def test_a_fact_outranks_the_schema() -> None:
+def test_declared_order_overrides_schema() -> None:
     functions = root("AWS::AppSync::Resolver").member("PipelineConfig").member("Functions")
     assert functions.shape.unordered
     assert functions.list_name in names.SEQUENCES
@@ -104,7 +104,7 @@ def test_a_fact_outranks_the_schema() -> None:
 
 
 def lists_in(place: Place, around: tuple[str, ...] = ()) -> Iterator[Place]:
-    """Every list of a type's schema; a definition that holds itself is entered twice."""
+    """Yield every list in a schema, entering recursive definitions at most twice."""
     if len(place.pattern) > DEEPEST:
         return
     if "items" in place.shape.node:
@@ -119,12 +119,12 @@ def lists_in(place: Place, around: tuple[str, ...] = ()) -> Iterator[Place]:
 
 
 def needs_a_name(place: Place) -> bool:
-    """Neither the schema nor the type's own facts say how the list compares."""
+    """Return whether neither the schema nor a declaration defines the list's ordering."""
     said = place.shape.unordered or place.shape.format in ID_LISTS or place.rule
     return place.is_list and not (said or place.free)
 
 
-def test_a_general_name_of_sets_serves_four_types_or_any_depth_of_one() -> None:
+def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:
     places = [place for name in known_types() for place in lists_in(root(name)) if needs_a_name(place)]
     for name in names.SETS:
         reached = [place for place in places if place.list_name == name]

@@ -1,4 +1,4 @@
-"""GraphQL schemas are compared by what they define."""
+"""Semantic comparison of GraphQL schemas."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ EDITED = {
 
 
 @pytest.mark.parametrize("captured", [False, True])
-def test_another_way_to_write_a_schema_is_none_to_change_it(diff: Diff, captured: bool) -> None:
+def test_formatting_is_ignored_and_edits_are_drift(diff: Diff, captured: bool) -> None:
     def changed(text: str) -> Any:
         before = {"Definition": SCHEMA}
         return diff(KIND, before, {"Definition": text}, observed=before if captured else None).changes
@@ -60,7 +60,7 @@ def test_another_way_to_write_a_schema_is_none_to_change_it(diff: Diff, captured
     assert {kind for kind, text in EDITED.items() if not changed(text)} == set()
 
 
-def test_descriptions_that_aws_does_not_answer_are_missed_on_a_captured_baseline_alone(diff: Diff) -> None:
+def test_missing_description_is_drift_only_with_observed_baseline(diff: Diff) -> None:
     before, after = {"Definition": SCHEMA}, {"Definition": SCHEMA.replace('"One item"', "")}
     assert diff(KIND, before, after).changes == ()
     assert diff(KIND, before, after, observed=before).changes

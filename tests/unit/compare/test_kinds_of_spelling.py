@@ -1,4 +1,4 @@
-"""Kinds of spelling that no fact about one type explains, and beside each what must still be seen."""
+"""Normalizations shared by many resource types, each with edits that it must not hide."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def _answer(temperature: Any) -> dict[str, Any]:
     return {"Variants": [{"Name": "v", "InferenceConfiguration": {"Text": {"Temperature": temperature}}}]}
 
 
-# (type, declared, live that means the same, live that does not)
+# (type, declared, equivalent live value, drifted live values)
 SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, Any]]]] = {
     "a condition on tags, which is no set of tags": (
         "AWS::CE::AnomalyMonitor",
@@ -93,13 +93,13 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         _sharing("DescribeDataSource", "PassDataSource"),
         [_sharing("DescribeDataSource"), _sharing("DescribeDataSource", "DeleteDataSource")],
     ),
-    "an object that the service keeps as a text of texts": (
+    "an object stored as JSON with string values": (
         "AWS::Config::ConfigRule",
         {"InputParameters": {"maxAge": 90, "strict": True}},
         {"InputParameters": '{"maxAge":"90","strict":"true"}'},
         [{"InputParameters": '{"maxAge":"900","strict":"true"}'}, {"InputParameters": '{"maxAge":"90"}'}],
     ),
-    "a moment to the minute": (
+    "a timestamp without seconds": (
         "AWS::SSM::MaintenanceWindow",
         {"StartDate": "2030-01-01T00:00:00Z"},
         {"StartDate": "2030-01-01T00:00Z"},
@@ -111,7 +111,7 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         {"Domains": ["a.example.com.", "b.example.com."]},
         [{"Domains": ["a.example.com."]}, {"Domains": ["a.example.com.", "b.example.org."]}],
     ),
-    "the position of a switch": (
+    "the case of an on/off value": (
         "AWS::Batch::ComputeEnvironment",
         {"State": "enabled"},
         {"State": "ENABLED"},
@@ -123,13 +123,13 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         {"SpotOptions": {"AllocationStrategy": "lowestPrice"}},
         [{"SpotOptions": {"AllocationStrategy": "diversified"}}],
     ),
-    "a member of what stands in a map": (
+    "a field of a map value": (
         "AWS::OpenSearchService::Domain",
         _search_logs(f"{LOGS}:*"),
         _search_logs(LOGS),
         [_search_logs(f"{LOGS}2")],
     ),
-    "a fraction in four bytes": (
+    "a single-precision float": (
         "AWS::Bedrock::Prompt",
         _answer(0.1),
         _answer(0.10000000149011612),
@@ -139,7 +139,7 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
 
 
 @pytest.mark.parametrize("kind", SPELLINGS)
-def test_another_spelling_is_quiet_and_an_edit_beside_it_is_seen(diff: Diff, kind: str) -> None:
+def test_equivalent_value_is_clean_and_edit_is_drift(diff: Diff, kind: str) -> None:
     resource_type, declared, same, others = SPELLINGS[kind]
     assert diff(resource_type, declared, same).changes == ()
     for other in others:
@@ -182,7 +182,7 @@ CHOICES: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("kind", CHOICES)
-def test_an_empty_block_whose_name_says_it_all_is_not_nothing(diff: Diff, kind: str) -> None:
+def test_empty_object_that_selects_a_variant_is_compared(diff: Diff, kind: str) -> None:
     resource_type, before, after = CHOICES[kind]
     for one, other in ((before, after), (after, before)):
         for observed in (None, one):

@@ -1,7 +1,7 @@
-"""A text is equal to itself alone, unless it is known what stands at its place.
+"""Strings are compared exactly unless a rule defines the property's kind.
 
-The sweep walks the text positions of all types of the registry: a sample of them in every run, all of them
-with `DRIFTWARDEN_SWEEP=full` (about two minutes).
+The sweep samples the string properties of every registry type. Set `DRIFTWARDEN_SWEEP=full` to check all of
+them (about two minutes).
 """
 
 from __future__ import annotations
@@ -54,11 +54,11 @@ ALIKE: dict[Kind | str, list[tuple[str, str]]] = {
     "json": [('{"a": 1, "b": "x"}', '{"b":"x","a":1}')],
     "never": [("0042", "42"), ("1.0", "1"), ("caf?", "café"), ("a?", "aé"), ("a", "?"), ("text", "text\n")],
 }
-"""What means the same where a text stands for such a thing, and two different texts anywhere else."""
+"""Pairs of strings that are equivalent only in properties of the given kind."""
 
 
 def positions(place: Place, depth: int = 0) -> Iterator[tuple[tuple[str, ...], Place]]:
-    """The text positions at and below a place; `*` in their path is a list's element."""
+    """Yield the relative path and context of each string property. `*` denotes a list element."""
     shape = place.shape
     if depth > DEEP:
         return
@@ -75,7 +75,7 @@ def positions(place: Place, depth: int = 0) -> Iterator[tuple[tuple[str, ...], P
 
 
 def holding(path: tuple[str, ...], text: str) -> Any:
-    """The smallest value that holds a text at this path."""
+    """Build the smallest value that has `text` at `path`."""
     if not path:
         return text
     inner = holding(path[1:], text)
@@ -83,7 +83,6 @@ def holding(path: tuple[str, ...], text: str) -> Any:
 
 
 def is_known(place: Place, thing: Kind | str, *, observed: bool) -> bool:
-    """Whether a declaration says that these two texts are the same here."""
     pattern = place.pattern
     if not observed and any(pattern[:end] in place.rules.transforms for end in range(1, len(pattern) + 1)):
         return True
@@ -120,7 +119,7 @@ def hidden(name: str, path: tuple[str, ...], place: Place) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_no_text_is_equal_to_another_unless_its_position_is_declared(service: str) -> None:
+def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
     missed: list[str] = []
     for name in sorted(known_types()):
         if not name.startswith(f"AWS::{service}::"):
@@ -138,7 +137,7 @@ USERS_OWN = re.compile(
 )
 
 
-def test_no_schema_gives_a_meaning_to_what_a_user_writes() -> None:
+def test_user_text_has_no_inferred_kind() -> None:
     for name in ("AWS::RDS::DBParameterGroup", "AWS::SSM::Parameter", "AWS::ECS::TaskDefinition",
                  "AWS::CloudWatch::Alarm", "AWS::Lambda::Function", "AWS::KinesisFirehose::DeliveryStream",
                  "AWS::Events::Rule", "AWS::Scheduler::Schedule", "AWS::Batch::JobDefinition"):  # fmt: skip
@@ -239,7 +238,7 @@ EDITS = [pair for thing, pairs in ALIKE.items() if thing != "json" for pair in p
 
 
 @pytest.mark.parametrize("kind", OWN_TEXTS)
-def test_what_a_user_writes_is_only_equal_to_itself(diff: Diff, kind: str) -> None:
+def test_user_text_is_compared_exactly(diff: Diff, kind: str) -> None:
     resource_type, holds = OWN_TEXTS[kind]
     missed = [
         (before, after)
@@ -258,14 +257,14 @@ SPACED = {
 
 
 @pytest.mark.parametrize("kind", SPACED)
-def test_json_in_a_users_text_is_kept_to_the_byte(diff: Diff, kind: str) -> None:
+def test_json_in_user_text_is_compared_verbatim(diff: Diff, kind: str) -> None:
     resource_type, holds = SPACED[kind]
     before, after = ALIKE["json"][0]
     for observed in (None, holds(before)):
         assert diff(resource_type, holds(before), holds(after), observed=observed).changes
 
 
-def test_what_was_captured_is_in_the_spelling_of_aws_already(diff: Diff) -> None:
+def test_template_normalization_does_not_apply_to_observed_baseline(diff: Diff) -> None:
     for kind, name, before, after in (
         ("AWS::Glue::Crawler", "Role", f"arn:aws:iam::{ACCOUNT}:role/crawler", "crawler"),
         ("AWS::Lambda::Alias", "FunctionName", f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:f", "f"),

@@ -1,4 +1,4 @@
-"""IAM policy documents are compared by meaning, and by nothing less."""
+"""Semantic comparison of IAM policies and other JSON documents."""
 
 from __future__ import annotations
 
@@ -92,36 +92,36 @@ OTHER = {
 
 
 @pytest.mark.parametrize("what", SAME)
-def test_the_same_meaning_is_no_drift(diff: Diff, what: str) -> None:
+def test_equivalent_policy_is_clean(diff: Diff, what: str) -> None:
     left, right = SAME[what]
     assert changes(diff, left, right) == ()
     assert changes(diff, right, left) == ()
 
 
 @pytest.mark.parametrize("what", OTHER)
-def test_another_meaning_is_drift(diff: Diff, what: str) -> None:
+def test_different_policy_is_drift(diff: Diff, what: str) -> None:
     for observed in (None, {"PolicyDocument": document()}):
         assert changes(diff, document(), OTHER[what], observed=observed)
 
 
 @pytest.mark.parametrize("what", SAME)
-def test_a_canonical_policy_is_its_own_canonical_form(what: str) -> None:
+def test_normalization_is_idempotent(what: str) -> None:
     once = policy(SAME[what][0])
     assert policy(once) == once
 
 
-def test_the_order_of_statements_means_nothing(diff: Diff) -> None:
+def test_statement_order_is_ignored(diff: Diff) -> None:
     both = [*document()["Statement"], *document(Effect="Deny", Sid="No")["Statement"]]
     assert changes(diff, {"Statement": both}, {"Statement": both[::-1]}) == ()
 
 
-def test_a_change_names_the_part_of_the_document(diff: Diff) -> None:
+def test_change_path_names_the_policy_element(diff: Diff) -> None:
     (change,) = changes(diff, document(), OTHER["deny for allow"])
     assert change.path == ("PolicyDocument", "Statement")
     assert change.state == document()["Statement"]
 
 
-def test_a_statement_without_a_resource_speaks_of_the_one_that_has_the_policy(diff: Diff) -> None:
+def test_omitted_resource_means_the_attached_resource(diff: Diff) -> None:
     def policy_for(**resource: str) -> dict[str, Any]:
         statement = {"Effect": "Allow", "Principal": {"AWS": ROLE}, "Action": "elasticfilesystem:ClientMount"}
         return {"FileSystemPolicy": {"Statement": [statement | resource]}}
@@ -133,7 +133,7 @@ def test_a_statement_without_a_resource_speaks_of_the_one_that_has_the_policy(di
         assert diff(kind, template, policy_for(Resource=other)).changes
 
 
-def test_an_operator_whose_aws_keys_were_lost_in_the_read_is_not_drift(diff: Diff) -> None:
+def test_stripped_aws_condition_keys_are_not_drift(diff: Diff) -> None:
     lost = document(Condition={"StringEquals": {}})
     assert changes(diff, document(), lost) == ()
     owned = document(Condition={"StringEquals": {"s3:prefix": "a"}})
@@ -146,18 +146,16 @@ class TestPrincipalsThatAwsWritesAsIds:
     def role(self, neighbour: Neighbour) -> Any:
         return neighbour("AWS::IAM::Role", attributes={"Arn": ROLE, "RoleId": self.UNIQUE})
 
-    def test_the_id_of_the_recorded_role_is_the_role(self, diff: Diff, neighbour: Neighbour) -> None:
+    def test_recorded_role_id_matches_its_arn(self, diff: Diff, neighbour: Neighbour) -> None:
         live = document(Principal={"AWS": self.UNIQUE})
         assert changes(diff, document(), live, neighbours=(self.role(neighbour),)) == ()
 
-    def test_the_id_of_a_deleted_role_is_an_orphaned_grant(self, diff: Diff, neighbour: Neighbour) -> None:
+    def test_unknown_role_id_is_drift(self, diff: Diff, neighbour: Neighbour) -> None:
         live = document(Principal={"AWS": "AROAEXAMPLEGONE99999"})
         assert changes(diff, document(), live, neighbours=(self.role(neighbour),))
         assert changes(diff, document(), document(Principal={"AWS": self.UNIQUE}))
 
-    def test_an_origin_access_identity_is_known_by_its_canonical_id(
-        self, diff: Diff, neighbour: Neighbour
-    ) -> None:
+    def test_origin_access_identity_matches_its_canonical_id(self, diff: Diff, neighbour: Neighbour) -> None:
         oai = neighbour(
             "AWS::CloudFront::CloudFrontOriginAccessIdentity",
             physical_id="E2EXAMPLE",
@@ -170,7 +168,7 @@ class TestPrincipalsThatAwsWritesAsIds:
         assert changes(diff, declared, other, neighbours=(oai,))
 
 
-def test_an_unknown_value_in_a_policy_equals_anything_in_its_place(diff: Diff) -> None:
+def test_unknown_value_hides_no_other_policy_edit(diff: Diff) -> None:
     unknown = document(Condition={"StringEquals": {"sts:ExternalId": UNKNOWN}})
     live = document(Condition={"StringEquals": {"sts:ExternalId": "x-1"}})
     assert changes(diff, unknown, live) == ()
@@ -178,17 +176,17 @@ def test_an_unknown_value_in_a_policy_equals_anything_in_its_place(diff: Diff) -
 
 
 class TestOtherDocuments:
-    def test_formatting_and_key_order_of_json_text_mean_nothing(self, diff: Diff) -> None:
+    def test_json_formatting_and_key_order_are_ignored(self, diff: Diff) -> None:
         left, right = '{"A": 1, "B": [1, 2]}', '{"B":[1,2],"A":1}'
         kind = "AWS::CloudWatch::Dashboard"
         assert diff(kind, {"DashboardBody": left}, {"DashboardBody": right}).changes == ()
         assert diff(kind, {"DashboardBody": left}, {"DashboardBody": '{"A":1,"B":[2,1]}'}).changes
 
-    def test_a_users_own_text_is_compared_to_the_letter(self, diff: Diff) -> None:
+    def test_user_text_is_compared_verbatim(self, diff: Diff) -> None:
         for name, kind in (("Value", "AWS::SSM::Parameter"), ("SecretString", "AWS::SecretsManager::Secret")):
             assert diff(kind, {name: '{"a": 1}'}, {name: '{"a":1}'}).changes
 
-    def test_event_patterns_tell_numbers_from_texts_and_see_added_keys(self, diff: Diff) -> None:
+    def test_event_patterns_detect_type_changes_and_added_keys(self, diff: Diff) -> None:
         pattern, kind = {"detail": {"code": [5]}}, "AWS::Events::Rule"
         assert diff(kind, {"EventPattern": pattern}, {"EventPattern": json.dumps(pattern)}).changes == ()
         for other in ({"detail": {"code": ["5"]}}, {**pattern, "source": ["a"]}):

@@ -1,4 +1,4 @@
-"""What services rewrite by themselves, and beside each kind the edits that it must not hide."""
+"""Values that services rewrite, each with edits that the rule must not hide."""
 
 from __future__ import annotations
 
@@ -137,13 +137,13 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         ]
         + [_expiry(Transitions=[_COLD], NoncurrentVersionTransitions=[_COLD]), _expiry()],
     ),
-    "what a replica takes where nobody declares it": (
+    "a replica's default replication mode": (
         "AWS::DynamoDB::GlobalTable",
         _replica("ENABLED"),
         _replica("ENABLED"),
         [_replica("DISABLED"), _replica("ENABLED_WITH_OVERRIDES"), _replica(None)],
     ),
-    "a moment without its milliseconds": (
+    "a timestamp without milliseconds": (
         "AWS::S3::Bucket",
         _expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00.000Z"}]),
         _expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00Z"}]),
@@ -152,13 +152,13 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
             for date in ("2030-01-01T00:00:01Z", "2031-01-01T00:00:00Z", "tomorrow")
         ],
     ),
-    "an input that is answered as nothing": (
+    "a write-only list returned empty": (
         "AWS::AmazonMQ::Broker",
         {"EngineType": "RABBITMQ", "Users": [{"Username": "u", "Password": "a-long-one"}]},
         {"EngineType": "RABBITMQ", "Users": []},
         [{"EngineType": "ACTIVEMQ", "Users": []}],
     ),
-    "a network of the sixth version, written in full": (
+    "an expanded IPv6 CIDR": (
         "AWS::WAFv2::IPSet",
         {"Addresses": ["2001:db8::/32", "10.0.0.0/8"]},
         {"Addresses": ["10.0.0.0/8", "2001:db8:0:0:0:0:0:0/32"]},
@@ -221,7 +221,7 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         _lifecycle((1, 14), (2, 30)),
         [_lifecycle((1, 30), (2, 14)), _lifecycle((1, 14)), _lifecycle((1, 14), (2, 31))],
     ),
-    "filters told apart by their type": (
+    "filters keyed by type": (
         "AWS::Bedrock::Guardrail",
         _guardrail(("HATE", "HIGH"), ("VIOLENCE", "MEDIUM")),
         _guardrail(("VIOLENCE", "MEDIUM"), ("HATE", "HIGH")),
@@ -243,7 +243,7 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         _criterion(GreaterThanOrEqual=4),
         [_criterion(GreaterThanOrEqual=9), _criterion(LessThanOrEqual=4), _criterion(GreaterThan=4)],
     ),
-    "a document that is completed and laid out anew": (
+    "a reformatted document with added defaults": (
         "AWS::CE::CostCategory",
         {"Rules": '[{"Value":"x","Rule":{"Values":["a","b"]}}]'},
         _costs("a", "b", Type="REGULAR"),
@@ -267,7 +267,7 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         {},
         [_ttl(AttributeName="gone_at", Enabled=True), _ttl(AttributeName="other", Enabled=True)],
     ),
-    "a block that is off, and told without its rest": (
+    "a disabled object without its other fields": (
         "AWS::DynamoDB::Table",
         _ttl(AttributeName="gone_at", Enabled=False),
         _ttl(Enabled=False),
@@ -292,7 +292,7 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
         _user("sub", "email"),
         [_user("sub"), _user("email", mail="eve@example.org")],
     ),
-    "a name that the deploy tool put the stack's before": (
+    "a name with cdkd's stack prefix": (
         "AWS::Events::EventBus",
         {"Name": "orders"},
         {"Name": "Shop-orders"},
@@ -302,7 +302,7 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
 
 
 @pytest.mark.parametrize("kind", REWRITTEN)
-def test_what_a_service_rewrites_is_no_drift_and_an_edit_of_it_is(diff: Diff, kind: str) -> None:
+def test_rewritten_value_is_clean_and_edit_is_drift(diff: Diff, kind: str) -> None:
     resource_type, template, same, others = REWRITTEN[kind]
     assert diff(resource_type, template, same).changes == ()
     for other in others:
@@ -326,7 +326,7 @@ PATTERNS: list[tuple[str, Callable[[Any], dict[str, Any]]]] = [
 
 
 @pytest.mark.parametrize(("resource_type", "holds"), PATTERNS)
-def test_the_choices_of_a_pattern_have_no_order_and_nothing_else_is_forgiven(
+def test_event_patterns_ignore_only_list_order(
     diff: Diff, resource_type: str, holds: Callable[[Any], dict[str, Any]]
 ) -> None:
     def detail(**changed: Any) -> dict[str, Any]:
@@ -348,14 +348,14 @@ def test_the_choices_of_a_pattern_have_no_order_and_nothing_else_is_forgiven(
             assert diff(resource_type, template, holds(other), observed=observed).changes, other
 
 
-def test_the_comparison_of_a_pattern_is_read_from_left_to_right(diff: Diff) -> None:
+def test_numeric_operator_list_is_ordered(diff: Diff) -> None:
     def rule(*comparison: Any) -> dict[str, Any]:
         return {"EventPattern": {"detail": {"price": [{"numeric": list(comparison)}]}}}
 
     assert diff("AWS::Events::Rule", rule(">", 0, "<", 5), rule("<", 0, ">", 5)).changes
 
 
-def test_single_values_come_in_any_order_from_one_read_to_the_next(diff: Diff) -> None:
+def test_scalar_lists_are_unordered_with_observed_baseline(diff: Diff) -> None:
     before, after = _trigger("main", "release/*"), _trigger("release/*", "main")
     assert diff("AWS::CodePipeline::Pipeline", before, after, observed=before).changes == ()
     for other in (_trigger("release/*"), _trigger("release/*", "dev"), _trigger("main", "main")):
@@ -381,9 +381,7 @@ def test_single_values_come_in_any_order_from_one_read_to_the_next(diff: Diff) -
             {"LambdaAction": {"FunctionArn": "f"}}]}}),
     ],
 )  # fmt: skip
-def test_an_order_in_which_something_is_carried_out_is_kept(
-    diff: Diff, resource_type: str, template: dict[str, Any]
-) -> None:
+def test_execution_order_is_significant(diff: Diff, resource_type: str, template: dict[str, Any]) -> None:
     def turned(value: Any) -> Any:
         if isinstance(value, dict):
             return {key: turned(item) for key, item in value.items()}
@@ -396,7 +394,7 @@ def test_an_order_in_which_something_is_carried_out_is_kept(
         assert diff(resource_type, template, turned(template), observed=observed).changes
 
 
-def test_a_document_keeps_its_numbers_and_its_members(diff: Diff) -> None:
+def test_document_types_and_keys_are_significant(diff: Diff) -> None:
     kind, template = "AWS::StepFunctions::StateMachine", {"DefinitionString": '{"Wait": {"Seconds": 5}}'}
     assert diff(kind, template, {"DefinitionString": '{ "Wait" : {"Seconds":5} }'}).changes == ()
     for text in (
@@ -408,14 +406,14 @@ def test_a_document_keeps_its_numbers_and_its_members(diff: Diff) -> None:
         assert diff(kind, template, {"DefinitionString": text}).changes
 
 
-def test_the_throughput_that_a_table_is_warmed_to_is_the_services_own(diff: Diff) -> None:
+def test_warm_throughput_is_drift_only_if_declared(diff: Diff) -> None:
     before, after = ({"WarmThroughput": {"ReadUnitsPerSecond": units}} for units in (12000, 15000))
     assert diff("AWS::DynamoDB::Table", {}, after, observed=before).changes == ()
     assert diff("AWS::DynamoDB::Table", before, after, observed=before).changes
 
 
 @pytest.mark.parametrize("names", [[{"a": 1}, {"a": 2}], [["x"], ["y"]], [None, "x"], ["x", "x"]])
-def test_elements_that_have_no_name_of_their_own_are_compared_in_order(diff: Diff, names: list[Any]) -> None:
+def test_elements_without_identity_are_ordered(diff: Diff, names: list[Any]) -> None:
     def pushes(*order: int) -> dict[str, Any]:
         push = [{"Name": names[number], "Tags": {"Includes": [str(number)]}} for number in order]
         return {"Triggers": [{"ProviderType": "CodeStar", "GitConfiguration": {"Push": push}}]}

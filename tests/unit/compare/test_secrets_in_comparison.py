@@ -21,7 +21,7 @@ def variables(**values: Any) -> Any:
 
 
 @pytest.mark.parametrize("live", [{"MasterUserPassword": "x"}, {"MasterUserPassword": None}, {}])
-def test_an_unknown_value_equals_anything_and_its_absence(diff: Diff, live: Any) -> None:
+def test_unknown_password_matches_any_or_no_value(diff: Diff, live: Any) -> None:
     baseline = {"MasterUserPassword": UNKNOWN}
     for observed in (None, baseline):
         assert diff(DB, baseline, live, observed=observed).changes == ()
@@ -38,7 +38,7 @@ def test_an_unknown_value_inside_a_list_element_hides_no_other_edit(diff: Diff) 
     assert diff(kind, task(UNKNOWN), task("t-1", image="i:2")).changes
 
 
-def test_a_secret_compares_as_its_text(diff: Diff) -> None:
+def test_secret_is_compared_by_value(diff: Diff) -> None:
     assert diff(FUNCTION, variables(PIN=SecretText("s3cret")), variables(PIN="s3cret")).changes == ()
     (change,) = diff(FUNCTION, variables(PIN=SecretText("s3cret")), variables(PIN="other")).changes
     assert change.path == ("Environment", "Variables", "PIN")
@@ -46,19 +46,19 @@ def test_a_secret_compares_as_its_text(diff: Diff) -> None:
     assert "s3cret" not in repr(change)
 
 
-def test_no_spelling_is_tried_on_a_secret(diff: Diff) -> None:
+def test_secret_is_not_normalized(diff: Diff) -> None:
     before = {"CidrIp": SecretText("10.1.2.3/8")}
     assert diff("AWS::EC2::SecurityGroupIngress", before, {"CidrIp": "10.0.0.0/8"}).changes
 
 
-def test_nothing_where_no_read_returns_a_secret_is_no_drift(diff: Diff) -> None:
+def test_missing_write_only_secret_is_not_drift(diff: Diff) -> None:
     baseline = {"MasterUserPassword": SecretText("s3cret")}
     assert diff(DB, baseline, {}, observed=baseline).changes == ()
     assert diff(DB, baseline, {}).changes == ()
 
 
 @pytest.mark.parametrize("value", [SecretText("s3cret"), UNKNOWN])
-def test_nothing_where_a_read_would_return_it_is_drift(diff: Diff, value: Any) -> None:
+def test_missing_readable_secret_is_drift(diff: Diff, value: Any) -> None:
     both = variables(PIN=value, MODE="live")
     for observed in (both, None):
         (change,) = diff(FUNCTION, both, variables(MODE="live"), observed=observed).changes
@@ -76,7 +76,7 @@ def test_nothing_where_a_read_would_return_it_is_drift(diff: Diff, value: Any) -
         ("AWS::KMS::Key", "KeyPolicy", '{"Version": "2012-10-17", "Statement": []}', {"Statement": []}),
     ],
 )
-def test_a_secret_compares_as_the_schema_types_it(
+def test_secret_is_compared_as_its_schema_type(
     diff: Diff, kind: str, name: str, secret: str, live: Any
 ) -> None:
     if isinstance(live, dict):
@@ -86,7 +86,7 @@ def test_a_secret_compares_as_the_schema_types_it(
     assert diff(kind, {name: SecretText(secret)}, {name: other}).changes
 
 
-def test_a_whole_block_with_a_secret_in_it_that_is_gone_is_drift(diff: Diff) -> None:
+def test_removed_object_with_secret_is_drift(diff: Diff) -> None:
     baseline = variables(PIN=SecretText("s3cret"))
     (change,) = diff(FUNCTION, baseline, {}, observed=baseline).changes
     assert change.path == ("Environment",)

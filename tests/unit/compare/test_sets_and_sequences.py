@@ -1,4 +1,4 @@
-"""Which lists have an order, which have identities, and which hold more than was declared."""
+"""Comparison of ordered, unordered, keyed and partly declared lists."""
 
 from __future__ import annotations
 
@@ -217,7 +217,7 @@ def edited(value: Any) -> Any:
 
 
 @pytest.mark.parametrize("kind", REORDERED_ALIKE)
-def test_an_order_that_means_nothing_is_no_drift_and_an_edit_still_is(diff: Diff, kind: str) -> None:
+def test_unordered_list_ignores_order_but_detects_edits(diff: Diff, kind: str) -> None:
     resource_type, properties = REORDERED_ALIKE[kind]
     for observed in (None, properties):
         assert diff(resource_type, properties, reordered(properties), observed=observed).changes == ()
@@ -225,13 +225,13 @@ def test_an_order_that_means_nothing_is_no_drift_and_an_edit_still_is(diff: Diff
 
 
 @pytest.mark.parametrize("kind", ORDER_MATTERS)
-def test_an_order_that_has_a_meaning_is_kept_whatever_the_schema_says(diff: Diff, kind: str) -> None:
+def test_reordering_an_ordered_list_is_drift(diff: Diff, kind: str) -> None:
     resource_type, properties = ORDER_MATTERS[kind]
     for observed in (None, properties):
         assert diff(resource_type, properties, reordered(properties), observed=observed).changes
 
 
-def test_elements_are_told_apart_by_a_number_whichever_way_it_is_written(diff: Diff) -> None:
+def test_numeric_keys_match_their_string_form(diff: Diff) -> None:
     def listeners(*ports: Any) -> dict[str, Any]:
         return {"Listeners": [{"LoadBalancerPort": port, "InstancePort": 8080} for port in ports]}
 
@@ -241,13 +241,13 @@ def test_elements_are_told_apart_by_a_number_whichever_way_it_is_written(diff: D
         assert diff(kind, listeners(80, 443), other).changes
 
 
-def test_a_set_sees_an_element_added_removed_or_doubled(diff: Diff) -> None:
+def test_set_detects_added_removed_and_duplicate_elements(diff: Diff) -> None:
     template = {"ManagedPolicyArns": ["arn:a", "arn:b"]}
     for live in (["arn:a"], ["arn:a", "arn:b", "arn:c"], ["arn:a", "arn:a"]):
         assert diff("AWS::IAM::Role", template, {"ManagedPolicyArns": live}).changes
 
 
-def test_elements_are_paired_so_that_no_edit_hides_behind_a_neighbour(diff: Diff) -> None:
+def test_each_live_element_matches_only_once(diff: Diff) -> None:
     loose, strict = {"IpProtocol": "tcp", "CidrIp": "10.0.0.0/8"}, {"IpProtocol": "tcp", "FromPort": 22}
     both = {"IpProtocol": "tcp", "CidrIp": "10.0.0.0/8", "FromPort": 22}
     template = {"SecurityGroupIngress": [loose, strict]}
@@ -256,7 +256,7 @@ def test_elements_are_paired_so_that_no_edit_hides_behind_a_neighbour(diff: Diff
     assert diff(kind, template, {"SecurityGroupIngress": [loose, loose]}).changes
 
 
-def test_lists_of_which_aws_owns_the_rest_must_still_hold_what_was_declared(diff: Diff) -> None:
+def test_subset_list_must_contain_declared_elements(diff: Diff) -> None:
     declared, more = {"Device": "/dev/sdf", "VolumeId": "vol-1"}, {"Device": "/dev/xvda", "VolumeId": "vol-0"}
     assert diff("AWS::EC2::Instance", {"Volumes": [declared]}, {"Volumes": [more, declared]}).changes == ()
     assert diff("AWS::EC2::Instance", {"Volumes": [declared]}, {"Volumes": [more]}).changes
@@ -272,15 +272,15 @@ class TestAttributesOfALoadBalancer:
         baseline = None if observed is None else {"LoadBalancerAttributes": observed}
         return diff(self.KIND, template, {"LoadBalancerAttributes": live}, observed=baseline).changes
 
-    def test_the_undeclared_ones_are_aws_business_until_a_known_one_changes(self, diff: Diff) -> None:
+    def test_undeclared_attribute_is_compared_only_if_observed(self, diff: Diff) -> None:
         off = {**self.HTTP2, "Value": "false"}
         assert self.changes(diff, [self.HTTP2, self.TIMEOUT]) == ()
         assert self.changes(diff, [self.HTTP2, self.TIMEOUT], observed=[self.TIMEOUT]) == ()
         assert self.changes(diff, [off, self.TIMEOUT], observed=[self.TIMEOUT, self.HTTP2])
 
-    def test_only_an_undeclared_one_can_be_withdrawn(self, diff: Diff) -> None:
+    def test_only_undeclared_attributes_may_disappear(self, diff: Diff) -> None:
         assert self.changes(diff, [self.TIMEOUT], observed=[self.HTTP2, self.TIMEOUT]) == ()
         assert self.changes(diff, [self.HTTP2], observed=[self.HTTP2, self.TIMEOUT])
 
-    def test_the_declared_one_is_compared(self, diff: Diff) -> None:
+    def test_declared_attribute_is_compared(self, diff: Diff) -> None:
         assert self.changes(diff, [{**self.TIMEOUT, "Value": "900"}])

@@ -1,4 +1,4 @@
-"""What other resources of the stack explain, and the edit beside it that they do not."""
+"""Values managed by sibling resources or by auto scaling."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LISTS = [what for what, owned in OWNED.items() if owned.stranger is not None]
 
 
 @pytest.mark.parametrize("what", OWNED)
-def test_an_element_that_a_sibling_owns_is_explained(diff: Diff, neighbour: Neighbour, what: str) -> None:
+def test_sibling_owned_element_is_ignored(diff: Diff, neighbour: Neighbour, what: str) -> None:
     owned = OWNED[what]
     sibling = neighbour(owned.owner, properties=owned.properties)
     found = diff(owned.subject, {}, owned.bag(owned.live), observed=owned.captured(), neighbours=(sibling,))
@@ -27,7 +27,7 @@ def test_an_element_that_a_sibling_owns_is_explained(diff: Diff, neighbour: Neig
 
 
 @pytest.mark.parametrize("what", LISTS)
-def test_the_one_beside_it_is_not(diff: Diff, neighbour: Neighbour, what: str) -> None:
+def test_manually_added_element_is_reported(diff: Diff, neighbour: Neighbour, what: str) -> None:
     owned = OWNED[what]
     sibling = neighbour(owned.owner, properties=owned.properties)
     (found,) = diff(
@@ -37,7 +37,7 @@ def test_the_one_beside_it_is_not(diff: Diff, neighbour: Neighbour, what: str) -
 
 
 @pytest.mark.parametrize("what", OWNED)
-def test_a_sibling_of_another_resource_explains_nothing(diff: Diff, neighbour: Neighbour, what: str) -> None:
+def test_sibling_of_another_resource_does_not_apply(diff: Diff, neighbour: Neighbour, what: str) -> None:
     owned = OWNED[what]
     sibling = neighbour(owned.owner, properties=owned.properties)
     context: Any = {"neighbours": (sibling,), "physical_id": "somebody-else"}
@@ -46,7 +46,7 @@ def test_a_sibling_of_another_resource_explains_nothing(diff: Diff, neighbour: N
 
 
 @pytest.mark.parametrize("what", LISTS)
-def test_owned_elements_beside_captured_ones_are_explained_too(
+def test_sibling_owned_element_is_ignored_alongside_observed_elements(
     diff: Diff, neighbour: Neighbour, what: str
 ) -> None:
     owned = OWNED[what]
@@ -56,7 +56,7 @@ def test_owned_elements_beside_captured_ones_are_explained_too(
     assert diff(owned.subject, {}, owned.bag(owned.live), **context).changes
 
 
-def test_targets_that_a_service_registers_come_and_go(diff: Diff, neighbour: Neighbour) -> None:
+def test_targets_registered_by_ecs_are_ignored(diff: Diff, neighbour: Neighbour) -> None:
     kind, live = "AWS::ElasticLoadBalancingV2::TargetGroup", {"Targets": [{"Id": "10.0.0.7"}]}
     service = neighbour("AWS::ECS::Service", properties={"LoadBalancers": [{"TargetGroupArn": "subject"}]})
     for captured in ([], [{"Id": "10.0.0.3"}]):
@@ -68,9 +68,7 @@ def test_targets_that_a_service_registers_come_and_go(diff: Diff, neighbour: Nei
     assert diff(kind, declared, live, observed=declared, neighbours=(service,)).changes
 
 
-def test_bucket_notifications_of_the_cdk_are_explained_by_their_custom_resource(
-    diff: Diff, neighbour: Neighbour
-) -> None:
+def test_cdk_bucket_notifications_are_ignored(diff: Diff, neighbour: Neighbour) -> None:
     function = "arn:aws:lambda:eu-west-1:111122223333:function:f"
     wanted = {
         "LambdaFunctionConfigurations": [{"LambdaFunctionArn": function, "Events": ["s3:ObjectCreated:*"]}]
@@ -105,7 +103,7 @@ class TestScaling:
         )
 
     @pytest.mark.parametrize(("count", "drifts"), [(2, False), (8, False), (1, True), (9, True), (0, True)])
-    def test_a_desired_count_is_free_inside_its_band_only(
+    def test_desired_count_drifts_only_outside_scaling_range(
         self, diff: Diff, neighbour: Neighbour, count: int, drifts: bool
     ) -> None:
         target = self.target(neighbour, "ecs", "ecs:service:DesiredCount", "service/jobs/ledger")
@@ -114,14 +112,14 @@ class TestScaling:
         found = diff("AWS::ECS::Service", before, after, observed=before, neighbours=(target,))
         assert bool(found.changes) is drifts
 
-    def test_a_band_belongs_to_one_service_of_one_cluster(self, diff: Diff, neighbour: Neighbour) -> None:
+    def test_scaling_range_applies_only_to_its_service(self, diff: Diff, neighbour: Neighbour) -> None:
         before = {"ServiceName": "ledger", "Cluster": "jobs", "DesiredCount": 3}
         for resource in ("service/jobs/other", "service/elsewhere/ledger"):
             target = self.target(neighbour, "ecs", "ecs:service:DesiredCount", resource)
             after = {**before, "DesiredCount": 5}
             assert diff("AWS::ECS::Service", before, after, neighbours=(target,)).changes
 
-    def test_the_capacity_of_a_table_and_of_its_indexes(self, diff: Diff, neighbour: Neighbour) -> None:
+    def test_table_and_index_capacity_use_scaling_range(self, diff: Diff, neighbour: Neighbour) -> None:
         def table(units: int, index_units: int) -> Any:
             throughput = {"ReadCapacityUnits": units, "WriteCapacityUnits": 5}
             index = {"IndexName": "i", "ProvisionedThroughput": {"ReadCapacityUnits": index_units}}
@@ -135,7 +133,7 @@ class TestScaling:
         assert diff(kind, table(3, 3), table(7, 8), **context).changes == ()
         assert len(diff(kind, table(3, 3), table(9, 9), **context).changes) == 2
 
-    def test_provisioned_concurrency_of_an_alias(self, diff: Diff, neighbour: Neighbour) -> None:
+    def test_provisioned_concurrency_uses_scaling_range(self, diff: Diff, neighbour: Neighbour) -> None:
         def alias(count: int) -> Any:
             concurrency = {"ProvisionedConcurrentExecutions": count}
             return {"FunctionName": "f", "Name": "live", "ProvisionedConcurrencyConfig": concurrency}
@@ -145,9 +143,7 @@ class TestScaling:
         assert diff("AWS::Lambda::Alias", alias(3), alias(6), neighbours=(target,)).changes == ()
         assert diff("AWS::Lambda::Alias", alias(3), alias(60), neighbours=(target,)).changes
 
-    def test_a_groups_capacity_moves_between_its_bounds_if_something_scales_it(
-        self, diff: Diff, neighbour: Neighbour
-    ) -> None:
+    def test_group_capacity_may_vary_only_with_scaling_policy(self, diff: Diff, neighbour: Neighbour) -> None:
         kind = "AWS::AutoScaling::AutoScalingGroup"
         before = {"MinSize": "1", "MaxSize": "4", "DesiredCapacity": "1"}
         policy = neighbour("AWS::AutoScaling::ScalingPolicy", properties={"AutoScalingGroupName": "subject"})
@@ -163,9 +159,7 @@ class TestScaling:
             assert bool(diff("AWS::RDS::DBInstance", before, after).changes) is drifts
 
 
-def test_an_event_bus_switch_set_by_the_custom_resource_is_explained(
-    diff: Diff, neighbour: Neighbour
-) -> None:
+def test_eventbridge_flag_set_by_custom_resource_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
     live = {"NotificationConfiguration": {"EventBridgeConfiguration": {"EventBridgeEnabled": True}}}
     before: dict[str, Any] = {"NotificationConfiguration": {}}
     cases: Any = (({"EventBridgeConfiguration": {}}, 0), ({}, 1))
@@ -178,9 +172,7 @@ def test_an_event_bus_switch_set_by_the_custom_resource_is_explained(
         assert (found.changes, len(found.appeared)) == ((), count)
 
 
-def test_an_address_is_bound_to_the_instance_that_an_association_names(
-    diff: Diff, neighbour: Neighbour
-) -> None:
+def test_eip_instance_must_match_its_association(diff: Diff, neighbour: Neighbour) -> None:
     before, after = ({"Domain": "vpc", "InstanceId": held} for held in ("", "i-0aaaaaaaaaaaaaaaa"))
     for instance, drifted in (("i-0aaaaaaaaaaaaaaaa", False), ("i-0bbbbbbbbbbbbbbbb", True)):
         binding = neighbour("AWS::EC2::EIPAssociation", properties={"EIP": "subject", "InstanceId": instance})
@@ -204,7 +196,7 @@ def test_storage_grows_by_ten_gibibytes_at_least(diff: Diff, live: str, drifted:
         ("AWS::EKS::Nodegroup", "ScalingConfig", "MinSize", "MaxSize", "DesiredSize"),
     ],
 )
-def test_a_size_that_follows_the_demand_is_no_drift_between_its_bounds(
+def test_desired_size_within_bounds_is_clean(
     diff: Diff, kind: str, block: str, low: str, high: str, wanted: str
 ) -> None:
     before = {block: {low: 1, high: 8, wanted: 2}}
@@ -213,14 +205,14 @@ def test_a_size_that_follows_the_demand_is_no_drift_between_its_bounds(
         assert diff(kind, before, {block: {low: 1, high: top, wanted: size}}).changes
 
 
-def test_the_shards_of_an_on_demand_stream_follow_its_traffic(diff: Diff) -> None:
+def test_on_demand_shard_count_is_ignored(diff: Diff) -> None:
     for mode, drifted in (("ON_DEMAND", False), ("PROVISIONED", True)):
         before = {"StreamModeDetails": {"StreamMode": mode}, "ShardCount": 4}
         after = {**before, "ShardCount": 8}
         assert bool(diff("AWS::Kinesis::Stream", {}, after, observed=before).changes) is drifted
 
 
-def test_the_rule_that_shield_puts_into_a_web_acl_is_no_drift(diff: Diff) -> None:
+def test_shield_managed_waf_rule_is_ignored(diff: Diff) -> None:
     ours = {"Name": "ours", "Priority": 0, "Action": {"Block": {}}}
     for priority, drifted in ((10_000_000, False), (1, True)):
         live = {"Rules": [ours, {"Name": "theirs", "Priority": priority, "OverrideAction": {"Count": {}}}]}
@@ -230,7 +222,7 @@ def test_the_rule_that_shield_puts_into_a_web_acl_is_no_drift(diff: Diff) -> Non
 
 
 @pytest.mark.parametrize(("live", "drifted"), [(9, False), (11, True)])
-def test_nodes_that_managed_scaling_adds_are_no_drift(diff: Diff, live: int, drifted: bool) -> None:
+def test_emr_managed_scaling_is_ignored_within_limits(diff: Diff, live: int, drifted: bool) -> None:
     limits = {"UnitType": "Instances", "MinimumCapacityUnits": 2, "MaximumCapacityUnits": 10}
     policy = {"ManagedScalingPolicy": {"ComputeLimits": limits}}
     nodes, found = (
@@ -245,7 +237,7 @@ def test_nodes_that_managed_scaling_adds_are_no_drift(diff: Diff, live: int, dri
     assert diff(kind, {"Instances": nodes}, {"Instances": found}).changes
 
 
-def test_instances_come_and_go_with_the_group_that_attaches_them(diff: Diff, neighbour: Neighbour) -> None:
+def test_instances_attached_by_auto_scaling_group_are_ignored(diff: Diff, neighbour: Neighbour) -> None:
     kind, live = "AWS::ElasticLoadBalancing::LoadBalancer", {"Instances": ["i-0aaaaaaaaaaaaaaaa"]}
     for name, appears in (("subject", False), ("another", True)):
         group = neighbour("AWS::AutoScaling::AutoScalingGroup", properties={"LoadBalancerNames": [name]})
@@ -278,7 +270,7 @@ def moved(value: Any, number: int) -> Any:
 
 
 @pytest.mark.parametrize(("resource_type", "template", "resource", "dimension"), SCALED)
-def test_a_scaled_number_is_judged_by_its_band(
+def test_scaled_property_drifts_only_outside_its_range(
     diff: Diff, neighbour: Neighbour, resource_type: str, template: Any, resource: str, dimension: str
 ) -> None:
     target = neighbour(
@@ -295,7 +287,7 @@ def test_a_scaled_number_is_judged_by_its_band(
         assert bool(found.changes) is drifted
 
 
-def test_a_version_raised_within_the_declared_one_is_no_drift(diff: Diff) -> None:
+def test_upgrade_within_declared_version_is_clean(diff: Diff) -> None:
     before, template = {"EngineVersion": "15.4"}, {"EngineVersion": "15"}
     for live, drifted in (("15.6", False), ("16.1", True)):
         found = diff("AWS::RDS::DBInstance", template, {"EngineVersion": live}, observed=before)
@@ -311,7 +303,7 @@ def test_a_version_raised_within_the_declared_one_is_no_drift(diff: Diff) -> Non
         ("16.6", "17.1", True),
     ],
 )
-def test_a_minor_version_that_aws_installs_is_no_drift_unless_it_was_told_not_to(
+def test_minor_upgrade_is_clean_unless_auto_upgrade_is_disabled(
     diff: Diff, before: str, after: str, drifted: bool
 ) -> None:
     for kind in ("AWS::RDS::DBInstance", "AWS::DMS::ReplicationInstance"):

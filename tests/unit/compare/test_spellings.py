@@ -1,4 +1,4 @@
-"""One value, several spellings: what means the same, and beside it what must never be taken for it."""
+"""Equivalent formats of single values, each with a similar value that is drift."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TASKS = "arn:aws:ecs:eu-west-1:111122223333:task-definition/"
 SECRET = "arn:aws:secretsmanager:eu-west-1:111122223333:secret:git"
 GROUP = "arn:aws:logs:eu-west-1:111122223333:log-group:/sfn/refunds"
 
-# (type, property, declared, live that means the same, live that does not)
+# (type, property, declared, equivalent live value, drifted live value)
 SPELLINGS = [
     ("AWS::SQS::Queue", "DelaySeconds", 5, "5", "50"),
     ("AWS::SQS::Queue", "DelaySeconds", "5.0", 5, 6),
@@ -95,14 +95,14 @@ SPELLINGS = [
 
 
 @pytest.mark.parametrize(("resource_type", "name", "declared", "same", "other"), SPELLINGS)
-def test_another_spelling_is_no_drift_and_another_value_is(
+def test_equivalent_value_is_clean_and_different_value_is_drift(
     diff: Diff, resource_type: str, name: str, declared: Any, same: Any, other: Any
 ) -> None:
     assert diff(resource_type, {name: declared}, {name: same}).changes == ()
     assert diff(resource_type, {name: declared}, {name: other}).changes
 
 
-def test_the_latest_platform_is_whichever_is_in_use_but_a_declared_one_is_pinned(diff: Diff) -> None:
+def test_only_latest_platform_version_matches_any_version(diff: Diff) -> None:
     kind, live = "AWS::ECS::Service", {"PlatformVersion": "1.4.0"}
     assert diff(kind, {"PlatformVersion": "LATEST"}, live).changes == ()
     assert diff(kind, {"PlatformVersion": "1.3.0"}, live).changes
@@ -122,9 +122,7 @@ FREE = [
 
 
 @pytest.mark.parametrize(("before", "after"), FREE)
-def test_inside_environment_variables_a_text_is_only_equal_to_itself(
-    diff: Diff, before: str, after: str
-) -> None:
+def test_environment_variables_are_compared_exactly(diff: Diff, before: str, after: str) -> None:
     def function(text: str) -> dict[str, object]:
         return {"Environment": {"Variables": {"SETTING": text}}}
 
@@ -132,12 +130,12 @@ def test_inside_environment_variables_a_text_is_only_equal_to_itself(
         assert diff("AWS::Lambda::Function", function(before), function(after), observed=observed).changes
 
 
-def test_a_number_in_an_environment_variable_is_its_text(diff: Diff) -> None:
+def test_numeric_environment_variable_equals_its_string(diff: Diff) -> None:
     template, live = ({"Environment": {"Variables": {"PORT": port}}} for port in (8080, "8080"))
     assert diff("AWS::Lambda::Function", template, live).changes == ()
 
 
-def test_a_text_of_which_cloudformation_kept_only_the_length_tells_nothing_and_any_other_does(
+def test_question_marks_match_only_fully_non_ascii_text(
     diff: Diff,
 ) -> None:
     kind, lost, live = "AWS::Lambda::Function", {"Description": "????"}, {"Description": "éàüö"}
@@ -147,7 +145,7 @@ def test_a_text_of_which_cloudformation_kept_only_the_length_tells_nothing_and_a
         assert diff(kind, {"Description": before}, {"Description": after}).changes
 
 
-def test_an_alias_of_the_stack_stands_for_its_own_key_alone(diff: Diff, neighbour: Neighbour) -> None:
+def test_declared_alias_matches_only_its_target_key(diff: Diff, neighbour: Neighbour) -> None:
     alias = neighbour("AWS::KMS::Alias", properties={"AliasName": "alias/shop", "TargetKeyId": KEY})
     template = {"KmsMasterKeyId": "alias/shop"}
     assert diff("AWS::SNS::Topic", template, {"KmsMasterKeyId": KEY}, neighbours=(alias,)).changes == ()
@@ -156,7 +154,7 @@ def test_an_alias_of_the_stack_stands_for_its_own_key_alone(diff: Diff, neighbou
         assert diff("AWS::SNS::Topic", template, other, observed=observed, neighbours=(alias,)).changes
 
 
-def test_an_observed_alias_is_literal_because_aws_answered_it_so(diff: Diff) -> None:
+def test_observed_alias_is_compared_exactly(diff: Diff) -> None:
     before = {"KmsMasterKeyId": "alias/aws/sns"}
     assert diff("AWS::SNS::Topic", before, {"KmsMasterKeyId": KEY}, observed=before).changes
 
@@ -166,7 +164,7 @@ def test_a_key_of_another_account_is_drift(diff: Diff) -> None:
     assert diff("AWS::DynamoDB::Table", {}, after, observed=before).changes
 
 
-def test_header_names_have_no_case_and_no_order_but_origins_have_a_case(diff: Diff) -> None:
+def test_headers_ignore_case_and_order_but_origins_keep_case(diff: Diff) -> None:
     template = {"CorsConfiguration": {"AllowHeaders": ["X-Team", "Accept"], "AllowOrigins": ["https://a/X"]}}
     same = {"CorsConfiguration": {"AllowHeaders": ["accept", "x-team"], "AllowOrigins": ["https://a/X"]}}
     other = {"CorsConfiguration": {"AllowHeaders": ["accept", "x-team"], "AllowOrigins": ["https://a/x"]}}
@@ -174,14 +172,14 @@ def test_header_names_have_no_case_and_no_order_but_origins_have_a_case(diff: Di
     assert diff("AWS::ApiGatewayV2::Api", template, other).changes
 
 
-def test_a_block_that_is_switched_off_may_be_absent_but_not_switched_on(diff: Diff) -> None:
+def test_only_disabled_object_may_be_absent(diff: Diff) -> None:
     template = {"SSESpecification": {"SSEEnabled": False}}
     assert diff("AWS::DynamoDB::Table", template, {}).changes == ()
     assert diff("AWS::DynamoDB::Table", template, {"SSESpecification": {"SSEEnabled": True}}).changes
     assert diff("AWS::DynamoDB::Table", {"SSESpecification": {"SSEEnabled": True}}, {}).changes
 
 
-def test_rules_for_all_protocols_cover_all_ports_and_others_do_not(diff: Diff) -> None:
+def test_ports_are_ignored_only_for_portless_protocols(diff: Diff) -> None:
     def changes(protocol: str, declared: int, live: int) -> Any:
         sides = (
             {
@@ -200,7 +198,7 @@ def test_rules_for_all_protocols_cover_all_ports_and_others_do_not(diff: Diff) -
         assert changes(protocol, 8, -1)
 
 
-def test_a_schema_transform_explains_only_what_it_reproduces(diff: Diff) -> None:
+def test_transform_must_reproduce_live_value(diff: Diff) -> None:
     template = {"AuthenticationStrategy": "Simple"}
     assert diff("AWS::AmazonMQ::Broker", template, {"AuthenticationStrategy": "SIMPLE"}).changes == ()
     assert diff("AWS::AmazonMQ::Broker", template, {"AuthenticationStrategy": "LDAP"}).changes
@@ -209,13 +207,13 @@ def test_a_schema_transform_explains_only_what_it_reproduces(diff: Diff) -> None
     assert diff(kind, mongo, {"MongoDbSettings": {"AuthMechanism": "scram_sha_1"}}).changes
 
 
-def test_a_transform_never_explains_that_something_is_gone(diff: Diff) -> None:
+def test_transform_does_not_hide_removal(diff: Diff) -> None:
     before = {"SecurityGroupIngress": [{"IpProtocol": "tcp", "CidrIp": "10.0.0.0/8"}]}
     after = {"SecurityGroupIngress": [{"CidrIp": "10.0.0.0/8"}]}
     assert diff("AWS::EC2::SecurityGroup", before, after, observed=before).changes
 
 
-def test_a_key_pair_carries_its_own_name_in_the_place_of_the_comment(diff: Diff) -> None:
+def test_key_pair_comment_is_replaced_by_key_name(diff: Diff) -> None:
     template = {"KeyName": "ops", "PublicKeyMaterial": "ssh-rsa AAAA me@host"}
     for live, drifted in (
         ("ssh-rsa AAAA ops\n", False),
@@ -232,7 +230,7 @@ def test_appsync_rounds_an_expiry_down_to_the_hour(diff: Diff) -> None:
     assert diff("AWS::AppSync::ApiKey", template, {"ApiId": "a", "Expires": 1700001241}).changes
 
 
-def test_asterisks_tell_nothing_about_a_secret_but_are_a_text_elsewhere(diff: Diff) -> None:
+def test_asterisks_match_only_credentials(diff: Diff) -> None:
     def pipeline(**settings: str) -> dict[str, object]:
         action = {"Name": "Fetch", "RunOrder": 1, "Configuration": settings}
         return {"Stages": [{"Name": "Source", "Actions": [action]}]}
@@ -243,7 +241,7 @@ def test_asterisks_tell_nothing_about_a_secret_but_are_a_text_elsewhere(diff: Di
     assert diff(kind, pipeline(Branch="main"), pipeline(Branch="****")).changes
 
 
-def test_a_service_linked_role_may_replace_the_declared_one_and_no_other_role_may(diff: Diff) -> None:
+def test_only_service_linked_role_may_replace_declared_role(diff: Diff) -> None:
     kind, linked = (
         "AWS::ApplicationAutoScaling::ScalableTarget",
         "role/aws-service-role/ecs.amazonaws.com/Scaling",
@@ -252,7 +250,7 @@ def test_a_service_linked_role_may_replace_the_declared_one_and_no_other_role_ma
         assert bool(diff(kind, {"RoleARN": ROLE}, {"RoleARN": live}).changes) is drifted
 
 
-def test_a_custom_attribute_goes_by_its_name_without_the_prefix(diff: Diff) -> None:
+def test_custom_attribute_prefix_is_ignored(diff: Diff) -> None:
     def pool(name: str, mutable: bool) -> dict[str, object]:
         return {"Schema": [{"Name": name, "AttributeDataType": "String", "Mutable": mutable}]}
 
@@ -274,7 +272,7 @@ FILLED = '{"Logging": {"EnableLogging": true}, "Tables": [1, 2]}'
         ('{"Tables":[1,2]}', True),
     ],
 )
-def test_settings_that_a_service_completes_are_held_to_what_is_declared(
+def test_service_completed_document_is_compared_by_declared_keys(
     diff: Diff, live: str, drifted: bool
 ) -> None:
     template, after = ({"ReplicationTaskSettings": text} for text in (FILLED, live))
@@ -283,7 +281,7 @@ def test_settings_that_a_service_completes_are_held_to_what_is_declared(
     assert observed.changes
 
 
-def test_the_name_of_a_header_has_no_case_in_a_firewall_rule(diff: Diff) -> None:
+def test_waf_header_name_ignores_case(diff: Diff) -> None:
     def acl(field: str, name: str) -> dict[str, object]:
         match = {"ByteMatchStatement": {"FieldToMatch": {field: {"Name": name}}, "SearchString": "x"}}
         return {"Rules": [{"Name": "agents", "Priority": 0, "Statement": match}]}
@@ -293,12 +291,12 @@ def test_the_name_of_a_header_has_no_case_in_a_firewall_rule(diff: Diff) -> None
     assert diff(kind, acl("SingleHeader", "User-Agent"), acl("SingleHeader", "referer")).changes
 
 
-def test_a_database_name_keeps_its_case_where_the_service_does(diff: Diff) -> None:
+def test_group_name_is_case_sensitive_outside_database_services(diff: Diff) -> None:
     before, after = {"TargetGroupName": "Shop"}, {"TargetGroupName": "shop"}
     assert diff("AWS::Unheard::Of", before, after).changes
 
 
-def test_a_transform_never_explains_a_switch(diff: Diff) -> None:
+def test_transform_does_not_hide_flag_change(diff: Diff) -> None:
     before, after = {"Encrypted": False}, {"Encrypted": True}
     for observed in (None, before):
         assert diff("AWS::EFS::FileSystem", before, after, observed=observed).changes

@@ -1,4 +1,4 @@
-"""Tags: however they are written, whoever wrote them."""
+"""Comparison of tag lists and tag maps."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ TEAM, APP = {"Key": "Team", "Value": "pay"}, {"Key": "App", "Value": "ledger"}
         ],
     ],
 )
-def test_another_spelling_order_or_a_tag_of_a_service_is_no_drift(diff: Diff, live: Any) -> None:
+def test_format_order_and_aws_tags_are_ignored(diff: Diff, live: Any) -> None:
     for observed in (None, {"Tags": [TEAM, APP]}):
         assert diff(QUEUE, {"Tags": [TEAM, APP]}, {"Tags": live}, observed=observed).changes == ()
 
@@ -54,13 +54,13 @@ def test_a_tag_added_removed_or_changed_is_drift(diff: Diff, live: Any) -> None:
         assert diff(QUEUE, {"Tags": [TEAM, APP]}, {"Tags": live}, observed=observed).changes
 
 
-def test_what_else_an_entry_says_is_compared(diff: Diff) -> None:
+def test_extra_tag_fields_are_compared(diff: Diff) -> None:
     kind, tag = "AWS::AutoScaling::AutoScalingGroup", {**TEAM, "PropagateAtLaunch": True}
     assert diff(kind, {"Tags": [tag]}, {"Tags": [{**tag, "PropagateAtLaunch": "true"}]}).changes == ()
     assert diff(kind, {"Tags": [tag]}, {"Tags": [{**tag, "PropagateAtLaunch": False}]}).changes
 
 
-def test_numbers_and_missing_values_become_texts(diff: Diff) -> None:
+def test_numeric_and_missing_values_are_compared_as_strings(diff: Diff) -> None:
     template = [{"Key": "cost", "Value": 1234}, {"Key": "flag"}]
     live = [{"Key": "flag", "Value": ""}, {"Key": "cost", "Value": "1234"}]
     assert diff(QUEUE, {"Tags": template}, {"Tags": live}).changes == ()
@@ -73,7 +73,7 @@ def test_tags_in_a_map_are_reported_key_by_key(diff: Diff) -> None:
     assert found.changes == (Change(path=("Tags", "edited-by"), state=ABSENT, aws="console"),)
 
 
-def test_unknown_and_secret_values_compare_like_for_like(diff: Diff) -> None:
+def test_unknown_and_secret_tag_values(diff: Diff) -> None:
     live = {"Tags": [{"Key": "Pin", "Value": "1234"}]}
     assert diff(QUEUE, {"Tags": [{"Key": "Pin", "Value": UNKNOWN}]}, live).changes == ()
     assert diff(QUEUE, {"Tags": [{"Key": "Pin", "Value": SecretText("1234")}]}, live).changes == ()

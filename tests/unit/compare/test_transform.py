@@ -1,4 +1,4 @@
-"""Transforms of the registry schemas, as they are evaluated."""
+"""Evaluation of `propertyTransform` expressions from registry schemas."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from driftwarden.model import ABSENT, UNKNOWN, SecretText
 
 
 @pytest.mark.parametrize("live", [ABSENT, None])
-def test_an_absence_is_never_explained(live: object) -> None:
+def test_missing_value_never_matches(live: object) -> None:
     assert not reproduces(["Missing"], {"Name": "x"}, live)
 
 
-def test_a_pattern_is_not_a_value() -> None:
+def test_result_is_not_treated_as_a_regex() -> None:
     assert not reproduces(['$join([Version, ".*"])'], {"Version": "8.0"}, "8.0.45")
 
 
-def test_one_that_fails_on_its_input_explains_nothing() -> None:
+def test_failing_expression_does_not_match() -> None:
     for expression in ("$split(Name, '/')[", "$number(Name)", "$nonsense(Name)"):
         assert not reproduces([expression], {"Name": {"a": 1}}, "x")
 
 
-def test_values_that_are_unknown_or_secret_take_no_part() -> None:
+def test_unknown_and_secret_values_are_excluded() -> None:
     assert not reproduces(["$lowercase(Name)"], {"Name": SecretText("ABC")}, "abc")
     assert not reproduces(["$lowercase(Name)"], {"Name": UNKNOWN}, "abc")
 
 
-def test_threads_do_not_see_each_others_values() -> None:
+def test_evaluation_is_thread_safe() -> None:
     names = [f"Name{number}" for number in range(200)]
     with ThreadPoolExecutor(8) as pool:
         answers = pool.map(lambda name: reproduces(["$lowercase(Name)"], {"Name": name}, name.lower()), names)

@@ -1,4 +1,4 @@
-"""A declared value that nobody can compare is named, and never called as declared."""
+"""Declared properties that AWS does not return are reported as not compared."""
 
 from __future__ import annotations
 
@@ -23,13 +23,15 @@ def told(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tupl
 
 
 @pytest.mark.parametrize("captured", [None, {"DBInstanceIdentifier": "r"}])
-def test_what_aws_goes_by_and_tells_nobody_is_named_with_the_reason(captured: Any) -> None:
+def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
     declared = {"AutomaticBackupReplicationRetentionPeriod": 7}
     found = told("RDS::DBInstance", declared, {"DBInstanceIdentifier": "r"}, captured)
-    assert found == {("AutomaticBackupReplicationRetentionPeriod",): "told in the region of the copies only"}
+    assert found == {
+        ("AutomaticBackupReplicationRetentionPeriod",): "returned only in the backup's destination region"
+    }
 
 
-def test_a_member_inside_a_list_is_named_by_its_place() -> None:
+def test_list_field_is_listed_with_its_index() -> None:
     queries = [{"Id": "a"}, {"Id": "b", "Label": "requests"}]
     declared = {"MetricMathAnomalyDetector": {"MetricDataQueries": queries}}
     assert list(told("CloudWatch::AnomalyDetector", declared, {}, declared)) == [
@@ -37,7 +39,7 @@ def test_a_member_inside_a_list_is_named_by_its_place() -> None:
     ]
 
 
-def test_what_neither_capture_nor_answer_has_is_named() -> None:
+def test_property_missing_from_baseline_and_response_is_listed() -> None:
     assert told(
         "SQS::Queue", {"DelaySeconds": 5, "QueueName": "q"}, {"QueueName": "q"}, {"QueueName": "q"}
     ) == {("DelaySeconds",): NOWHERE}
@@ -52,18 +54,18 @@ def test_what_neither_capture_nor_answer_has_is_named() -> None:
         ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}),
     ],
 )
-def test_inputs_and_what_says_nothing_are_wholly_compared(kind: str, declared: Any) -> None:
+def test_write_only_and_empty_properties_are_not_listed(kind: str, declared: Any) -> None:
     assert told(kind, declared, {"Name": "n"}, {"Name": "n"}) == {}
 
 
-def test_an_answer_under_any_name_is_an_answer() -> None:
+def test_returned_or_observed_property_is_not_listed() -> None:
     declared = {"DelaySeconds": 5}
     assert told("SQS::Queue", declared, {"DelaySeconds": 9}, {}) == {}
     assert told("SQS::Queue", declared, {}, {"DelaySeconds": 5}) == {}
 
 
 @pytest.mark.parametrize(("live", "drifted"), [({"Days": 1}, False), ({"Days": 2}, True), (None, True)])
-def test_a_member_that_the_capture_lacks_is_compared_with_the_template_also_where_aws_has_none(
+def test_unobserved_field_is_compared_with_template_even_if_null(
     diff: Diff, live: Any, drifted: bool
 ) -> None:
     def lock(**members: Any) -> dict[str, Any]:
@@ -81,12 +83,12 @@ def test_a_member_that_the_capture_lacks_is_compared_with_the_template_also_wher
     [
         (True, {"PasswordResetRequired": True}, False),
         (True, {"PasswordResetRequired": False}, False),  # the user has chosen a password
-        (False, {"PasswordResetRequired": True}, True),  # somebody else has given the user another one
+        (False, {"PasswordResetRequired": True}, True),  # an administrator reset the password
         (True, "no password", True),
         (False, "no password", True),
     ],
 )
-def test_a_users_password_is_not_compared_but_whether_there_is_one(
+def test_login_profile_is_compared_without_its_password(
     diff: Diff, captured: Any, reset: bool, live: Any, drifted: bool
 ) -> None:
     template = {"UserName": "ann", "LoginProfile": {"Password": "x", "PasswordResetRequired": reset}}

@@ -1,4 +1,4 @@
-"""Beside a template alone: what no service fills in by itself appears, and what services fill in does not."""
+"""With a template baseline, user-added values are reported and service defaults are not."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ ROLE = "arn:aws:iam::111122223333:role/"
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/aaaaaaaa-0000-4000-8000-000000000001"
 EVERYBODY = {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}
 
-# (type, what came up, the path at which it appears)
+# (type, live properties, reported path)
 SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
-    "code that runs before a function's own": ("AWS::Lambda::Function", {"Layers": ["arn"]}, "Layers"),
+    "a Lambda layer": ("AWS::Lambda::Function", {"Layers": ["arn"]}, "Layers"),
     "a network": (
         "AWS::Lambda::Function",
         {"VpcConfig": {"SubnetIds": ["subnet-1"], "SecurityGroupIds": ["sg-1"]}},
@@ -40,7 +40,7 @@ SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
         {"TopicRulePayload": {"RuleDisabled": True}},
         "TopicRulePayload.RuleDisabled",
     ),
-    "a way in from everywhere": (
+    "public access": (
         "AWS::RedshiftServerless::Workgroup",
         {"PubliclyAccessible": True},
         "PubliclyAccessible",
@@ -51,12 +51,12 @@ SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
         "Environment.PrivilegedMode",
     ),
     "another retention": ("AWS::Logs::LogGroup", {"RetentionInDays": 1}, "RetentionInDays"),
-    "a policy of a type that nobody described": (
+    "a policy of a type without a declaration": (
         "AWS::MediaStore::Container",
         {"Policy": {"Statement": [EVERYBODY]}},
         "Policy",
     ),
-    "keys of a user that nobody described": (
+    "a list of a type without a declaration": (
         "AWS::Transfer::User",
         {"SshPublicKeys": ["ssh-rsa AAAA"]},
         "SshPublicKeys",
@@ -71,7 +71,7 @@ SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize("kind", SOMEBODYS)
-def test_what_somebody_put_there_appears(diff: Diff, kind: str) -> None:
+def test_user_added_value_is_reported(diff: Diff, kind: str) -> None:
     resource_type, live, path = SOMEBODYS[kind]
     found = diff(resource_type, {}, live)
     assert found.changes == ()
@@ -97,7 +97,7 @@ FILLED_IN: dict[str, tuple[str, dict[str, Any]]] = {
         "AWS::Route53::HealthCheck",
         {"HealthCheckConfig": {"EnableSNI": True}},
     ),
-    "a word for a choice": ("AWS::Batch::JobDefinition", {"PlatformCapabilities": ["EC2"]}),
+    "an enum value": ("AWS::Batch::JobDefinition", {"PlatformCapabilities": ["EC2"]}),
     "nothing at all": ("AWS::Events::Rule", {"Targets": [], "EventPattern": {}}),
     "a policy that says nothing": (
         "AWS::OpenSearchService::Domain",
@@ -118,26 +118,26 @@ FILLED_IN: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("kind", FILLED_IN)
-def test_what_services_fill_in_does_not(diff: Diff, kind: str) -> None:
+def test_service_default_is_ignored(diff: Diff, kind: str) -> None:
     resource_type, live = FILLED_IN[kind]
     found = diff(resource_type, {}, live)
     assert (found.changes, found.appeared) == ((), ())
 
 
-def test_nothing_appears_in_a_list_that_is_as_declared(diff: Diff) -> None:
+def test_unchanged_list_has_no_undeclared_values(diff: Diff) -> None:
     plain = {"ResourceType": "launch-template"}
     declared = {"TagSpecifications": [plain, {**plain, "Tags": [{"Key": "team", "Value": "shop"}]}]}
     found = diff("AWS::EC2::LaunchTemplate", declared, {**declared, "LaunchTemplateName": "web"})
     assert (found.changes, found.appeared) == ((), ())
 
 
-def test_a_protection_that_services_fill_in_is_still_missed_where_it_was_declared(diff: Diff) -> None:
+def test_removing_a_declared_default_is_drift(diff: Diff) -> None:
     declared = {"OwnershipControls": {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]}}
     assert diff("AWS::S3::Bucket", declared, {"OwnershipControls": {"Rules": []}}).changes
     assert diff("AWS::S3::Bucket", declared, {}).changes
 
 
-def test_what_a_sibling_put_there_does_not_appear(diff: Diff, neighbour: Neighbour) -> None:
+def test_sibling_subscription_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
     topic = "arn:aws:sns:eu-west-1:111122223333:alerts"
     endpoint = {"Endpoint": "arn:aws:sqs:eu-west-1:111122223333:inbox", "Protocol": "sqs"}
     subscription = neighbour("AWS::SNS::Subscription", properties={"TopicArn": topic, **endpoint})
@@ -148,7 +148,7 @@ def test_what_a_sibling_put_there_does_not_appear(diff: Diff, neighbour: Neighbo
         assert bool(found.appeared) is appears
 
 
-# What stands beside it, and the health check that such a target group has by default.
+# (target group properties, default health check)
 GROUPS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "of instances": (
         {"TargetType": "instance", "Protocol": "HTTP"},
@@ -173,7 +173,7 @@ GROUPS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("kind", GROUPS)
-def test_a_default_that_depends_on_what_stands_beside_it_is_known_for_each(diff: Diff, kind: str) -> None:
+def test_health_check_defaults_depend_on_target_group(diff: Diff, kind: str) -> None:
     beside, usual = GROUPS[kind]
     found = diff("AWS::ElasticLoadBalancingV2::TargetGroup", beside, beside | usual)
     assert (found.changes, found.appeared) == ((), ())
@@ -183,13 +183,13 @@ def test_a_default_that_depends_on_what_stands_beside_it_is_known_for_each(diff:
         assert [change.path for change in found.appeared] == [(name,)]
 
 
-def test_what_an_older_network_load_balancer_did_by_default_does_not_appear(diff: Diff) -> None:
+def test_legacy_network_load_balancer_defaults_are_ignored(diff: Diff) -> None:
     group = {"TargetType": "instance", "Protocol": "TCP"}
     usual = {"HealthyThresholdCount": 3, "UnhealthyThresholdCount": 3, "HealthCheckTimeoutSeconds": 10}
     assert diff("AWS::ElasticLoadBalancingV2::TargetGroup", group, group | usual).appeared == ()
 
 
-def test_only_a_gp3_volume_has_the_same_speed_whatever_its_size(diff: Diff) -> None:
+def test_only_gp3_has_fixed_performance_defaults(diff: Diff) -> None:
     usual = {"Iops": 3000, "Throughput": 125}
     gp3, gp2 = {"VolumeType": "gp3", "Size": 100}, {"VolumeType": "gp2", "Size": 100}
     assert diff("AWS::EC2::Volume", gp3, gp3 | usual).appeared == ()

@@ -1,7 +1,7 @@
-"""Resources as AWS answers them after a deploy: spelled, ordered and completed in its own way, and untouched.
+"""Unmodified resources, as AWS returns them after a deployment, must not drift.
 
-`untouched.jsonl` holds one a line, in the form that `driftwarden compare --jsonl` takes; `edits` are single
-properties that somebody changed afterwards. A new false alarm becomes a line there, with an edit beside it.
+Each line of `untouched.jsonl` is an input for `driftwarden compare --jsonl`, plus `edits`: property changes
+that must be detected. Add a line, with an edit, for each new false positive.
 """
 
 from __future__ import annotations
@@ -24,18 +24,17 @@ def cases() -> tuple[dict[str, Any], ...]:
 
 
 def drifted(*resources: Mapping[str, Any]) -> Iterator[set[str]]:
-    """The properties of each resource that are said to have drifted."""
     for answer in compare_lines(map(json.dumps, resources)):
         assert answer["outcome"] in ("clean", "drifted"), answer
         yield {change["path"].split(".")[0].split("[")[0] for change in answer["changes"]}
 
 
-def test_an_untouched_resource_has_not_drifted() -> None:
+def test_unmodified_resource_is_clean() -> None:
     found = zip(cases(), drifted(*cases()), strict=True)
     assert {case["id"]: sorted(names) for case, names in found if names} == {}
 
 
-def test_an_edit_of_it_is_reported_at_its_property() -> None:
+def test_edit_is_reported_at_its_property() -> None:
     edits = [
         (case, name, value) for case in cases() for edit in case["edits"] for name, value in edit.items()
     ]

@@ -1,4 +1,4 @@
-"""Every path that is spelled differently has a verdict, the rule behind it, and the file of that rule."""
+"""`--why` explains each difference with the deciding rule and its source file."""
 
 from __future__ import annotations
 
@@ -33,19 +33,19 @@ def whys(
 @pytest.mark.parametrize(
     ("kind", "name", "state", "aws", "said", "declared"),
     [
-        ("SQS::Queue", "DelaySeconds", "5", 5, "its text", "compare/values.py"),
+        ("SQS::Queue", "DelaySeconds", "5", 5, "its string form", "compare/values.py"),
         ("SQS::Queue", "RedrivePolicy", {"a": 1}, '{"a":1}', "JSON document", "resources/sqs.py"),
-        ("SQS::Queue", "Tags", [{"Key": "a", "Value": ""}], [{"Key": "a"}], "Tags", "compare/values.py"),
-        ("SQS::Queue", "DelaySeconds", 0, None, "as good as none", "resources/sqs.py"),
+        ("SQS::Queue", "Tags", [{"Key": "a", "Value": ""}], [{"Key": "a"}], "tags", "compare/values.py"),
+        ("SQS::Queue", "DelaySeconds", 0, None, "unset property", "resources/sqs.py"),
         ("ECS::Service", "Cluster", "c", "arn:aws:ecs:eu-west-1:111122223333:cluster/c", "ARN", "schema"),
         ("ECS::Service", "PlatformVersion", "LATEST", "1.4.0", "LATEST", "resources/ecs/service.py"),
         ("ECS::TaskDefinition", "Memory", "1 GB", "1024", "with its unit", "ecs/task_definition.py"),
         ("EC2::SecurityGroup", "SecurityGroupIngress", [{"IpProtocol": "6"}], [{"IpProtocol": "tcp"}],
          "no meaning", "resources/ec2/security_group.py"),
-        ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "n", None, "leaves out", "schema"),
+        ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "n", None, "may omit", "schema"),
     ],
 )  # fmt: skip
-def test_an_accepted_spelling_names_its_rule_and_the_file(
+def test_accepted_difference_names_rule_and_file(
     kind: str, name: str, state: object, aws: object, said: str, declared: str
 ) -> None:
     one = whys(f"AWS::{kind}", {name: state}, {} if aws is None else {name: aws})[name]
@@ -54,39 +54,39 @@ def test_an_accepted_spelling_names_its_rule_and_the_file(
     assert declared in one["declared"]
 
 
-def test_what_is_reported_says_as_what_it_was_compared() -> None:
+def test_drift_names_comparison_kind() -> None:
     one = whys("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "2 GB"})["Memory"]
     assert not one["accepted"]
     assert "with its unit" in one["rule"]
     assert one["declared"] == "resources/ecs/task_definition.py"
 
 
-def test_where_no_rule_applies_the_file_is_named_in_which_one_would_stand() -> None:
+def test_unmatched_difference_names_type_module() -> None:
     one = whys("AWS::AppSync::ApiKey", {"Description": "a"}, {"Description": "b"})["Description"]
     assert (one["accepted"], one["declared"]) == (False, "resources/appsync.py")
 
 
-def test_a_declared_fact_names_its_source() -> None:
+def test_declaration_cites_its_evidence() -> None:
     one = whys("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "1024"})["Memory"]
     assert one["evidence"] == "RegisterTaskDefinition reference"
     schema_says_it = whys("AWS::ECS::Service", {"Cluster": "c"}, {"Cluster": "d"})["Cluster"]
     assert "evidence" not in schema_says_it
 
 
-def test_what_nobody_declared_is_said_to_be() -> None:
+def test_aws_default_is_explained_as_undeclared() -> None:
     one = whys("AWS::SQS::Queue", {}, {"VisibilityTimeout": 30})["VisibilityTimeout"]
     assert one["accepted"]
-    assert one["rule"].startswith("Nobody declared it")
+    assert one["rule"].startswith("The value is undeclared")
 
 
-def test_what_came_up_is_not_said_to_be_spelled_otherwise() -> None:
+def test_user_added_value_is_explained_as_undeclared() -> None:
     boundary = "arn:aws:iam::111122223333:policy/limit"
     one = whys("AWS::IAM::User", {}, {"PermissionsBoundary": boundary})["PermissionsBoundary"]
     assert not one["accepted"]
-    assert one["rule"].startswith("Nobody declared it")
+    assert one["rule"].startswith("The value is undeclared")
 
 
-def test_what_a_sibling_put_in_is_said_to_be_its() -> None:
+def test_sibling_element_is_attributed_to_sibling() -> None:
     rule = {"IpProtocol": "tcp", "FromPort": 1, "ToPort": 2, "CidrIp": "10.0.0.0/8"}
     sibling = {"resourceType": "AWS::EC2::SecurityGroupIngress", "properties": {**rule, "GroupId": "sg-1"}}
     found = whys(
@@ -103,7 +103,7 @@ def test_equal_values_need_no_rule() -> None:
     assert whys("AWS::SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5}) == {}
 
 
-def test_no_value_is_in_a_reason() -> None:
+def test_explanations_contain_no_values() -> None:
     found = whys(
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {"PASSWORD": SECRET, "OTHER": 1}}, "Description": SECRET},
@@ -116,7 +116,7 @@ def test_no_value_is_in_a_reason() -> None:
     assert SECRET not in json.dumps(found)
 
 
-def test_without_asking_no_reason_is_given() -> None:
+def test_explanations_are_opt_in() -> None:
     line = json.dumps({"id": 1, "resourceType": "AWS::SQS::Queue", "aws": {"DelaySeconds": 5}})
     (answer,) = compare_lines([line])
     assert "why" not in answer
@@ -124,7 +124,7 @@ def test_without_asking_no_reason_is_given() -> None:
     assert done.exit_code == 0
 
 
-def test_asking_about_a_resource_takes_one_stack_and_no_change() -> None:
+def test_why_requires_one_stack_and_no_remediation() -> None:
     for arguments in (["drift", "--why", "Q"], ["drift", "A", "--why", "Q", "--revert"]):
         done = CliRunner().invoke(program, arguments, obj=None)
         assert "one stack" in str(done.exception)

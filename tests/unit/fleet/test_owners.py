@@ -1,4 +1,4 @@
-"""A stack belongs to whom the tag names that all of it carries; where it disagrees, nobody knows."""
+"""Tests for deriving a stack's owner from tags."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ THEIRS = [{"Key": "team", "Value": "shop"}]
 
 
 def owner(*resources: dict[str, Any]) -> str:
-    """Of a stack whose resources record these properties."""
+    """Return the owner of a stack whose resources have these properties."""
     records = {
         f"R{number}": Record(
             logical_id=f"R{number}", resource_type="AWS::SQS::Queue", physical_id="q", properties=properties
@@ -34,7 +34,7 @@ def owner(*resources: dict[str, Any]) -> str:
         [{"Tags": THEIRS}, {"Tags": []}, {"CopyTagsToSnapshot": True, "EnableECSManagedTags": True}],
     ],
 )
-def test_a_tag_on_all_that_has_tags_names_the_owner(resources: list[dict[str, Any]]) -> None:
+def test_consistent_tag_sets_owner(resources: list[dict[str, Any]]) -> None:
     assert owner(*resources) == "shop"
 
 
@@ -48,5 +48,5 @@ def test_a_tag_on_all_that_has_tags_names_the_owner(resources: list[dict[str, An
         [{"Tags": [{"Key": "team", "Value": "{{resolve:ssm:team}}"}]}],
     ],
 )
-def test_what_not_all_of_it_says_names_nobody(resources: list[dict[str, Any]]) -> None:
+def test_inconsistent_or_masked_tag_gives_no_owner(resources: list[dict[str, Any]]) -> None:
     assert owner(*resources) == ""

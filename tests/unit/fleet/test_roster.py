@@ -1,4 +1,4 @@
-"""The roster of a fleet: which stacks there are, which are gone, and what nobody can say."""
+"""Tests for fleet stack discovery."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def places(**more: object) -> list[Place]:
 
 
 def run(states: States, before: Roster | None = None, **more: object) -> Changes:
-    """A run over what each account holds; a text in place of stacks is why it cannot be read."""
+    """Run discovery. A string in place of an account's stacks is raised as an error."""
 
     def listed(place: Place) -> Sequence[StackRef]:
         found = states[str(place.role_arn).split(":")[4]]
@@ -43,7 +43,7 @@ def test_one_name_in_two_accounts_is_two_stacks() -> None:
     assert not changes.worth_telling
 
 
-def test_patterns_choose_and_owners_are_noted() -> None:
+def test_patterns_filter_stacks_and_assign_owners() -> None:
     names = [
         ref("Shop-pay"),
         ref("Shop-web"),
@@ -65,7 +65,7 @@ def test_patterns_choose_and_owners_are_noted() -> None:
     }
 
 
-def test_a_stack_that_vanished_is_told_once() -> None:
+def test_removed_stack_is_reported_once() -> None:
     first = run({ACCOUNTS[0]: [ref("Shop"), ref("Old")], ACCOUNTS[1]: []})
     second = run({ACCOUNTS[0]: [ref("Shop")], ACCOUNTS[1]: []}, first.roster)
     assert second.vanished == (StackId(ACCOUNTS[0], "eu-west-1", "Old"),)
@@ -73,7 +73,7 @@ def test_a_stack_that_vanished_is_told_once() -> None:
     assert not run({ACCOUNTS[0]: [ref("Shop")], ACCOUNTS[1]: []}, second.roster).worth_telling
 
 
-def test_a_role_that_does_not_work_is_one_line_and_takes_no_stack_off_the_roster() -> None:
+def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
     first = run({ACCOUNTS[0]: [ref(f"Shop{n}") for n in range(50)], ACCOUNTS[1]: [ref("Web")]})
     second = run({ACCOUNTS[0]: "The role could not be assumed.", ACCOUNTS[1]: [ref("Web")]}, first.roster)
     (gap,) = second.roster.gaps
@@ -86,7 +86,7 @@ def test_a_role_that_does_not_work_is_one_line_and_takes_no_stack_off_the_roster
     assert (third.new_gaps, third.vanished) == ((), ())
 
 
-def test_a_record_without_a_region_is_no_stack_to_scan_and_no_reason_to_doubt_the_others() -> None:
+def test_state_without_region_does_not_affect_others() -> None:
     first = run({ACCOUNTS[0]: [ref("Legacy", ""), ref("Old")], ACCOUNTS[1]: []})
     assert [gap.place for gap in first.new_gaps] == [f"fleet shops, role {ROLES[0]}, stack Legacy"]
     assert run({ACCOUNTS[0]: [ref("Legacy", "")], ACCOUNTS[1]: []}, first.roster).vanished == (
@@ -94,7 +94,7 @@ def test_a_record_without_a_region_is_no_stack_to_scan_and_no_reason_to_doubt_th
     )
 
 
-def test_a_stack_that_two_buckets_record_is_scanned_once_and_named() -> None:
+def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     both = [*places(state_bucket="one"), *places(state_bucket="two")]
     changes = taken("shops", both, lambda _: [ref("Shop")], Roster(fleet="shops"))
     assert [one.state_bucket for one in changes.found] == ["one", "one"]
@@ -103,7 +103,7 @@ def test_a_stack_that_two_buckets_record_is_scanned_once_and_named() -> None:
     ] * 2
 
 
-def test_why_a_place_cannot_be_read_is_redacted() -> None:
+def test_failure_reason_is_redacted() -> None:
     def fails(_: Place) -> Sequence[StackRef]:
         raise ConfigurationError("token hunter2-hunter2")
 
@@ -117,13 +117,13 @@ def test_why_a_place_cannot_be_read_is_redacted() -> None:
     assert b"hunter2" not in changes.roster.json_bytes()
 
 
-def test_a_roster_survives_being_stored() -> None:
+def test_inventory_round_trips() -> None:
     roster = run({ACCOUNTS[0]: [ref("Shop")], ACCOUNTS[1]: "denied"}).roster
     assert Roster.model_validate_json(roster.json_bytes()) == roster
 
 
 @pytest.mark.parametrize("shares", [(3, 1, 2), (1, 0, 0), (0, 0, 0), (5, 5, 5)])
-def test_accounts_take_turns_and_nobody_is_left_out(shares: tuple[int, ...]) -> None:
+def test_members_are_interleaved_by_account(shares: tuple[int, ...]) -> None:
     members = [
         Member(account=str(account), region="eu-west-1", stack=f"S{n}", role_arn="r", state_prefix="cdkd")
         for account, share in enumerate(shares)

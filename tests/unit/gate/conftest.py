@@ -1,4 +1,4 @@
-"""A plan of two resources and a refused one, an open question about it, and where notices link to."""
+"""Gate document fixtures, based on a plan with two revertible resources and a refused one."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def refusal(name: str, **more: Any) -> dict[str, Any]:
         "type": "AWS::SNS::Topic",
         "physicalId": f"arn:{name}",
         "kind": "deleted",
-        "reason": "AWS does not have it any more; deploy the stack",
+        "reason": "the resource was deleted; deploy the stack",
         "changes": [],
         "leftAlone": [],
         **more,

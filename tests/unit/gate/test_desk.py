@@ -1,4 +1,4 @@
-"""The gate from the command line: it starts executions and says what became of them."""
+"""Tests for ApprovalClient."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ KEYS = {"aws_access_key_id": "x", "aws_secret_access_key": "x"}
 
 
 class RawAnswer(BytesIO):
-    """A body as urllib3 hands it out."""
+    """A response body with urllib3's interface."""
 
     def stream(self, *_: Any, **__: Any) -> Iterator[bytes]:
         yield self.read()
 
 
 class Service:
-    """Answers of AWS, and what it was asked."""
+    """Fake Step Functions and STS client that records its requests."""
 
     def __init__(self, **execution: Any) -> None:
         self.execution = execution
@@ -64,7 +64,7 @@ def desk() -> Callable[[Service], Desk]:
     return make
 
 
-def test_a_request_starts_revert_and_waits_for_the_plan(desk: Callable[[Service], Desk]) -> None:
+def test_request_starts_revert_and_returns_plan(desk: Callable[[Service], Desk]) -> None:
     service = Service(status="SUCCEEDED", output=json.dumps({"plan": {"planId": "p"}}))
     assert desk(service).request("Shop", "eu-central-1", "undo") == {"planId": "p"}
     assert service.started == [
@@ -81,9 +81,7 @@ def test_a_request_starts_revert_and_waits_for_the_plan(desk: Callable[[Service]
 
 
 @pytest.mark.parametrize("resources", [None, ["Orders"]])
-def test_a_decision_starts_decide_and_says_who_decided(
-    desk: Callable[[Service], Desk], resources: list[str] | None
-) -> None:
+def test_decision_includes_caller(desk: Callable[[Service], Desk], resources: list[str] | None) -> None:
     service = Service(status="SUCCEEDED", output=json.dumps({"decision": "approve"}))
     desk(service).decide("p", "approve", reason="fine", resources=resources)
     ((machine, given),) = service.started
@@ -93,14 +91,14 @@ def test_a_decision_starts_decide_and_says_who_decided(
     assert given["decidedBy"] == "arn:aws:iam::1:user/ann"
 
 
-def test_what_a_function_says_is_what_the_user_reads(desk: Callable[[Service], Desk]) -> None:
+def test_lambda_error_message_is_reported(desk: Callable[[Service], Desk]) -> None:
     cause = json.dumps({"errorType": "AlreadyDecided", "errorMessage": "That decision stands."})
     service = Service(status="FAILED", error="AlreadyDecided", cause=cause)
     with pytest.raises(GateError, match=r"^That decision stands\. \(execution arn:run\)$"):
         desk(service).decide("p", "reject", reason="no")
 
 
-def test_a_failure_without_words_is_told_as_it_is(desk: Callable[[Service], Desk]) -> None:
+def test_failure_without_cause_reports_status(desk: Callable[[Service], Desk]) -> None:
     service = Service(status="ABORTED")
     with pytest.raises(GateError, match="ABORTED"):
         desk(service).decide("p", "reject", reason="no")
@@ -113,7 +111,7 @@ def test_a_failure_without_words_is_told_as_it_is(desk: Callable[[Service], Desk
         ([{"OutputKey": "ReportsBucket", "OutputValue": "r"}], "RevertStateMachineArn"),
     ],
 )
-def test_a_deployment_without_a_gate_says_how_to_get_one(outputs: Any, says: str) -> None:
+def test_deployment_without_gate_is_an_error(outputs: Any, says: str) -> None:
     stack = {"Stacks": [{"Outputs": outputs}]}
     service = type("CloudFormation", (), {"describe_stacks": lambda self, **_: stack})()
     clients: Any = type("Clients", (), {"reader": lambda self, name, region=None: service})()
@@ -121,7 +119,7 @@ def test_a_deployment_without_a_gate_says_how_to_get_one(outputs: Any, says: str
         Desk.find(clients, "Driftwarden")
 
 
-def test_taking_back_starts_revert_with_nothing_but_the_plan_and_why(desk: Callable[[Service], Desk]) -> None:
+def test_cancel_sends_plan_id_and_reason(desk: Callable[[Service], Desk]) -> None:
     service = Service(status="SUCCEEDED", output=json.dumps({"decision": "cancel"}))
     assert desk(service).cancel("p", "not needed") == {"decision": "cancel"}
     caller = "arn:aws:iam::1:user/ann"
@@ -130,9 +128,7 @@ def test_taking_back_starts_revert_with_nothing_but_the_plan_and_why(desk: Calla
 
 
 @pytest.mark.parametrize("digest", [None, "p"])
-def test_the_digest_is_repeated_where_it_is_given(
-    desk: Callable[[Service], Desk], digest: str | None
-) -> None:
+def test_digest_is_sent_only_if_given(desk: Callable[[Service], Desk], digest: str | None) -> None:
     service = Service(status="SUCCEEDED", output="{}")
     desk(service).decide("p", "approve", reason="read it", digest=digest)
     ((_, given),) = service.started
@@ -140,8 +136,7 @@ def test_the_digest_is_repeated_where_it_is_given(
     assert ("digest" in given) is (digest is not None)
 
 
-def test_a_start_whose_answer_was_lost_is_the_same_execution_when_it_is_sent_again() -> None:
-    """The client sends an equal request once more; Step Functions takes an equal name for the same run."""
+def test_retried_start_reuses_execution_name() -> None:
     client = boto3.client("stepfunctions", region_name="eu-central-1", **KEYS)
     sent: list[dict[str, Any]] = []
 
@@ -162,7 +157,7 @@ def test_a_start_whose_answer_was_lost_is_the_same_execution_when_it_is_sent_aga
     assert sent[0]["name"] == sent[1]["name"]
 
 
-def test_two_requests_are_two_executions(desk: Callable[[Service], Desk]) -> None:
+def test_requests_get_distinct_execution_names(desk: Callable[[Service], Desk]) -> None:
     service = Service(status="SUCCEEDED", output=json.dumps({"plan": {}}))
     for _ in range(2):
         desk(service).request("Shop", "eu-central-1", "undo")

@@ -1,4 +1,4 @@
-"""The gate's documents: schema version 1, as published."""
+"""Tests for the gate's documents and their JSON Schemas."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from driftwarden.gate.documents import (
 
 
 @pytest.mark.parametrize("name", sorted(DOCUMENTS))
-def test_the_schema_in_the_package_is_the_one_of_the_models(name: str) -> None:
+def test_published_schema_matches_model(name: str) -> None:
     kept = files("driftwarden.gate").joinpath("schemas", f"{name}.schema.json").read_text(encoding="utf-8")
     assert kept == schema_text(name), "run: python -m driftwarden.gate.documents"
 
 
-def test_every_document_is_valid_under_its_schema_and_comes_back_equal(
+def test_documents_validate_and_round_trip(
     plan: PlanDocument,
     approval: Callable[..., Approval],
     decision: Decision,
@@ -71,11 +71,11 @@ def test_every_document_is_valid_under_its_schema_and_comes_back_equal(
         assert DOCUMENTS[name].model_validate(stored) == document
 
 
-def test_a_side_that_holds_nothing_is_left_out(result: Callable[..., ResourceResult]) -> None:
+def test_absent_value_is_omitted(result: Callable[..., ResourceResult]) -> None:
     made = result("Orders", remaining=[{"path": "P", "to": None}])
     assert json.loads(made.json_bytes())["remaining"] == [{"path": "P", "to": None}]
 
 
-def test_unknown_members_are_refused(plan: PlanDocument) -> None:
+def test_unknown_fields_are_rejected(plan: PlanDocument) -> None:
     with pytest.raises(ValidationError):
         PlanDocument.model_validate({**plan.plain(), "approved": True})

@@ -1,4 +1,4 @@
-"""Two people, as far as AWS knows: CloudTrail's word, and never what somebody typed."""
+"""Tests for the four-eyes checks based on CloudTrail identities."""
 
 from __future__ import annotations
 
@@ -62,13 +62,13 @@ def check(people: People, first: dict[str, Any], *others: dict[str, Any]) -> Non
         (user("ann"), sso("Ops_1", "bob@x"), False),
     ],
 )
-def test_whom_aws_tells_apart_may_ask_and_approve(
+def test_requester_and_approver_must_be_distinct(
     first: dict[str, Any], second: dict[str, Any], apart: bool
 ) -> None:
     if apart:
         check(EVERYBODY, first, second)
         return
-    with pytest.raises(NotAllowed, match="takes two"):
+    with pytest.raises(NotAllowed, match="may be the same person"):
         check(EVERYBODY, first, second)
 
 
@@ -89,10 +89,10 @@ def test_whom_aws_tells_apart_may_ask_and_approve(
         "the account's root",
     ],
 )
-def test_one_person_under_two_hats_is_not_two(hat: dict[str, Any]) -> None:
-    """Whoever may assume a role can ask as a user, and approve in a session with any name."""
+def test_shared_principal_is_rejected(hat: dict[str, Any]) -> None:
+    """One person could request as a user and then approve in a role session with any name."""
     for pair in ((user("ann"), hat), (hat, user("ann")), (hat, hat)):
-        with pytest.raises(NotAllowed, match="cannot tell who was behind"):
+        with pytest.raises(NotAllowed, match="does not identify an individual"):
             check(EVERYBODY, *pair)
 
 
@@ -107,13 +107,13 @@ def test_one_person_under_two_hats_is_not_two(hat: dict[str, Any]) -> None:
         (session("Ops", "x"), sso("Ops_1", "ann@x"), True),
     ],
 )
-def test_identities_that_the_configuration_vouches_for_stand_for_people(
+def test_personal_identities_count_as_individuals(
     first: dict[str, Any], second: dict[str, Any], apart: bool
 ) -> None:
     if apart:
         check(PERSONAL, first, second)
         return
-    with pytest.raises(NotAllowed, match="takes two"):
+    with pytest.raises(NotAllowed, match="may be the same person"):
         check(PERSONAL, first, second)
 
 
@@ -127,17 +127,17 @@ def test_identities_that_the_configuration_vouches_for_stand_for_people(
     ],
     ids=["everybody", "the role", "others", "a name that any session can have"],
 )
-def test_of_those_whom_iam_lets_decide_only_the_approvers_count(allowed: list[str], may: bool) -> None:
+def test_only_configured_approvers_count(allowed: list[str], may: bool) -> None:
     people = replace(PERSONAL, approvers=allowed)
     if may:
         check(people, user("ann"), session("Leads", "bob"))
         return
-    with pytest.raises(NotAllowed, match="in none of the groups"):
+    with pytest.raises(NotAllowed, match="not an allowed approver"):
         check(people, user("ann"), session("Leads", "bob"))
 
 
 class Trail:
-    """CloudTrail with some events, on two pages; `asked` is what it was asked for."""
+    """Fake CloudTrail that returns two pages and records the request."""
 
     def __init__(self, *events: dict[str, Any], error: Exception | None = None) -> None:
         self.pages: list[dict[str, Any]] = [
@@ -145,7 +145,7 @@ class Trail:
             {"Events": [{"CloudTrailEvent": json.dumps(e)} for e in events]},
         ]
         self.error = error
-        self.asked: dict[str, Any] = {}
+        self.request: dict[str, Any] = {}
 
     def reader(self, service: str) -> Trail:
         assert service == "cloudtrail"
@@ -156,7 +156,7 @@ class Trail:
         return self
 
     def paginate(self, **asked: Any) -> list[dict[str, Any]]:
-        self.asked = asked
+        self.request = asked
         if self.error:
             raise self.error
         return self.pages
@@ -166,15 +166,15 @@ def event(execution: str, who: dict[str, Any]) -> dict[str, Any]:
     return {"responseElements": {"executionArn": execution}, "userIdentity": who}
 
 
-def test_the_caller_is_the_one_who_started_that_very_execution() -> None:
+def test_caller_is_matched_by_execution_arn() -> None:
     denied = {"responseElements": None, "userIdentity": user("eve")}
     trail: Any = Trail(denied, event(f"{EXECUTION}2", user("eve")), event(EXECUTION, user("ann")))
     assert caller(trail, EXECUTION, NOW) == user("ann")
-    assert trail.asked["StartTime"] < NOW < trail.asked["EndTime"]
+    assert trail.request["StartTime"] < NOW < trail.request["EndTime"]
 
 
-def test_who_starts_a_running_execution_once_more_does_not_pass_for_the_one_who_did() -> None:
-    """Step Functions answers both alike; CloudTrail tells the newest first."""
+def test_repeated_start_does_not_change_caller() -> None:
+    """StartExecution succeeds for both callers, and CloudTrail lists the newest event first."""
     trail: Any = Trail(event(EXECUTION, user("eve")), event(EXECUTION, user("ann")))
     assert caller(trail, EXECUTION, NOW) == user("ann")
 
@@ -186,11 +186,11 @@ def test_who_starts_a_running_execution_once_more_does_not_pass_for_the_one_who_
         Trail(error=ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, "LookupEvents")),
     ],
 )
-def test_whom_cloudtrail_does_not_name_is_unknown(trail: Any) -> None:
+def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:
     with pytest.raises(IdentityUnknown):
         caller(trail, EXECUTION, NOW)
 
 
-def test_a_caller_without_a_name_is_unknown() -> None:
+def test_identity_without_arn_raises() -> None:
     with pytest.raises(IdentityUnknown):
         identity_of({"type": "Unknown"})

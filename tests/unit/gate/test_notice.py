@@ -1,4 +1,4 @@
-"""The notices: everything that is needed to decide, nothing secret, never larger than SNS takes."""
+"""Tests for the content and size of gate notifications."""
 
 from __future__ import annotations
 
@@ -48,27 +48,27 @@ def outcome(plan: PlanDocument, decision: Any, verification: Make) -> Callable[.
 
 
 class TestTheRequest:
-    """People read it before they say yes."""
-
-    def test_the_text_answers_who_what_why_until_when_and_how(
+    def test_text_includes_request_changes_and_instructions(
         self, approval: Make, plan: PlanDocument, where: Where
     ) -> None:
         text = approval_notice(approval(), plan, where).text
         for part in (
             "stack Shop in eu-central-1 (account 111122223333)",
-            "Asked by: arn:aws:iam::111122223333:user/ann, as they say",
-            "Reason:   undo",
-            "Decide until 2025-02-01T08:15:00Z",
+            "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
+            "Reason: undo",
+            "Decide by 2025-02-01T08:15:00Z",
             "Orders (AWS::SQS::Queue, https://sqs/orders)",
             "VisibilityTimeout: 120 -> 30",
-            "Events (AWS::SNS::Topic), deleted: AWS does not have it any more",
+            "Events (AWS::SNS::Topic), deleted: the resource was deleted",
             json.dumps({"planId": plan.plan_id, "decision": "approve", "reason": "..."}),
             f"#/statemachines/view/{where.decide}",
             "s3://reports/plans/Shop/p.json",
         ):
             assert part in text
 
-    def test_warnings_and_what_stays_are_told(self, approval: Make, content: Make, where: Where) -> None:
+    def test_warnings_and_unchanged_values_are_listed(
+        self, approval: Make, content: Make, where: Where
+    ) -> None:
         told = resource("Orders", warnings=["messages are lost"], preserved=["AmazonECSManaged"], kept=["P"])
         plan = plan_document(content(resources=[told]), now=NOW)
         text = approval_notice(approval(plan_id=plan.plan_id), plan, where).text
@@ -76,15 +76,13 @@ class TestTheRequest:
         assert "tags that AWS services wrote: AmazonECSManaged" in text
         assert "masked or cannot be resolved: P" in text
 
-    def test_of_long_lists_the_elements_that_go_and_come_are_shown(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_long_list_shows_changed_elements(self, approval: Make, content: Make, where: Where) -> None:
         same = [{"Port": number} for number in range(40)]
         change = {"path": "Rules", "from": [*same, {"Port": 666}], "to": same}
         plan = plan_document(content(resources=[resource("Orders", changes=[change])]), now=NOW)
         assert '- {"Port":666}' in approval_notice(approval(), plan, where).text
 
-    def test_it_does_not_hold_the_token(self, approval: Make, plan: PlanDocument, where: Where) -> None:
+    def test_task_token_is_excluded(self, approval: Make, plan: PlanDocument, where: Where) -> None:
         made = approval_notice(approval(), plan, where)
         assert "the-task-token" not in made.message() + made.subject
 
@@ -96,9 +94,7 @@ class TestTheRequest:
         assert made.text.count("WHAT WILL CHANGE (live") == 1
         assert not [line for line in made.text.splitlines() if line.startswith("Approved by")]
 
-    def test_a_huge_plan_still_fits_and_says_what_was_left_out(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_huge_plan_is_truncated_to_fit(self, approval: Make, content: Make, where: Where) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "é" * 900} for n in range(60)]
         plan = plan_document(
             content(
@@ -109,7 +105,7 @@ class TestTheRequest:
         )
         made = approval_notice(approval(reason="z" * 2000), plan, where)
         assert len(made.message().encode()) < SNS_LIMIT
-        assert "the plan has them all" in made.text
+        assert "see the plan" in made.text
         assert json.loads(made.json)["decide"]["approve"]["planId"] == plan.plan_id
 
     def test_three_hundred_resources_are_all_shown(self, approval: Make, content: Make, where: Where) -> None:
@@ -118,9 +114,7 @@ class TestTheRequest:
         assert len(json.loads(made.json)["resources"]) == 300
         assert "R299 (AWS::SQS::Queue" in made.text
 
-    def test_as_many_resources_are_shown_as_there_is_room_for(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_resources_fill_the_size_limit(self, approval: Make, content: Make, where: Where) -> None:
         changes = [{"path": f"P{n}", "from": "x" * 90, "to": "y" * 90} for n in range(10)]
         plan = plan_document(
             content(resources=[resource(f"R{n}", changes=changes) for n in range(300)]), now=NOW
@@ -131,9 +125,7 @@ class TestTheRequest:
         assert size < SNS_LIMIT
         assert size + size / shown > MAX_BYTES
 
-    def test_all_warnings_come_first_whatever_else_is_left_out(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_warnings_take_priority(self, approval: Make, content: Make, where: Where) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
         quiet = [resource(f"A{n:03}", changes=long) for n in range(300)]
         loud = [resource(f"Z{n:03}", changes=long, warnings=[f"Z{n:03} is emptied"]) for n in range(40)]
@@ -145,9 +137,7 @@ class TestTheRequest:
         assert told["resources"][0]["logicalId"] == "Z000"
         assert hidden_warnings(made) == 0
 
-    def test_what_is_left_out_is_named_by_count_and_kind(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_omitted_items_are_counted_by_kind(self, approval: Make, content: Make, where: Where) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
         kinds = ["AWS::SQS::Queue", "AWS::SNS::Topic"]
         resources = [resource(f"R{n}", changes=long, type=kinds[n % 2]) for n in range(400)]
@@ -160,20 +150,16 @@ class TestTheRequest:
         assert told["hidden"]["refused"] == {"deleted": 400 - len(told["refused"])}
         assert "AWS::SNS::Topic)" in made.text
 
-    def test_warnings_that_alone_are_too_many_are_counted(
-        self, approval: Make, content: Make, where: Where
-    ) -> None:
+    def test_excess_warnings_are_counted(self, approval: Make, content: Make, where: Where) -> None:
         warned = [resource(f"R{n}", warnings=["w" * 900] * 30) for n in range(300)]
         plan = plan_document(content(resources=warned), now=NOW)
         made = approval_notice(approval(), plan, where)
         told = json.loads(made.json)
         assert hidden_warnings(made) == 9000 - len(told["warnings"])
         assert len(made.message().encode()) > MAX_BYTES * 0.99
-        assert 'add "digest"' in made.text
+        assert 'adding "digest"' in made.text
 
-    def test_a_reminder_says_the_same_under_a_kind_of_its_own(
-        self, approval: Make, plan: PlanDocument, where: Where
-    ) -> None:
+    def test_reminder_has_its_own_kind(self, approval: Make, plan: PlanDocument, where: Where) -> None:
         made = reminder_notice(approval(), plan, where)
         assert made.attributes["kind"] == json.loads(made.json)["kind"] == "approvalReminder"
         assert made.subject.endswith("2 resources still to approve")
@@ -187,10 +173,8 @@ class TestTheRequest:
 
 
 class TestTheOutcome:
-    """Everybody hears how it ended."""
-
     @pytest.mark.parametrize("ending", list(Ending))
-    def test_every_ending_has_a_subject_a_text_and_a_kind(
+    def test_every_status_has_subject_text_and_kind(
         self, outcome: Make, where: Where, ending: Ending
     ) -> None:
         made = outcome_notice(outcome(ending, error="StateNotFound: none"), where)
@@ -198,7 +182,7 @@ class TestTheOutcome:
         assert made.subject.startswith("[revert] Shop eu-central-1: ")
         assert "s3://reports/plans/Shop/p.json" in made.text
 
-    def test_what_went_wrong_comes_first(self, outcome: Make, result: Make, where: Where) -> None:
+    def test_failures_are_listed_first(self, outcome: Make, result: Make, where: Where) -> None:
         results = [result("Orders"), result("Returns", Status.FAILED, reason="grant sqs:X")]
         made = outcome_notice(outcome(Ending.PARTIALLY_REVERTED, results), where)
         assert [r["logicalId"] for r in json.loads(made.json)["results"]] == ["Returns", "Orders"]
@@ -211,7 +195,7 @@ class TestTheOutcome:
         made = outcome_notice(outcome(Ending.PARTIALLY_REVERTED, results), where)
         assert len(made.message().encode()) < SNS_LIMIT
 
-    def test_a_run_without_a_plan_has_no_plan_id_to_filter_by(self, outcome: Make, where: Where) -> None:
+    def test_run_without_plan_has_no_plan_id_attribute(self, outcome: Make, where: Where) -> None:
         made = outcome_notice(
             outcome(Ending.FAILED, plan_id=None, number=None, decision=None, error="E: x"), where
         )

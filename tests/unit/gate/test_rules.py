@@ -1,4 +1,4 @@
-"""What may pass the gate."""
+"""Tests for plan and decision validation."""
 
 from __future__ import annotations
 
@@ -41,9 +41,7 @@ REF = StackRef("Shop", "eu-central-1")
 
 
 class TestThePlanId:
-    """It names the content, and nothing else."""
-
-    def test_time_does_not_count(self, plan: PlanDocument) -> None:
+    def test_id_is_independent_of_time(self, plan: PlanDocument) -> None:
         later = plan_document(plan.plan, now=NOW + timedelta(days=1))
         assert later.plan_id == plan.plan_id
 
@@ -62,17 +60,17 @@ class TestThePlanId:
             {"refused": [refusal("Events", reason="another")]},
         ],
     )
-    def test_everything_that_is_approved_counts(
+    def test_id_depends_on_all_content(
         self, plan: PlanDocument, content: Make, change: dict[str, Any]
     ) -> None:
         assert plan_document(content(**change), now=NOW).plan_id != plan.plan_id
 
-    def test_it_survives_storage(self, plan: PlanDocument) -> None:
+    def test_id_survives_round_trip(self, plan: PlanDocument) -> None:
         stored = PlanDocument.model_validate_json(plan.json_bytes())
         assert checked(stored, plan.plan_id, REF) == plan
 
     @given(st.recursive(st.none() | st.integers(-(2**53), 2**53) | st.text(), st.lists))
-    def test_it_survives_storage_with_any_value(self, value: Any) -> None:
+    def test_id_survives_round_trip_with_any_value(self, value: Any) -> None:
         changes = [{"path": "P", "from": value}]
         content = PlanContent.model_validate(
             {
@@ -88,9 +86,7 @@ class TestThePlanId:
         stored = PlanDocument.model_validate_json(plan.json_bytes())
         assert checked(stored, plan.plan_id, REF)
 
-    def test_content_that_does_not_belong_to_the_id_is_refused(
-        self, plan: PlanDocument, content: Make
-    ) -> None:
+    def test_modified_content_is_rejected(self, plan: PlanDocument, content: Make) -> None:
         forged = plan.model_copy(update={"plan": content(resources=[resource("Secrets")])})
         with pytest.raises(PlanMismatch, match="content"):
             checked(forged, plan.plan_id, REF)
@@ -99,7 +95,7 @@ class TestThePlanId:
         with pytest.raises(PlanMismatch, match="is for stack Shop"):
             checked(plan, plan.plan_id, replace(REF, name="Other"))
 
-    def test_marks_of_masked_values_do_not_count_for_they_differ_from_run_to_run(self, content: Make) -> None:
+    def test_id_ignores_per_run_mask_suffix(self, content: Make) -> None:
         def planned(mark: str) -> PlanDocument:
             changes = [{"path": "Password", "from": f"*** (#{mark})", "to": "{{resolve:x}}"}]
             return plan_document(content(resources=[resource("Db", changes=changes)]), now=NOW)
@@ -113,32 +109,26 @@ class TestThePlanId:
 
 
 class TestADecision:
-    """It names every resource that may be written."""
-
-    def test_an_approval_of_everything_names_everything(
+    def test_default_approval_lists_all_resources(
         self, approval: Make, plan: PlanDocument, answered: Make
     ) -> None:
         assert decide(approval(), plan, answered(), now=NOW).resources == ["Orders", "Returns"]
 
-    def test_a_subset_is_sorted_and_named_once(
-        self, approval: Make, plan: PlanDocument, answered: Make
-    ) -> None:
+    def test_selection_is_deduplicated(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
         named = answered(resources=["Returns", "Returns"])
         assert decide(approval(), plan, named, now=NOW).resources == ["Returns"]
 
-    def test_what_the_plan_refuses_cannot_be_approved(
+    def test_refused_resource_cannot_be_approved(
         self, approval: Make, plan: PlanDocument, answered: Make
     ) -> None:
-        with pytest.raises(NotInPlan, match="refuses to push back: Events"):
+        with pytest.raises(NotInPlan, match="cannot revert: Events"):
             decide(approval(), plan, answered(resources=["Events"]), now=NOW)
 
-    def test_one_unknown_resource_spoils_the_decision(
-        self, approval: Make, plan: PlanDocument, answered: Make
-    ) -> None:
+    def test_unknown_resource_is_rejected(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
         with pytest.raises(NotInPlan, match="Invoices"):
             decide(approval(), plan, answered(resources=["Orders", "Invoices"]), now=NOW)
 
-    def test_all_of_a_plan_with_hidden_warnings_takes_its_digest_once_more(
+    def test_hidden_warnings_require_digest_to_approve_all(
         self, approval: Make, plan: PlanDocument, answered: Make
     ) -> None:
         blind = approval(hidden_warnings=3)
@@ -163,17 +153,17 @@ class TestADecision:
             ({"cancel": "this"}, False, False),
         ],
     )
-    def test_a_decision_is_what_its_execution_was_started_with(
+    def test_decision_must_match_execution_input(
         self, decision: Decision, said: dict[str, Any], by_approver: bool, claimed: bool
     ) -> None:
         assert is_claimed(decision, {"planId": decision.plan_id, **said}, by_approver=by_approver) is claimed
 
-    def test_a_rejection_names_nothing(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
+    def test_rejection_has_no_resources(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
         assert decide(approval(), plan, answered("reject"), now=NOW).resources == []
         with pytest.raises(UsageError):
             decide(approval(), plan, answered("reject", resources=["Orders"]), now=NOW)
 
-    def test_the_last_second_counts_and_the_next_does_not(
+    def test_request_expires_exactly_at_deadline(
         self, approval: Make, plan: PlanDocument, answered: Callable[..., Answered]
     ) -> None:
         end = datetime(2025, 2, 1, 8, 15, tzinfo=UTC)
@@ -184,13 +174,11 @@ class TestADecision:
 
 
 class TestAnApprovedResource:
-    """It is still what was approved, or it is not."""
-
     @staticmethod
     def planned(**more: Any) -> PlannedResource:
         return PlannedResource.model_validate(resource("Orders", **more))
 
-    def test_the_same_is_unchanged(self) -> None:
+    def test_identical_entry_is_unchanged(self) -> None:
         assert unchanged(self.planned(), self.planned())
 
     @pytest.mark.parametrize(
@@ -199,21 +187,19 @@ class TestAnApprovedResource:
             ({"liveDigest": "e" * 64}, "its live values changed"),
             ({"physicalId": "other"}, "its record changed"),
             ({"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]}, "its record changed"),
-            ({"warnings": ["messages are lost"]}, "what a revert would do to it changed"),
-            ({"leftAlone": ["X"]}, "what a revert would do to it changed"),
+            ({"warnings": ["messages are lost"]}, "its planned update changed"),
+            ({"leftAlone": ["X"]}, "its planned update changed"),
         ],
     )
-    def test_any_difference_is_named(self, change: dict[str, Any], says: str) -> None:
+    def test_difference_is_described(self, change: dict[str, Any], says: str) -> None:
         assert not unchanged(self.planned(), self.planned(**change))
         assert what_changed(self.planned(), self.planned(**change)) == says
 
 
 class TestTheEnding:
-    """Reverted means: written, and proved."""
-
     PROVED = Proof.IN_SYNC
 
-    def test_all_written_and_proved(
+    def test_reverted_if_all_are_reverted_and_verified(
         self, decision: Decision, result: Callable[..., ResourceResult], verification: Make
     ) -> None:
         results = [result("Orders"), result("Returns")]
@@ -221,7 +207,7 @@ class TestTheEnding:
         assert ending(decision, results, proof) is Ending.REVERTED
 
     @pytest.mark.parametrize("status", [s for s in Status if s is not Status.REVERTED])
-    def test_one_that_was_not_written(
+    def test_partial_if_one_is_not_reverted(
         self, decision: Decision, result: Make, verification: Make, status: Status
     ) -> None:
         results = [result("Orders"), result("Returns", status)]
@@ -229,17 +215,17 @@ class TestTheEnding:
         assert ending(decision, results, proof) is Ending.PARTIALLY_REVERTED
 
     @pytest.mark.parametrize("proof", [Proof.DRIFTED, Proof.UNKNOWN])
-    def test_one_that_was_not_proved(
+    def test_partial_if_one_is_not_verified(
         self, decision: Decision, result: Make, verification: Make, proof: Proof
     ) -> None:
         results = [result("Orders"), result("Returns")]
         looked: Verification = verification(Orders=self.PROVED, Returns=proof)
         assert ending(decision, results, looked) is Ending.PARTIALLY_REVERTED
 
-    def test_one_without_a_result_and_none_looked_at(self, decision: Decision, result: Make) -> None:
+    def test_partial_without_result_and_verification(self, decision: Decision, result: Make) -> None:
         assert ending(decision, [result("Orders")], None) is Ending.PARTIALLY_REVERTED
 
-    def test_the_proof_is_a_new_plan(self, decision: Decision, content: Make) -> None:
+    def test_verification_uses_a_new_plan(self, decision: Decision, content: Make) -> None:
         now = content(
             resources=[resource("Orders")], refused=[refusal("Returns", kind="notCompared", reason="denied")]
         )

@@ -1,4 +1,4 @@
-"""A session may make the approved updates on the approved resources, and nothing else."""
+"""Tests that session policies allow only the approved updates on the approved resources."""
 
 from __future__ import annotations
 
@@ -83,19 +83,19 @@ def arns(one: Record, action: str) -> tuple[str, ...]:
         ),
     ],
 )
-def test_the_arn_follows_from_the_record(one: Record, action: str, expected: str) -> None:
+def test_arn_is_derived_from_state(one: Record, action: str, expected: str) -> None:
     assert expected in arns(one, action)
     assert "*" not in arns(one, action)
 
 
-def test_a_policy_is_put_on_the_principals_that_it_names_or_that_have_it_and_on_no_others() -> None:
+def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
     one = record("IAM::Policy", "rights", properties={"Roles": ["worker"]}, observed={"Roles": ["other"]})
     role = "arn:aws:iam::111122223333:role"
     assert arns(one, "iam:PutRolePolicy") == (f"{role}/other", f"{role}/worker")
     assert arns(one, "iam:PutUserPolicy") == ()
 
 
-def test_the_arn_of_another_resource_in_the_record_is_not_granted() -> None:
+def test_arn_of_other_resource_is_not_granted() -> None:
     load_balancer = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:loadbalancer/app/a/1"
     listener = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:listener/app/a/1/2"
     one = record("ElasticLoadBalancingV2::Listener", listener, attributes={"LoadBalancerArn": load_balancer})
@@ -109,19 +109,19 @@ def test_a_name_cannot_widen_what_is_granted(name: str) -> None:
     assert not set(bare) & set("*?$")
 
 
-def test_an_arn_with_a_wildcard_in_the_record_is_not_believed() -> None:
+def test_wildcard_arn_in_state_is_ignored() -> None:
     one = record("SNS::Topic", "arn:aws:sns:eu-central-1:111122223333:*")
     assert arns(one, "sns:SetTopicAttributes") == ()
 
 
-def test_roles_are_passed_only_as_far_as_the_record_names_them() -> None:
+def test_pass_role_is_limited_to_referenced_roles() -> None:
     role = "arn:aws:iam::111122223333:role/worker"
     one = record("Lambda::Function", "work", properties={"Role": role})
     assert grants(one, HERE, ["iam:PassRole"])["iam:PassRole"] == (role,)
 
 
 @pytest.mark.parametrize("spec", [each for each in all_types() if each.writes], ids=lambda spec: spec.name)
-def test_every_declared_type_fits_into_a_session_of_its_own(spec: Any) -> None:
+def test_policy_of_every_type_fits_limit(spec: Any) -> None:
     one = Record(logical_id="R", resource_type=spec.name, physical_id="x" * 120, properties={})
     (session,) = sessions([one], HERE)
     assert len(session.policy) <= MOST_CHARACTERS
@@ -130,7 +130,7 @@ def test_every_declared_type_fits_into_a_session_of_its_own(spec: Any) -> None:
     )
 
 
-def test_as_few_sessions_as_hold_all_resources_each_in_exactly_one() -> None:
+def test_resources_are_packed_into_few_sessions() -> None:
     some = [record("SQS::Queue", f"https://sqs/1/queue-{n}", logical_id=f"Q{n}") for n in range(60)]
     made = sessions(some, HERE)
     assert [name for session in made for name in session.logical_ids] == [f"Q{n}" for n in range(60)]
@@ -138,9 +138,9 @@ def test_as_few_sessions_as_hold_all_resources_each_in_exactly_one() -> None:
     assert all(len(session.policy) <= MOST_CHARACTERS for session in made)
 
 
-def test_what_no_policy_can_name_is_refused_and_nothing_is_done() -> None:
+def test_oversized_policy_is_rejected() -> None:
     extra = [f"glue:Action{n}" for n in range(200)]
-    with pytest.raises(GateError, match="of at most 2048; nothing is done"):
+    with pytest.raises(GateError, match="the limit is 2048"):
         sessions([record("Glue::Job", "job")], HERE, extra=extra)
 
 

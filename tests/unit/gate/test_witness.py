@@ -1,4 +1,4 @@
-"""What Step Functions tells late, or not at all."""
+"""Tests for ExecutionVerifier when Step Functions lags or fails."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NOW = datetime(2025, 1, 31, tzinfo=UTC)
 
 
 class States:
-    """Step Functions, which knows an execution, and its states, after so many looks."""
+    """Fake Step Functions whose first reads return stale data."""
 
     def __init__(self, *states: str, late: int = 0, error: Exception | None = None) -> None:
         self.states = states
@@ -64,26 +64,26 @@ def witness(states: States) -> Witness:
 
 
 @pytest.mark.parametrize("late", [0, 1, 4])
-def test_an_execution_that_was_started_a_moment_ago_is_waited_for(late: int) -> None:
+def test_new_execution_is_polled_until_visible(late: int) -> None:
     states = States(late=late)
     assert witness(states).running(RUN, f"{MACHINE}-run").name == "p-1"
     assert len(states.slept) == late
 
 
-def test_one_that_is_never_known_is_forged() -> None:
-    with pytest.raises(ForgedCall, match="does not know"):
+def test_unknown_execution_is_rejected() -> None:
+    with pytest.raises(ForgedCall, match="was not found"):
         witness(States(late=99)).running(RUN, f"{MACHINE}-run")
 
 
 @pytest.mark.parametrize("late", [0, 2])
-def test_a_state_that_was_entered_a_moment_ago_is_waited_for(late: int) -> None:
+def test_new_state_is_polled_until_visible(late: int) -> None:
     states = States("WaitForApproval", "Execute", late=late)
     assert witness(states).state(RUN, "Execute").given == {}
     assert len(states.slept) == late
 
 
-def test_a_state_that_was_left_is_not_the_one_it_is_in() -> None:
-    with pytest.raises(ForgedCall, match="is not at Execute"):
+def test_previous_state_is_rejected() -> None:
+    with pytest.raises(ForgedCall, match="is not in state Execute"):
         witness(States("Execute", "Verify")).state(RUN, "Execute")
 
 
@@ -95,8 +95,8 @@ def test_a_state_that_was_left_is_not_the_one_it_is_in() -> None:
         ReadTimeoutError(endpoint_url="https://states"),
     ],
 )
-def test_a_service_that_does_not_answer_is_no_forgery_and_no_permission(error: Exception) -> None:
+def test_api_failure_raises_service_unavailable(error: Exception) -> None:
     silent = witness(States(error=error))
     for ask in (lambda: silent.running(RUN, f"{MACHINE}-run"), lambda: silent.state(RUN, "Execute")):
-        with pytest.raises(NotAnswered, match="nothing is done until it does"):
+        with pytest.raises(NotAnswered, match="Failed to get the status"):
             ask()

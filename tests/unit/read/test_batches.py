@@ -1,4 +1,4 @@
-"""One request for many resources: it may only say that nothing changed. All else is asked for singly."""
+"""Batch responses may only confirm that a resource is unchanged."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NAMES = ("/a", "/b", "/c")
 
 
 class Aws:
-    """Answers for parameters. `batch` is what it says of many at once, `values` what it really holds."""
+    """Serves `batch` (values or an error code) to batch calls and `values` to direct reads."""
 
     def __init__(self) -> None:
         self.values = dict.fromkeys(NAMES, "v")
@@ -93,12 +93,12 @@ def _outcomes(found: Mapping[str, Finding]) -> list[Outcome]:
     return [found[name].outcome for name in NAMES]
 
 
-def test_what_a_batch_shows_to_be_unchanged_is_not_asked_for_again(aws: Aws, verdicts: Any) -> None:
+def test_unchanged_resources_need_no_direct_read(aws: Aws, verdicts: Any) -> None:
     assert _outcomes(verdicts()) == [Outcome.CLEAN] * 3
     assert aws.asked == {"GetParameters": 1, "DescribeParameters": 1, "GetResources": 1}
 
 
-def test_a_difference_in_a_batch_is_reported_as_the_single_read_shows_it(aws: Aws, verdicts: Any) -> None:
+def test_batch_difference_is_confirmed_by_direct_read(aws: Aws, verdicts: Any) -> None:
     assert isinstance(aws.batch, dict)
     aws.batch["/b"], aws.values["/b"] = "older", "by hand"
     found = verdicts()
@@ -107,13 +107,13 @@ def test_a_difference_in_a_batch_is_reported_as_the_single_read_shows_it(aws: Aw
     assert aws.asked["GetParameter"] == 1
 
 
-def test_a_batch_that_is_behind_the_times_raises_no_alarm(aws: Aws, verdicts: Any) -> None:
+def test_stale_batch_causes_no_false_drift(aws: Aws, verdicts: Any) -> None:
     assert isinstance(aws.batch, dict)
     aws.batch["/b"] = "of yesterday"
     assert _outcomes(verdicts()) == [Outcome.CLEAN] * 3
 
 
-def test_what_a_batch_leaves_out_is_gone_only_when_aws_says_so_itself(aws: Aws, verdicts: Any) -> None:
+def test_deletion_is_confirmed_by_direct_read(aws: Aws, verdicts: Any) -> None:
     aws.batch = {"/a": "v"}
     del aws.values["/c"]
     assert _outcomes(verdicts()) == [Outcome.CLEAN, Outcome.CLEAN, Outcome.DELETED]
@@ -122,7 +122,7 @@ def test_what_a_batch_leaves_out_is_gone_only_when_aws_says_so_itself(aws: Aws, 
 @pytest.mark.parametrize(
     "code", ["AccessDeniedException", "ValidationException", "UnknownOperationException"]
 )
-def test_a_refused_batch_costs_single_reads_and_no_verdict(aws: Aws, verdicts: Any, code: str) -> None:
+def test_rejected_batch_falls_back_to_direct_reads(aws: Aws, verdicts: Any, code: str) -> None:
     aws.batch = code
     assert _outcomes(verdicts()) == [Outcome.CLEAN] * 3
     assert aws.asked["GetParameter"] == 3
@@ -131,7 +131,7 @@ def test_a_refused_batch_costs_single_reads_and_no_verdict(aws: Aws, verdicts: A
 @pytest.mark.parametrize(
     "answer", [None, {}, {"Parameters": None}, {"Parameters": [{}, "?"]}, {"Parameters": 7}]
 )
-def test_a_damaged_batch_costs_single_reads_and_no_verdict(
+def test_malformed_batch_falls_back_to_direct_reads(
     aws: Aws, verdicts: Any, monkeypatch: pytest.MonkeyPatch, answer: Any
 ) -> None:
     monkeypatch.setattr(aws, "GetParameters", lambda _: answer)
@@ -139,7 +139,7 @@ def test_a_damaged_batch_costs_single_reads_and_no_verdict(
     assert aws.asked["GetParameter"] == 3
 
 
-def test_what_moved_since_it_was_remembered_is_asked_for_before_it_is_told(aws: Aws, verdicts: Any) -> None:
+def test_snapshot_change_is_confirmed_by_direct_read(aws: Aws, verdicts: Any) -> None:
     asked: list[list[bool]] = []
 
     def recall(_: Examiner, examinations: Sequence[Examination]) -> list[Finding]:

@@ -1,4 +1,4 @@
-"""What the benchmark holds a scan against: the slowest of three things that nobody can avoid."""
+"""The benchmark's lower bound on scan time: the largest of quota, latency and CPU time."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from driftwarden.read.pool import THREADS
 from tests.benchmarks.floor import Floor
 
 
-def test_a_quota_binds_what_goes_beyond_its_burst() -> None:
+def test_quota_bound_applies_beyond_burst() -> None:
     floor = Floor.of({("lambda", "GetPolicy"): 45}, delay=0, cpu_per_call=0.001)
     assert floor.quota == pytest.approx((45 - 15) / 15)
     assert floor.seconds == floor.quota
 
 
-def test_a_crowded_service_takes_longer_than_its_share_of_the_threads() -> None:
+def test_latency_bound_respects_service_concurrency() -> None:
     crowded = Floor.of({("sqs", "ListQueueTags"): 800}, delay=0.04, cpu_per_call=0)
     assert crowded.latency == pytest.approx(0.04 * 800 / DEFAULT_CONCURRENCY)
     spread = {(service, "List"): 100 for service in ("sqs", "sns", "kms", "ecr", "ecs", "ssm", "rds", "logs")}
@@ -23,6 +23,6 @@ def test_a_crowded_service_takes_longer_than_its_share_of_the_threads() -> None:
     assert CONCURRENCY["s3"] > DEFAULT_CONCURRENCY
 
 
-def test_far_more_requests_than_the_library_can_make_cost_its_cpu() -> None:
+def test_cpu_bound_scales_with_requests() -> None:
     floor = Floor.of({("sqs", "ListQueueTags"): 100}, delay=0, cpu_per_call=0.001)
     assert floor.seconds == floor.cpu == pytest.approx(0.1)

@@ -1,4 +1,4 @@
-"""Only the call that addresses the resource itself says that it is gone; all else is a failed read."""
+"""Only the main call can report a resource as deleted."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def read(
     monkeypatch: pytest.MonkeyPatch,
     **properties: Any,
 ) -> ReadResult:
-    """The verdict where an operation answers as in `answers`, a text being an error code."""
+    """Read a resource with stubbed responses per operation; a string is an error code."""
 
     def call(client: Any, operation: str, params: Any) -> Any:
         answer = answers[operation]
@@ -71,7 +71,7 @@ def read(
         ),
     ],
 )
-def test_a_call_beside_the_main_one_never_says_gone(
+def test_not_found_in_sub_call_is_read_failure(
     kind: str, answers: dict[str, Any], operation: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     result = read(kind, "it", answers, monkeypatch)
@@ -80,19 +80,17 @@ def test_a_call_beside_the_main_one_never_says_gone(
     assert result.operation == operation
 
 
-def test_the_main_call_does(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_not_found_in_main_call_is_deletion(monkeypatch: pytest.MonkeyPatch) -> None:
     assert read("AWS::SQS::Queue", "u", {"GetQueueAttributes": "QueueDoesNotExist"}, monkeypatch) == Gone()
 
 
 @pytest.mark.parametrize("physical_id", ["b|sales|orders", "arn:aws:s3:::b|sales|orders"])
-def test_a_malformed_id_of_a_table_is_not_asked_for(
-    physical_id: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_malformed_table_id_is_unsupported(physical_id: str, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = {"GetTable": "NotFoundException"}
     assert isinstance(read("AWS::S3Tables::Table", physical_id, answers, monkeypatch), Unsupported)
 
 
-def test_a_malformed_id_of_a_table_bucket_is_not_asked_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_malformed_table_bucket_id_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:
     answers = {"GetTableBucket": "NotFoundException"}
     assert isinstance(read("AWS::S3Tables::TableBucket", "b", answers, monkeypatch), Unsupported)
     assert read("AWS::S3Tables::TableBucket", BUCKET, answers, monkeypatch) == Gone()

@@ -1,4 +1,4 @@
-"""Quotas: a scan stays under them instead of being throttled."""
+"""The rate limiter keeps requests within documented quotas."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from driftwarden.read.limits import Limits, quota_for
 
 
-def test_a_burst_passes_and_the_rest_is_spread_under_the_quota(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_requests_beyond_burst_are_delayed(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr("driftwarden.read.limits.time.monotonic", lambda: 100.0)
     monkeypatch.setattr("driftwarden.read.limits.time.sleep", slept.append)
@@ -31,7 +31,7 @@ def test_regions_and_quota_groups_do_not_share_a_bucket(monkeypatch: pytest.Monk
     assert slept == []
 
 
-def test_an_idle_bucket_fills_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_idle_bucket_refills(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     slept: list[float] = []
     monkeypatch.setattr("driftwarden.read.limits.time.monotonic", lambda: now[0])
@@ -54,13 +54,11 @@ def test_an_idle_bucket_fills_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
         (("iam", "GetRole"), ("iam", "GetPolicy"), False),
     ],
 )
-def test_operations_share_a_quota_where_the_service_counts_them_together(
-    one: tuple[str, str], other: tuple[str, str], shared: bool
-) -> None:
+def test_quota_groups(one: tuple[str, str], other: tuple[str, str], shared: bool) -> None:
     first, second = quota_for(*one), quota_for(*other)
     assert first and second
     assert (first.group == second.group) is shared
 
 
-def test_a_service_that_publishes_no_quota_is_not_slowed_down() -> None:
+def test_undocumented_quota_is_none() -> None:
     assert quota_for("sqs", "GetQueueAttributes") is None

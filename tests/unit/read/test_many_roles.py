@@ -1,4 +1,4 @@
-"""Roles are read by two lists of all there are. Each tells what the other leaves out, so it takes both."""
+"""Batch reads of IAM roles join ListRoles with GetAccountAuthorizationDetails."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ BOUNDARY = {"PermissionsBoundaryArn": "arn:aws:iam::aws:policy/ReadOnlyAccess"}
 
 
 class Iam:
-    """Two roles. `bounded`: whose permissions somebody bounded by hand; `denied`: what nobody may ask."""
+    """Two roles. `bounded` names the one with a permissions boundary; `denied` lists operations."""
 
     def __init__(self) -> None:
         self.asked: Counter[str] = Counter()
@@ -81,19 +81,19 @@ def _outcomes() -> list[Outcome]:
     ]
 
 
-def test_two_lists_answer_for_all_roles(iam: Iam) -> None:
+def test_two_listings_cover_all_roles(iam: Iam) -> None:
     assert _outcomes() == [Outcome.CLEAN, Outcome.CLEAN]
     assert iam.asked == {"ListRoles": 1, "GetAccountAuthorizationDetails": 1}
 
 
-def test_a_boundary_that_only_one_of_the_lists_tells_is_seen(iam: Iam) -> None:
+def test_added_permissions_boundary_is_detected(iam: Iam) -> None:
     iam.bounded = "writer"
     assert _outcomes() == [Outcome.CLEAN, Outcome.DRIFTED]
     assert iam.asked["GetRole"] == 1
 
 
 @pytest.mark.parametrize("list_of_all", ["ListRoles", "GetAccountAuthorizationDetails"])
-def test_one_list_alone_proves_nothing_of_what_the_other_tells(iam: Iam, list_of_all: str) -> None:
+def test_denied_listing_falls_back_to_direct_reads(iam: Iam, list_of_all: str) -> None:
     iam.denied, iam.bounded = frozenset({list_of_all}), "writer"
     assert _outcomes() == [Outcome.CLEAN, Outcome.DRIFTED]
     assert iam.asked["GetRole"] >= 2

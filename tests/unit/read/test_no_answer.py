@@ -1,4 +1,4 @@
-"""Where a call brings no answer of AWS: what is said of the resource, and whom nobody asks again."""
+"""Failure reasons for unsent, malformed and unsupported calls."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ QUEUE = Record(logical_id="Queue", resource_type="AWS::SQS::Queue", physical_id=
 @pytest.mark.parametrize(
     ("error", "said"),
     [
-        (ParamValidationError(report="Invalid"), "does not take what the state records"),
+        (ParamValidationError(report="Invalid"), "invalid physical id, type or name"),
         (
             DamagedAnswer(operation="sqs:GetQueueAttributes", what="an HTML page"),
-            "not AWS's (an HTML page). Check the endpoint and the proxy.",
+            "malformed response (an HTML page). Check the endpoint and the proxy.",
         ),
         (EndpointConnectionError(endpoint_url="http://a"), "check the network and the endpoint."),
     ],
 )
-def test_the_reason_tells_the_record_the_proxy_and_the_network_apart(
+def test_reason_distinguishes_state_proxy_and_network_errors(
     error: Exception, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_: Any) -> Any:
@@ -43,7 +43,7 @@ def test_the_reason_tells_the_record_the_proxy_and_the_network_apart(
     assert result.code == type(error).__name__
 
 
-def test_an_operation_that_the_endpoint_does_not_know_is_asked_for_once(
+def test_unsupported_operation_is_called_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     asked: list[str] = []

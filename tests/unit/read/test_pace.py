@@ -1,4 +1,4 @@
-"""Where others use the same quota, a scan slows down for the service instead of losing reads."""
+"""Scans that share a quota slow down instead of failing reads."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ class Account:
 
 
 def simulate(*, heeding: bool, operation: str = "GetPolicy", seed: int = 1) -> tuple[int, float]:
-    """20 scans begin in the same second and make 60 reads each, four at once, on a clock that is not real.
+    """Simulate 20 simultaneous scans of 60 reads, four at a time, with boto3's standard retries.
 
-    A throttled request is repeated as boto3 does it in standard mode: ten times in all, after a random part
-    of 1, 2, 4, ... 20 seconds. Answers how many reads were lost, and how long it took.
+    Returns:
+        The number of failed reads and the simulated duration in seconds.
     """
     chance, account, order = random.Random(seed), Account(15), count()  # noqa: S311 - a schedule
     scans = [Limits() for _ in range(SCANS)]
@@ -77,13 +77,13 @@ def simulate(*, heeding: bool, operation: str = "GetPolicy", seed: int = 1) -> t
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_twenty_scans_at_once_lose_nothing_to_the_quota_of_the_account(seed: int) -> None:
+def test_concurrent_scans_lose_no_reads_to_throttling(seed: int) -> None:
     lost, seconds = simulate(heeding=True, seed=seed)
     assert lost == 0
     assert seconds < 3 * SCANS * READS / 15
 
 
-def test_half_of_the_pace_is_left_after_a_throttling_and_it_comes_back_slowly() -> None:
+def test_throttling_halves_rate_which_then_recovers() -> None:
     pace = Pace(10, 10)
     for tick in range(20):
         pace.reserve(tick / 20)
@@ -97,7 +97,7 @@ def test_half_of_the_pace_is_left_after_a_throttling_and_it_comes_back_slowly() 
     assert pace.rate == 10
 
 
-def test_a_pace_never_ends() -> None:
+def test_rate_has_a_minimum() -> None:
     pace = Pace(10, 10)
     for tick in range(100):
         pace.reserve(2.0 * tick)
@@ -105,7 +105,7 @@ def test_a_pace_never_ends() -> None:
     assert pace.rate == pytest.approx(0.2)
 
 
-def test_a_service_without_a_published_quota_slows_down_from_what_was_asked_of_it() -> None:
+def test_undocumented_quota_adapts_from_observed_rate() -> None:
     limits = Limits()
     for tick in range(40):
         assert limits.delay("sqs", "GetQueueAttributes", "eu-west-1", 0, tick / 40) == 0
@@ -133,11 +133,11 @@ def read_throttled(times: int, monkeypatch: pytest.MonkeyPatch) -> Any:
     return read_record(QUEUE, Access(region="eu-west-1", clients=Clients(), limits=Limits()), {})
 
 
-def test_a_read_that_boto3_gave_up_is_begun_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_throttled_read_is_retried_after_botocore_gives_up(monkeypatch: pytest.MonkeyPatch) -> None:
     assert isinstance(read_throttled(6, monkeypatch), Live)
 
 
-def test_a_read_that_is_throttled_for_ever_fails_with_its_cause(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_persistent_throttling_fails_the_read(monkeypatch: pytest.MonkeyPatch) -> None:
     result = read_throttled(1000, monkeypatch)
     assert isinstance(result, Unreadable)
     assert "sqs:GetQueueAttributes failed with ThrottlingException" in result.reason

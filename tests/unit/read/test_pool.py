@@ -1,4 +1,4 @@
-"""Reading at the same time: every service gets what it bears, and results never depend on timing."""
+"""The read scheduler: ordering, dependencies and concurrency limits."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def _job(service: str, run: object, calls: int = 1) -> Job[object]:
     return Job(service=service, region="us-east-1", calls=calls, run=run)  # type: ignore[arg-type]
 
 
-def test_results_come_in_the_order_of_the_jobs() -> None:
+def test_results_keep_job_order() -> None:
     assert Crew().run_all([_job("sqs", lambda n=n: n, calls=n % 7) for n in range(100)]) == list(range(100))
 
 
@@ -23,7 +23,7 @@ def test_no_jobs_give_no_results() -> None:
     assert Crew().run_all([]) == []
 
 
-def test_no_service_gets_more_calls_at_once_than_it_bears() -> None:
+def test_service_concurrency_is_limited() -> None:
     running: Counter[str] = Counter()
     peak: Counter[str] = Counter()
     lock = threading.Lock()
@@ -44,7 +44,7 @@ def test_no_service_gets_more_calls_at_once_than_it_bears() -> None:
     assert peak["s3"] <= CONCURRENCY["s3"]
 
 
-def test_a_crowded_service_does_not_keep_the_others_waiting() -> None:
+def test_busy_service_does_not_block_others() -> None:
     release = threading.Event()
 
     def slow() -> str:
@@ -65,7 +65,7 @@ def test_progress_counts_up_to_the_number_of_jobs() -> None:
     assert told == list(range(1, 10))
 
 
-def test_a_fault_in_a_job_is_not_swallowed() -> None:
+def test_job_exception_propagates() -> None:
     def broken() -> None:
         raise RuntimeError("broken")
 
@@ -73,7 +73,7 @@ def test_a_fault_in_a_job_is_not_swallowed() -> None:
         Crew().run_all([_job("sqs", broken)])
 
 
-def test_a_job_starts_when_what_it_needs_is_done() -> None:
+def test_job_waits_for_dependencies() -> None:
     done = threading.Event()
     batch = Job(service="ssm", region="us-east-1", calls=1, run=done.set)
     reads = [
@@ -82,7 +82,7 @@ def test_a_job_starts_when_what_it_needs_is_done() -> None:
     assert Crew().run_all(reads) == [True] * 3
 
 
-def test_the_sub_reads_of_a_resource_run_side_by_side() -> None:
+def test_sub_calls_run_concurrently() -> None:
     crew, together = Crew(), threading.Barrier(3)
 
     def bucket() -> list[int]:
@@ -92,7 +92,7 @@ def test_the_sub_reads_of_a_resource_run_side_by_side() -> None:
     assert crew.run_all([_job("s3", bucket)]) == [[0, 1, 2]]
 
 
-def test_what_a_sub_read_raises_waits_for_whoever_asks_for_its_answer() -> None:
+def test_sub_call_exception_is_stored_in_its_future() -> None:
     def refused() -> str:
         raise LookupError("refused")
 
@@ -102,7 +102,7 @@ def test_what_a_sub_read_raises_waits_for_whoever_asks_for_its_answer() -> None:
         failed.result()
 
 
-def test_who_waits_for_a_quota_keeps_nobody_from_working(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sleeping_jobs_do_not_block_others(monkeypatch: pytest.MonkeyPatch) -> None:
     crew, release = Crew(), threading.Event()
     monkeypatch.setattr("driftwarden.read.pool.time.sleep", lambda _: release.wait(10))
     services = ("sqs", "sns", "ssm", "logs", "kms", "ecr")

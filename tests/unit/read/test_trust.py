@@ -1,4 +1,4 @@
-"""Every client checks its answers: what is not AWS's is asked again as after a reset, then raised."""
+"""Clients retry malformed responses, then raise them as connection errors."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Raw(io.BytesIO):
 
 @pytest.fixture
 def answered(monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
-    """`answered(a, b)`: what the requests get, in order, the last one for ever. Answers the URLs asked."""
+    """Serve the given responses in order, repeating the last, and record the requested URLs."""
     monkeypatch.setattr("botocore.endpoint.time.sleep", lambda seconds: None)
     from_nowhere(monkeypatch)
 
@@ -67,7 +67,7 @@ def attributes(client: Any) -> Any:
 
 
 @pytest.mark.parametrize("damaged", [SIGN_IN_PAGE, CUT, (204, {}, b""), (200, {}, b"{}"), (404, {}, b"")])
-def test_a_read_is_repeated_until_aws_answers(
+def test_malformed_response_is_retried(
     damaged: Answer, answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     asked = answered(damaged, damaged, ATTRIBUTES)
@@ -75,7 +75,7 @@ def test_a_read_is_repeated_until_aws_answers(
     assert len(asked) == 3
 
 
-def test_what_stays_damaged_is_raised_as_a_lost_connection_with_the_operation(
+def test_persistent_malformed_response_raises_connection_error(
     answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     asked = answered(SIGN_IN_PAGE)
@@ -85,7 +85,7 @@ def test_what_stays_damaged_is_raised_as_a_lost_connection_with_the_operation(
     assert len(asked) == 10
 
 
-def test_what_is_not_configured_does_not_use_up_the_repetitions(
+def test_retries_continue_after_retry_quota_is_exhausted(
     answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     nothing = (404, SIGNED, b"<Error><Code>NoSuchLifecycleConfiguration</Code></Error>")
@@ -96,45 +96,39 @@ def test_what_is_not_configured_does_not_use_up_the_repetitions(
             bucket.get_bucket_lifecycle_configuration(Bucket="b")
 
 
-def test_a_write_is_sent_once_and_nobody_knows_whether_it_took_effect(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_write_is_not_retried(answered: Callable[..., list[str]], clients: Clients) -> None:
     asked = answered((200, {}, b""))
     with pytest.raises(BotoCoreError, match="no request id"):
         clients.writer("sqs").tag_queue(QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"})
     assert len(asked) == 1
 
 
-def test_a_write_that_answers_nothing_is_believed_with_the_request_id(
+def test_empty_write_response_with_request_id_is_valid(
     answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     answered((200, SIGNED, b""))
     clients.writer("sqs").tag_queue(QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"})
 
 
-def test_an_error_of_the_service_stays_what_it_is(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_service_error_passes_through(answered: Callable[..., list[str]], clients: Clients) -> None:
     asked = answered(NO_QUEUE)
     with pytest.raises(ClientError, match="QueueDoesNotExist"):
         attributes(clients.reader("sqs"))
     assert len(asked) == 1
 
 
-def test_an_unknown_member_is_no_fault(answered: Callable[..., list[str]], clients: Clients) -> None:
+def test_unknown_field_is_accepted(answered: Callable[..., list[str]], clients: Clients) -> None:
     answered((200, SIGNED, b'{"Attributes": {}, "NewInTheYear3000": [1]}'))
     assert attributes(clients.reader("sqs")) == {}
 
 
-def test_json_that_a_strict_parser_refuses_is_still_json(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_lone_surrogate_in_json_is_accepted(answered: Callable[..., list[str]], clients: Clients) -> None:
     answered((200, SIGNED, b'{"Attributes": {"a": "\\ud800"}}'))
     assert attributes(clients.reader("sqs")) == {"a": "\ud800"}
 
 
 @pytest.mark.parametrize("signed", [{}, SIGNED])
-def test_an_object_without_its_etag_is_no_object(
+def test_object_requires_etag(
     signed: dict[str, str], answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     answered((200, signed, SIGN_IN_PAGE[2]))
@@ -142,14 +136,12 @@ def test_an_object_without_its_etag_is_no_object(
         clients.reader("s3").get_object(Bucket="state", Key="k")
 
 
-def test_an_object_with_any_content_is_the_object(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_object_content_is_not_validated(answered: Callable[..., list[str]], clients: Clients) -> None:
     answered((200, SIGNED | {"etag": '"e"'}, SIGN_IN_PAGE[2]))
     assert clients.reader("s3").get_object(Bucket="state", Key="k")["Body"].read() == SIGN_IN_PAGE[2]
 
 
-def test_an_error_text_of_s3_that_is_no_xml_but_whole_keeps_its_status(
+def test_s3_error_with_control_character_keeps_status(
     answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     answered((404, {"x-amz-request-id": "1"}, b"<Error><Code>NoSuchKey</Code><Key>\x01</Key></Error>"))
@@ -158,31 +150,27 @@ def test_an_error_text_of_s3_that_is_no_xml_but_whole_keeps_its_status(
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"<html/>", IDENTITY[:60], b"<GetCallerIdentityResponse/>"])
-def test_whose_credentials_these_are_is_asked_again_and_then_said_to_be_unknown(
+def test_malformed_identity_raises_configuration_error(
     body: bytes, answered: Callable[..., list[str]], clients: Clients
 ) -> None:
     asked = answered((200, {}, body))
-    with pytest.raises(ConfigurationError, match="did not say whose credentials"):
+    with pytest.raises(ConfigurationError, match="sts:GetCallerIdentity failed"):
         assert clients.account_id
     assert len(asked) == 4
 
 
-def test_an_assumed_role_is_checked_as_well(answered: Callable[..., list[str]]) -> None:
+def test_assume_role_response_is_validated(answered: Callable[..., list[str]]) -> None:
     answered(SIGN_IN_PAGE)
     with pytest.raises(ConfigurationError, match=r"could not be assumed.*sts:AssumeRole"):
         Clients(region="eu-west-1", role_arn="arn:aws:iam::123456789012:role/scanner").reader("sqs")
 
 
-def test_an_answer_to_the_right_operation_is_believed(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_expected_output_needs_no_request_id(answered: Callable[..., list[str]], clients: Clients) -> None:
     answered((200, {}, IDENTITY))
     assert clients.account_id == "123456789012"
 
 
-def test_a_list_of_objects_that_does_not_say_whether_it_ends_is_no_list(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_object_listing_requires_is_truncated(answered: Callable[..., list[str]], clients: Clients) -> None:
     answered((200, SIGNED, b"<ListBucketResult><Name>state</Name></ListBucketResult>"))
     with pytest.raises(DamagedAnswer, match="IsTruncated"):
         clients.reader("s3").list_objects_v2(Bucket="state")
@@ -206,7 +194,7 @@ def test_a_list_of_objects_that_does_not_say_whether_it_ends_is_no_list(
     ],
 )
 @pytest.mark.parametrize("damaged", [SIGN_IN_PAGE, (200, {}, b""), (502, {}, b"<html>Bad Gateway</html>")])
-def test_no_service_is_believed_without_its_own_answer(
+def test_proxy_response_is_rejected_for_every_protocol(
     service: str,
     call: str,
     params: dict[str, Any],
@@ -219,9 +207,7 @@ def test_no_service_is_believed_without_its_own_answer(
         getattr(clients.writer(service), call)(**params)
 
 
-def test_every_throttling_is_counted_even_where_boto3_repeats_the_request(
-    answered: Callable[..., list[str]], clients: Clients
-) -> None:
+def test_throttle_count_includes_retries(answered: Callable[..., list[str]], clients: Clients) -> None:
     throttling = (400, SIGNED, b'{"__type":"ThrottlingException","message":"Rate exceeded"}')
     answered(throttling, throttling, ATTRIBUTES)
     attributes(clients.reader("sqs"))
@@ -241,7 +227,7 @@ def test_every_throttling_is_counted_even_where_boto3_repeats_the_request(
         1709251199.5,
     ],
 )
-def test_a_time_is_read_as_botocore_reads_it(written: str | float) -> None:
+def test_timestamps_match_botocore(written: str | float) -> None:
     parsers = checked_session().get_component("response_parser_factory")
     body = json.dumps({"LastChangedDate": written}).encode()
     shape = StructureShape(

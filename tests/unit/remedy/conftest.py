@@ -1,4 +1,4 @@
-"""Writes without AWS: a type's writes run on hand-made bags, and the requests are caught."""
+"""Fixtures that run a type's writes against stubbed clients and record the requests."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ Requests = list[tuple[str, dict[str, Any]]]
 Sent = Callable[..., Requests]
 
 CLIENTS = Clients(region="eu-central-1")
-"""No request leaves them, so that all tests can have the same."""
+"""Shared by all tests, because every request is stubbed."""
 
 HASTY = Patience(retries=(0, 0), polls=(0,) * 5, settling=(0,))
 
 
 @pytest.fixture
 def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]:
-    """What is asked of AWS, in order, and the answers by operation: an answer, a code, or a list of them."""
+    """Return (recorded requests, stubs by operation). A stub is a response, an error or a list of them."""
     from_nowhere(monkeypatch)
     made: Requests = []
     answers: dict[str, Any] = {}
@@ -57,10 +57,10 @@ def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]
 
 @pytest.fixture
 def sent(requests: tuple[Requests, dict[str, Any]]) -> Sent:
-    """`sent(type, id, live=..., desired=...)`: the requests of the type's writes.
+    """Return a function that runs a type's writes and returns the requests.
 
-    `live` is the whole live bag, `desired` the properties that drifted. `main` and further keywords are what
-    the reader kept of its answers; `answers` maps operations to answers or error codes.
+    `live` has all live properties and `desired` the drifted ones. `responses` stubs operations. Other
+    keywords, such as `main`, are the responses of the preceding read.
     """
     made, table = requests
 

@@ -1,4 +1,4 @@
-"""What a person chose: resources, or single paths of them."""
+"""Selection of resources and property paths."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FINDING = Finding(
 )
 
 
-def test_no_choice_is_everything() -> None:
+def test_empty_selector_selects_everything() -> None:
     assert EVERYTHING.takes("Any")
     assert EVERYTHING.narrowed(FINDING) is FINDING
 
@@ -26,29 +26,27 @@ def test_no_choice_is_everything() -> None:
     ("chosen", "covered"),
     [("Queue", True), ("Queue:DelaySeconds", True), ("Queue:Tags", False), ("Other", False)],
 )
-def test_a_path_covers_itself_and_what_is_below(chosen: str, covered: bool) -> None:
+def test_path_covers_nested_paths(chosen: str, covered: bool) -> None:
     assert Choice.of([chosen]).covers("Queue", ("DelaySeconds", "Below")) is covered
 
 
-def test_a_resource_that_is_chosen_whole_outweighs_its_paths() -> None:
+def test_whole_resource_overrides_its_paths() -> None:
     assert Choice.of(["Queue:Tags", "Queue"]).covers("Queue", ("DelaySeconds",))
 
 
-def test_what_was_not_chosen_is_set_aside_and_said() -> None:
+def test_unselected_changes_are_ignored_with_a_reason() -> None:
     found = Choice.of(["Queue:Tags"]).narrowed(FINDING)
     assert (found.outcome, found.changes) == (Outcome.CLEAN, ())
     assert found.appeared == FINDING.appeared
-    assert [(one.change.path, one.reason) for one in found.ignored] == [(("DelaySeconds",), "not chosen")]
+    assert [(one.change.path, one.reason) for one in found.ignored] == [(("DelaySeconds",), "not selected")]
 
 
-def test_a_path_inside_of_what_is_told_as_a_whole_is_pointed_to_the_whole() -> None:
+def test_path_inside_a_list_suggests_the_list() -> None:
     (said,) = Choice.of(["Queue:Tags[0].Key"]).missed([FINDING])
-    assert said == (
-        "nothing differs at Queue:Tags[0].Key; the difference is told as a whole at Tags: choose that"
-    )
+    assert said == ("nothing differs at Queue:Tags[0].Key; the change is reported at Tags: select that path")
 
 
 @pytest.mark.parametrize("text", ["", ":Tags", "Queue:", "Queue:a..b"])
-def test_a_text_that_chooses_nothing_is_an_error(text: str) -> None:
+def test_invalid_selector_is_rejected(text: str) -> None:
     with pytest.raises(UsageError):
         Choice.of([text])

@@ -1,4 +1,4 @@
-"""Updating through Cloud Control: the patch, following the request, and what cannot be updated."""
+"""Cloud Control updates: patches, status polling and unsupported updates."""
 
 from __future__ import annotations
 
@@ -60,13 +60,13 @@ def push(live: dict[str, Any], desired: dict[str, Any]) -> None:
         ),
     ],
 )
-def test_the_patch_holds_the_difference_and_nothing_else(
+def test_patch_contains_only_the_difference(
     live: dict[str, Any], desired: dict[str, Any], expected: list[dict[str, Any]]
 ) -> None:
     assert patch(desired, live, frozenset({"A"})) == expected
 
 
-def test_a_request_is_followed_to_its_end(requests: Table) -> None:
+def test_request_is_polled_until_it_finishes(requests: Table) -> None:
     made, answers = requests
     answers["UpdateResource"] = progress("IN_PROGRESS")
     answers["GetResourceRequestStatus"] = [progress("IN_PROGRESS"), progress("SUCCESS")]
@@ -95,7 +95,7 @@ def test_a_property_that_cannot_change_is_not_updatable(requests: Table) -> None
 
 
 @pytest.mark.parametrize("status", ["FAILED", "CANCEL_COMPLETE"])
-def test_a_request_that_fails_says_why(requests: Table, status: str) -> None:
+def test_failed_request_reports_the_reason(requests: Table, status: str) -> None:
     requests[1]["UpdateResource"] = progress("PENDING")
     requests[1]["GetResourceRequestStatus"] = progress(
         status, ErrorCode="InvalidRequest", StatusMessage="too long"
@@ -105,7 +105,7 @@ def test_a_request_that_fails_says_why(requests: Table, status: str) -> None:
     assert not isinstance(raised.value, UpdateNotSupported)
 
 
-def test_an_update_under_way_is_waited_for(requests: Table) -> None:
+def test_concurrent_operation_is_retried(requests: Table) -> None:
     made, answers = requests
     answers["UpdateResource"] = ["ConcurrentOperationException", progress("SUCCESS")]
     push({"State": "DISABLED"}, {"State": "ENABLED"})

@@ -1,4 +1,4 @@
-"""The wanted bag: the drifted parts of the baseline laid over live, and nothing that belongs to others."""
+"""Merging drifted baseline values into live properties."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Known(Offline):
             if token == REFERENCE:
                 answers[token] = Resolved(text=RESOLVED)
             else:
-                answers[token] = Unresolved(cause=Cause.UNRESOLVED_TOKEN, reason="nobody resolves it")
+                answers[token] = Unresolved(cause=Cause.UNRESOLVED_TOKEN, reason="unresolvable")
         return answers
 
 
@@ -66,7 +66,7 @@ def tag(key: str, value: str) -> dict[str, str]:
     return {"Key": key, "Value": value}
 
 
-def test_only_what_differs_comes_from_the_baseline() -> None:
+def test_only_drifted_values_come_from_the_baseline() -> None:
     desired = wanted(
         "AWS::SQS::Queue",
         observed={"VisibilityTimeout": 60, "DelaySeconds": 0},
@@ -76,12 +76,12 @@ def test_only_what_differs_comes_from_the_baseline() -> None:
     assert desired.drifted == {"VisibilityTimeout"}
 
 
-def test_a_key_that_the_baseline_lacks_stays_as_it_is_live() -> None:
+def test_property_missing_from_the_baseline_is_kept() -> None:
     desired = wanted("AWS::SQS::Queue", observed={"DelaySeconds": 0}, live={"DelaySeconds": 5, "New": 1})
     assert desired.values["New"] == 1
 
 
-def test_a_key_that_somebody_added_inside_an_observed_block_goes() -> None:
+def test_key_added_to_an_observed_map_is_removed() -> None:
     block = {"Enabled": "a"}
     desired = wanted(
         "AWS::Glue::Job",
@@ -93,9 +93,7 @@ def test_a_key_that_somebody_added_inside_an_observed_block_goes() -> None:
 
 
 @pytest.mark.parametrize(("live", "written"), [({"Days": 9}, {"Days": 1}), ({"Days": 1}, {"Days": 1})])
-def test_a_member_that_the_capture_lacks_and_the_template_declares_goes_back_as_declared(
-    live: dict[str, int], written: dict[str, int]
-) -> None:
+def test_uncaptured_field_reverts_to_the_template(live: dict[str, int], written: dict[str, int]) -> None:
     def lock(**members: Any) -> dict[str, Any]:
         return {"ObjectLockConfiguration": {"Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", **members}}}}
 
@@ -108,7 +106,7 @@ def test_a_member_that_the_capture_lacks_and_the_template_declares_goes_back_as_
     assert desired.values == lock(Days=7, DefaultEventHold=written)
 
 
-def test_on_a_template_alone_nested_values_of_aws_stay_and_are_named() -> None:
+def test_template_baseline_keeps_extra_nested_values() -> None:
     desired = wanted(
         "AWS::Glue::Table",
         template={"TableInput": {"Name": "t", "Parameters": {"kind": "a"}}},
@@ -118,7 +116,7 @@ def test_on_a_template_alone_nested_values_of_aws_stay_and_are_named() -> None:
     assert desired.left_alone == ["TableInput.Parameters.table_type"]
 
 
-def test_on_a_template_alone_entries_of_a_keyed_list_stay_and_are_named_in_brackets() -> None:
+def test_template_baseline_keeps_extra_keyed_entries() -> None:
     key = "deletion_protection.enabled"
     desired = wanted(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
@@ -132,7 +130,7 @@ def test_on_a_template_alone_entries_of_a_keyed_list_stay_and_are_named_in_brack
     assert desired.left_alone == [f"LoadBalancerAttributes[{key}]"]
 
 
-def test_on_a_template_alone_a_positional_list_goes_back_whole() -> None:
+def test_template_baseline_replaces_a_positional_list() -> None:
     desired = wanted(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
         template={"SecurityGroups": ["sg-1"]},
@@ -142,7 +140,7 @@ def test_on_a_template_alone_a_positional_list_goes_back_whole() -> None:
     assert desired.left_alone == []
 
 
-def test_into_a_document_nothing_of_the_live_one_is_mixed() -> None:
+def test_document_is_replaced_without_merging() -> None:
     ours = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "a", "Resource": "*"}]}
     theirs = {**ours, "Id": "theirs", "Statement": [{"Effect": "Allow", "Action": "b", "Resource": "*"}]}
     desired = wanted(
@@ -152,7 +150,7 @@ def test_into_a_document_nothing_of_the_live_one_is_mixed() -> None:
 
 
 @pytest.mark.parametrize("recorded", [[tag("team", "shop")], []])
-def test_tags_that_services_wrote_stay_and_those_of_people_go(recorded: list[dict[str, str]]) -> None:
+def test_service_tags_are_kept_and_user_tags_removed(recorded: list[dict[str, str]]) -> None:
     desired = wanted(
         "AWS::AutoScaling::AutoScalingGroup",
         observed={"Tags": recorded},
@@ -173,7 +171,7 @@ def test_a_service_tag_is_not_listed_as_left_alone_on_a_template_alone() -> None
     assert desired.left_alone == ["Tags[console]"]
 
 
-def test_a_key_value_list_that_is_no_tag_list_keeps_no_service_key() -> None:
+def test_service_keys_are_preserved_only_in_tag_lists() -> None:
     desired = wanted(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
         observed={"LoadBalancerAttributes": [tag("a", "1")]},
@@ -182,7 +180,7 @@ def test_a_key_value_list_that_is_no_tag_list_keeps_no_service_key() -> None:
     assert desired.values["LoadBalancerAttributes"] == [tag("a", "1")]
 
 
-def test_a_nested_tag_list_goes_back_whole() -> None:
+def test_nested_tag_list_is_replaced() -> None:
     ours = [{"ResourceType": "instance", "Tags": [tag("team", "shop")]}]
     theirs = [{"ResourceType": "instance", "Tags": [tag("team", "x"), tag("AmazonECSManaged", "")]}]
     desired = wanted(
@@ -194,7 +192,7 @@ def test_a_nested_tag_list_goes_back_whole() -> None:
     assert desired.preserved == []
 
 
-def test_what_a_sibling_owns_stays() -> None:
+def test_sibling_owned_element_is_kept() -> None:
     document = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "a", "Resource": "*"}]}
     policy = Record(
         logical_id="Policy",
@@ -213,7 +211,7 @@ def test_what_a_sibling_owns_stays() -> None:
     assert desired.values["Policies"] == [siblings]
 
 
-def test_a_number_that_scaling_moved_stays_inside_of_a_block_that_drifted() -> None:
+def test_autoscaled_value_in_a_drifted_block_is_kept() -> None:
     target = Record(
         logical_id="Target",
         resource_type="AWS::ApplicationAutoScaling::ScalableTarget",
@@ -234,7 +232,7 @@ def test_a_number_that_scaling_moved_stays_inside_of_a_block_that_drifted() -> N
     assert desired.values["ProvisionedThroughput"] == {"ReadCapacityUnits": 40, "WriteCapacityUnits": 5}
 
 
-def test_a_secret_goes_out_in_the_clear_and_shows_in_no_text() -> None:
+def test_secret_is_resolved_but_not_in_repr() -> None:
     desired = wanted(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"PASSWORD": REFERENCE, "MODE": "a"}}},
@@ -254,7 +252,7 @@ def test_a_secret_goes_out_in_the_clear_and_shows_in_no_text() -> None:
         ("AWS::SNS::Topic", "DisplayName", "x", "5432"),
     ],
 )
-def test_a_secret_goes_out_as_the_type_that_the_schema_asks_for(
+def test_secret_is_coerced_to_the_schema_type(
     monkeypatch: pytest.MonkeyPatch, kind: str, name: str, live: Any, typed: Any
 ) -> None:
     monkeypatch.setattr("tests.unit.remedy.test_desired.RESOLVED", "5432")
@@ -262,7 +260,7 @@ def test_a_secret_goes_out_as_the_type_that_the_schema_asks_for(
 
 
 @pytest.mark.parametrize("answer", ["Definition", "DefinitionString"])
-def test_a_document_that_is_recorded_as_text_goes_out_as_text(answer: str) -> None:
+def test_document_recorded_as_a_string_stays_a_string(answer: str) -> None:
     document = {"StartAt": "A", "Comment": "${P}"}
     template = {"DefinitionString": json.dumps(document), "DefinitionSubstitutions": {"P": REFERENCE}}
     live = {"StartAt": "B", "Comment": "hunter22"}
@@ -274,9 +272,7 @@ def test_a_document_that_is_recorded_as_text_goes_out_as_text(answer: str) -> No
 
 
 @pytest.mark.parametrize(("text", "switch"), [("true", True), ("False", False)])
-def test_a_switch_from_a_secret_goes_out_as_one(
-    monkeypatch: pytest.MonkeyPatch, text: str, switch: bool
-) -> None:
+def test_secret_is_coerced_to_boolean(monkeypatch: pytest.MonkeyPatch, text: str, switch: bool) -> None:
     monkeypatch.setattr("tests.unit.remedy.test_desired.RESOLVED", text)
     desired = wanted("AWS::RDS::DBInstance", template={"MultiAZ": REFERENCE}, live={"MultiAZ": not switch})
     assert desired.values["MultiAZ"] is switch
@@ -294,7 +290,7 @@ def test_a_whole_unresolved_token_keeps_the_live_value() -> None:
 
 
 @pytest.mark.parametrize("text", [f"jdbc:x?password={NOBODYS}", f"{REFERENCE} {NOBODYS}"])
-def test_a_text_with_an_unresolved_token_in_it_keeps_the_live_text(text: str) -> None:
+def test_string_with_an_unresolved_token_keeps_the_live_value(text: str) -> None:
     desired = wanted(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"URL": text, "MODE": "a"}}},
@@ -305,7 +301,7 @@ def test_a_text_with_an_unresolved_token_in_it_keeps_the_live_text(text: str) ->
 
 
 @pytest.mark.parametrize("text", [NOBODYS, f"jdbc:x?password={NOBODYS}"])
-def test_an_unresolved_token_where_aws_has_nothing_refuses_its_property_alone(text: str) -> None:
+def test_unresolved_token_without_a_live_value_refuses_only_its_property(text: str) -> None:
     live = {"Environment": {"Variables": {"MODE": "b"}}, "MemorySize": 512}
     desired = wanted(
         "AWS::Lambda::Function",
@@ -317,7 +313,7 @@ def test_an_unresolved_token_where_aws_has_nothing_refuses_its_property_alone(te
     assert desired.drifted == {"MemorySize"}
 
 
-def test_a_mask_inside_of_a_longer_text_refuses_its_property_alone() -> None:
+def test_embedded_mask_refuses_only_its_property() -> None:
     live = {"Description": "by hand", "MemorySize": 512}
     desired = wanted(
         "AWS::Lambda::Function",
@@ -328,7 +324,7 @@ def test_a_mask_inside_of_a_longer_text_refuses_its_property_alone() -> None:
     assert desired.values == {**live, "MemorySize": 128}
 
 
-def test_what_aws_holds_itself_goes_back_with_its_asterisks() -> None:
+def test_literal_asterisks_in_a_live_value_are_kept() -> None:
     notes = "*** do not touch ***"
     desired = wanted(
         "AWS::Lambda::Function",
@@ -352,7 +348,7 @@ def test_a_masked_position_keeps_the_live_value(leaves: tuple[Path, ...]) -> Non
 
 
 @pytest.mark.parametrize("leaves", [(), (("Environment", "Variables", "KEY"),)])
-def test_a_masked_position_with_nothing_live_is_lost(leaves: tuple[Path, ...]) -> None:
+def test_masked_path_without_a_live_value_is_unrecoverable(leaves: tuple[Path, ...]) -> None:
     desired = wanted(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},
@@ -364,7 +360,7 @@ def test_a_masked_position_with_nothing_live_is_lost(leaves: tuple[Path, ...]) -
     assert desired.drifted == frozenset()
 
 
-def test_a_secret_inside_of_a_list_finds_its_live_partner_by_name() -> None:
+def test_masked_list_element_is_matched_by_name() -> None:
     container = {
         "Name": "app",
         "Environment": [{"Name": "KEY", "Value": "***"}, {"Name": "MODE", "Value": "a"}],
@@ -382,7 +378,7 @@ def test_a_secret_inside_of_a_list_finds_its_live_partner_by_name() -> None:
     assert made["Environment"] == [{"Name": "KEY", "Value": "real"}, {"Name": "MODE", "Value": "a"}]
 
 
-def test_a_place_that_an_ignore_rule_hides_stays_live() -> None:
+def test_ignored_path_keeps_the_live_value() -> None:
     desired = wanted(
         "AWS::RDS::DBParameterGroup",
         observed={"Parameters": {"a": "1", "b": "1"}},
@@ -392,7 +388,7 @@ def test_a_place_that_an_ignore_rule_hides_stays_live() -> None:
     assert desired.values["Parameters"] == {"a": "2", "b": "1"}
 
 
-def test_a_block_that_disappeared_comes_back() -> None:
+def test_deleted_block_is_restored() -> None:
     desired = wanted(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"MODE": "a"}}},
@@ -402,7 +398,7 @@ def test_a_block_that_disappeared_comes_back() -> None:
     assert desired.drifted == {"Environment"}
 
 
-def test_equal_values_in_another_spelling_are_not_written() -> None:
+def test_equivalent_values_are_not_written() -> None:
     desired = wanted("AWS::SQS::Queue", observed={"VisibilityTimeout": "60"}, live={"VisibilityTimeout": 60})
     assert desired.drifted == frozenset()
     assert desired.values.get("Missing", ABSENT) is ABSENT

@@ -1,4 +1,4 @@
-"""Reverts run side by side, each after those that it depends on."""
+"""Concurrent reverts in dependency order."""
 
 from __future__ import annotations
 
@@ -33,32 +33,32 @@ def run(waits: dict[str, frozenset[str]], work: Any, **more: Any) -> list[Any]:
     return side_by_side({name: name for name in waits}, waits, work, **given)
 
 
-def test_what_others_depend_on_goes_first() -> None:
+def test_dependencies_come_first() -> None:
     found = records(a="b", b="c", c="")
     assert ranked("abc", found) == ["c", "b", "a"]
     assert waits_for("abc", found) == {"a": {"b", "c"}, "b": {"c"}, "c": frozenset()}
 
 
-def test_a_dependency_by_way_of_what_is_not_reverted_counts() -> None:
+def test_transitive_dependency_through_an_unselected_resource_counts() -> None:
     assert waits_for("ac", records(a="b", b="c", c=""))["a"] == {"c"}
 
 
-def test_without_dependencies_the_order_is_that_of_the_names() -> None:
+def test_independent_resources_are_sorted_by_name() -> None:
     assert ranked("cab", records(a="", b="", c="")) == ["a", "b", "c"]
 
 
 @pytest.mark.parametrize("circle", [{"a": "a"}, {"a": "b", "b": "a"}, {"a": "b", "b": "c", "c": "a"}])
-def test_a_circle_keeps_nobody_waiting_for_ever(circle: dict[str, str]) -> None:
+def test_cycle_does_not_deadlock(circle: dict[str, str]) -> None:
     found = records(**circle)
     assert sorted(run(waits_for(circle.keys(), found), str)) == sorted(circle)
 
 
-def test_a_dependency_that_nothing_records_is_none() -> None:
+def test_unknown_dependency_is_ignored() -> None:
     assert ranked("a", records(a="xyz")) == ["a"]
 
 
 @given(st.dictionaries(st.sampled_from(NAMES), st.text(NAMES, max_size=3), min_size=1))
-def test_nothing_begins_before_what_it_waits_for_has_ended(dependencies: dict[str, str]) -> None:
+def test_job_starts_after_its_dependencies_finish(dependencies: dict[str, str]) -> None:
     waits = waits_for(dependencies.keys(), records(**dependencies))
     ended: set[str] = set()
     early: list[str] = []
@@ -72,7 +72,7 @@ def test_nothing_begins_before_what_it_waits_for_has_ended(dependencies: dict[st
     assert early == []
 
 
-def test_what_does_not_wait_runs_at_the_same_time() -> None:
+def test_independent_jobs_run_concurrently() -> None:
     together = threading.Barrier(3)
 
     def work(name: str) -> str:
@@ -84,14 +84,14 @@ def test_what_does_not_wait_runs_at_the_same_time() -> None:
     assert run(waits, work)[-1] == "d"
 
 
-def test_a_failure_of_one_lets_those_go_on_that_waited_for_it() -> None:
+def test_failed_job_does_not_block_dependents() -> None:
     assert run(waits_for("ab", records(a="", b="a")), lambda name: f"{name} failed") == [
         "a failed",
         "b failed",
     ]
 
 
-def test_an_interrupt_drops_what_has_not_begun_and_says_stop() -> None:
+def test_interrupt_cancels_pending_jobs() -> None:
     stop = threading.Event()
     begun: list[str] = []
 

@@ -1,4 +1,4 @@
-"""Lists of patch operations: one for each part that differs, and nothing of what the record does not know."""
+"""API Gateway patch operations."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ def replaced(path: str, value: str) -> Operation:
         ),
     ],
 )
-def test_each_part_that_differs_is_one_operation(wanted: Any, found: Any, made: list[Operation]) -> None:
+def test_one_operation_per_difference(wanted: Any, found: Any, made: list[Operation]) -> None:
     assert list(operations("/at", wanted, found)) == made
 
 
-def test_a_block_that_only_aws_has_stays() -> None:
+def test_live_only_block_is_kept() -> None:
     assert list(operations("", {"a": {"b": 1}}, {"a": {"b": 1}, "other": {"b": 2}})) == []

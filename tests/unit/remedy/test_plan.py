@@ -1,4 +1,4 @@
-"""From an examination to a decision: what is pushed back, what is refused, what a digest covers."""
+"""Revert planning: steps, refusals and live digests."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ def refusals(made: Wanted | RefusedResource | None) -> tuple[RefusedResource, ..
     return made.refusals if isinstance(made, Wanted) else (refusal(made),)
 
 
-def test_nothing_is_planned_for_what_is_as_recorded() -> None:
+def test_clean_resource_has_no_step() -> None:
     assert decided("AWS::SQS::Queue", {"DelaySeconds": 1}, observed={"DelaySeconds": 1}) is None
 
 
@@ -130,7 +130,7 @@ def test_a_create_only_property_is_refused(
     assert [change.path for change in made.changes] == [name]
 
 
-def test_the_other_properties_go_on_beside_a_create_only_one() -> None:
+def test_create_only_property_does_not_block_others() -> None:
     made = decided(
         "AWS::SQS::Queue",
         {"QueueName": "b", "DelaySeconds": 2},
@@ -141,7 +141,7 @@ def test_the_other_properties_go_on_beside_a_create_only_one() -> None:
     assert made.desired.values == {"QueueName": "b", "DelaySeconds": 1}
 
 
-def test_what_goes_in_one_request_with_a_refused_property_is_refused_with_it() -> None:
+def test_property_coupled_to_a_refused_one_is_refused() -> None:
     live = {"Type": "String", "Value": "b", "Tier": "Advanced"}
     made = refusals(
         decided("AWS::SSM::Parameter", live, observed={"Type": "String", "Value": "a", "Tier": "Standard"})
@@ -165,19 +165,19 @@ def test_a_type_without_writes_is_not_updatable() -> None:
     assert made.kind is Refusal.UPDATE_NOT_SUPPORTED
 
 
-def test_a_type_that_only_cloud_control_knows_is_planned() -> None:
+def test_cloud_control_only_type_is_planned() -> None:
     made = step(decided("AWS::Athena::WorkGroup", {"State": "DISABLED"}, observed={"State": "ENABLED"}))
     assert made.properties == ("State",)
 
 
-def test_a_record_of_cloud_control_goes_by_cloud_control() -> None:
+def test_resource_provisioned_by_cloud_control_uses_cloud_control() -> None:
     made = step(
         decided("AWS::SQS::Queue", {"Unheard": "b"}, observed={"Unheard": "a"}, provisioned_by="cc-api")
     )
     assert made.properties == ("Unheard",)
 
 
-def test_a_property_that_the_type_refuses_is_left_alone_and_the_others_go_on() -> None:
+def test_refused_property_does_not_block_others() -> None:
     made = decided(
         "AWS::SNS::Topic",
         {"Subscription": [], "DisplayName": "b"},
@@ -205,7 +205,7 @@ def scaled_service(count: int) -> tuple[dict[str, Any], list[Record]]:
     return {"Cluster": "main", "ServiceName": "subject", "DesiredCount": count}, [target]
 
 
-def test_a_count_that_scaling_moves_out_of_its_band_is_refused() -> None:
+def test_count_outside_the_scaling_range_is_refused() -> None:
     live, siblings = scaled_service(0)
     made = refusal(
         decided("AWS::ECS::Service", live, observed={**live, "DesiredCount": 4}, siblings=siblings)
@@ -214,13 +214,13 @@ def test_a_count_that_scaling_moves_out_of_its_band_is_refused() -> None:
     assert "DesiredCount is set by scaling" in made.reason
 
 
-def test_a_count_inside_of_its_band_is_no_drift_and_not_written() -> None:
+def test_count_within_the_scaling_range_is_not_written() -> None:
     live, siblings = scaled_service(7)
     observed = {**live, "DesiredCount": 4}
     assert decided("AWS::ECS::Service", live, observed=observed, siblings=siblings) is None
 
 
-def test_a_masked_place_without_a_live_value_refuses_the_resource() -> None:
+def test_masked_path_without_a_live_value_is_refused() -> None:
     made = refusal(
         decided(
             "AWS::Lambda::Function",
@@ -232,7 +232,7 @@ def test_a_masked_place_without_a_live_value_refuses_the_resource() -> None:
     assert "Environment.Variables.KEY is recorded only as a mask" in made.reason
 
 
-def test_a_masked_place_alone_is_nothing_to_push() -> None:
+def test_masked_path_alone_creates_no_step() -> None:
     made = refusal(
         decided(
             "AWS::Lambda::Function",
@@ -257,7 +257,7 @@ def test_no_revert_takes_an_iceberg_table_back_to_an_older_commit() -> None:
     assert beside.desired.values == table("s3://b/2", Description="a")
 
 
-def test_a_property_that_would_lose_a_secret_is_refused_and_the_others_go_on() -> None:
+def test_unrecoverable_secret_does_not_block_other_properties() -> None:
     made = decided(
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {"MODE": "b"}}, "MemorySize": 512},
@@ -273,7 +273,7 @@ def test_a_property_that_would_lose_a_secret_is_refused_and_the_others_go_on() -
 @pytest.mark.parametrize(
     "token", ["{{resolve:ssm-secure:/p}}", "{{resolve:ssm-secure:/p}} {{resolve:ssm:/q}}"]
 )
-def test_a_text_with_an_unresolved_token_stays_as_it_is_live(token: str) -> None:
+def test_string_with_an_unresolved_token_is_kept(token: str) -> None:
     made = step(
         decided(
             "AWS::Lambda::Function",
@@ -284,7 +284,7 @@ def test_a_text_with_an_unresolved_token_stays_as_it_is_live(token: str) -> None
     assert made.kept == ("Environment.Variables.URL",)
 
 
-def test_only_values_that_aws_alone_has_are_nothing_to_push() -> None:
+def test_live_only_values_create_no_step() -> None:
     tags = [{"Key": "team", "Value": "shop"}]
     made = refusal(
         decided("AWS::SQS::Queue", {"Tags": [*tags, {"Key": "hand", "Value": "1"}]}, template={"Tags": tags})
@@ -294,14 +294,14 @@ def test_only_values_that_aws_alone_has_are_nothing_to_push() -> None:
 
 
 @pytest.mark.parametrize("first", [True, False], ids=["before the recorded", "after the recorded"])
-def test_the_order_in_which_aws_lists_what_it_alone_has_is_no_step(first: bool) -> None:
+def test_order_of_live_only_elements_creates_no_step(first: bool) -> None:
     team, hand = {"Key": "team", "Value": "shop"}, {"Key": "hand", "Value": "1"}
     live = {"Tags": [hand, team] if first else [team, hand]}
     made = refusal(decided("AWS::SQS::Queue", live, template={"Tags": [team]}))
     assert (made.kind, made.left_alone) == (Refusal.LEFT_ALONE, ("Tags[hand]",))
 
 
-def test_a_step_never_removes_what_the_deploy_captured_empty() -> None:
+def test_step_keeps_values_added_to_an_empty_capture() -> None:
     made = decided(
         "AWS::SQS::Queue",
         {"Tags": [{"Key": "hand", "Value": "1"}], "DelaySeconds": 1},
@@ -312,7 +312,7 @@ def test_a_step_never_removes_what_the_deploy_captured_empty() -> None:
     assert made is None
 
 
-def test_a_key_that_the_baseline_does_not_have_is_never_an_order_to_remove() -> None:
+def test_step_keeps_properties_missing_from_the_baseline() -> None:
     made = decided(
         "AWS::SQS::Queue",
         {"Tags": [{"Key": "hand", "Value": "1"}], "DelaySeconds": 1},
@@ -322,7 +322,7 @@ def test_a_key_that_the_baseline_does_not_have_is_never_an_order_to_remove() -> 
     assert made is None
 
 
-def test_what_an_ignore_rule_hides_is_not_pushed() -> None:
+def test_ignored_change_is_not_reverted() -> None:
     made = step(
         decided(
             "AWS::SQS::Queue",
@@ -348,23 +348,23 @@ def digest(live: Properties, observed: Mapping[str, Any] | None = None, kind: st
     return live_digest(record, bound, live, examiner.context)
 
 
-def test_a_digest_tells_any_other_live_value() -> None:
+def test_digest_changes_with_live_values() -> None:
     assert digest({"A": 1, "B": {"C": [1, 2]}}) != digest({"A": 1, "B": {"C": [1, 3]}})
     assert digest({"A": 1}) != digest({"A": 1, "B": 2})
 
 
-def test_a_digest_does_not_depend_on_the_order_that_a_service_answers_in() -> None:
+def test_digest_ignores_order() -> None:
     assert digest({"A": [{"x": 1, "y": 2}, {"x": 3}]}) == digest({"A": [{"x": 3}, {"y": 2, "x": 1}]})
 
 
-def test_a_digest_does_not_depend_on_what_aws_alone_writes() -> None:
+def test_digest_ignores_read_only_properties() -> None:
     kind = "AWS::Athena::WorkGroup"
     assert digest({"State": "a", "CreationTime": "1"}, kind=kind) == digest(
         {"State": "a", "CreationTime": "2"}, kind=kind
     )
 
 
-def test_a_digest_gives_no_secret_away_and_is_the_same_in_every_run() -> None:
+def test_digest_is_independent_of_secret_values() -> None:
     observed = {"Environment": {"Variables": {"API_TOKEN": "x", "P": "{{resolve:ssm-secure:/p}}"}}}
 
     def one(token: str, other: str) -> str:
@@ -387,7 +387,7 @@ def test_a_refused_reference_makes_the_resource_unresolvable() -> None:
     assert (made.kind, made.reason) == (Refusal.UNRESOLVABLE, "no permission")
 
 
-def test_a_value_of_an_impossible_shape_refuses_that_resource_alone() -> None:
+def test_malformed_value_refuses_the_resource() -> None:
     refusal = decided("AWS::Logs::LogGroup", {"RetentionInDays": 7}, observed={"RetentionInDays": ["x"]})
     assert isinstance(refusal, RefusedResource)
     assert refusal.kind is Refusal.REFUSED

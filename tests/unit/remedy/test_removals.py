@@ -1,4 +1,4 @@
-"""What is never removed, whoever consents: what siblings own, what AWS wrote, what scaling set, data."""
+"""Values that are never removed: sibling-owned, service-written, autoscaled, or storing data."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def removing_of_live(
 
 
 def offered(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:
-    """The removals that a plan holds, by dotted path."""
+    """Return the planned removals by dotted path."""
     found = removing_of_live(resource_type, live, **state)
     return {item.path: item for item in found.removal.items} if found else {}
 
@@ -58,7 +58,7 @@ def sibling(owned: Owned) -> Record:
 
 @pytest.mark.parametrize("baseline", ["captured empty", "template only"])
 @pytest.mark.parametrize("what", OWNED)
-def test_what_a_sibling_owns_is_never_offered_for_removal(what: str, baseline: str) -> None:
+def test_sibling_owned_value_is_not_removable(what: str, baseline: str) -> None:
     owned = OWNED[what]
     observed = owned.captured() if baseline == "captured empty" else None
     owner = (sibling(owned),)
@@ -68,7 +68,7 @@ def test_what_a_sibling_owns_is_never_offered_for_removal(what: str, baseline: s
         assert [item.from_ for item in found.values()] == [owned.strange]
 
 
-def test_every_property_that_siblings_own_elements_of_has_its_case() -> None:
+def test_every_sibling_owned_property_has_a_case() -> None:
     declarations = {
         (spec.name, path) for spec in all_types() for path, prop in spec.properties.items() if prop.owned_by
     }
@@ -76,7 +76,7 @@ def test_every_property_that_siblings_own_elements_of_has_its_case() -> None:
     assert declarations == by_aws | {(owned.subject, owned.path) for owned in OWNED.values()}
 
 
-def test_the_rule_that_shield_puts_into_a_web_acl_is_never_offered_for_removal() -> None:
+def test_shield_rule_is_not_removable() -> None:
     theirs = {"Name": "theirs", "Priority": 10_000_000, "OverrideAction": {"Count": {}}}
     mine = {"Name": "mine", "Priority": 1, "OverrideAction": {"Count": {}}}
     assert offered("AWS::WAFv2::WebACL", {"Rules": [theirs]}, observed={"Rules": []}) == {}
@@ -85,7 +85,7 @@ def test_the_rule_that_shield_puts_into_a_web_acl_is_never_offered_for_removal()
 
 
 @pytest.mark.parametrize("what", [w for w, owned in OWNED.items() if owned.stranger is not None])
-def test_what_a_sibling_owns_stays_when_the_stranger_beside_it_goes(what: str) -> None:
+def test_removal_keeps_sibling_owned_elements(what: str) -> None:
     owned = OWNED[what]
     removing = removing_of_live(
         owned.subject, owned.bag(owned.both), observed=owned.captured(), siblings=(sibling(owned),)
@@ -96,25 +96,25 @@ def test_what_a_sibling_owns_stays_when_the_stranger_beside_it_goes(what: str) -
     assert left.values == owned.bag(owned.live)
 
 
-# what: (type, captured, live, why it stays)
+# case: (type, observed baseline, live properties, refusal reason)
 KEPT: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
     "an index": (
         "AWS::DynamoDB::Table",
         {"GlobalSecondaryIndexes": []},
         {"GlobalSecondaryIndexes": [{"IndexName": "by-day", "KeySchema": [], "Projection": {}}]},
-        "indexes that the record does not list are deleted; queries on them fail",
+        "indexes not in the baseline are deleted; queries on them fail",
     ),
     "restore points": (
         "AWS::DynamoDB::Table",
         {"PointInTimeRecoverySpecification": {}},
         {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}},
-        "the table cannot be restored to a point in time any more",
+        "point-in-time recovery is disabled",
     ),
     "a replica of a secret": (
         "AWS::SecretsManager::Secret",
         {"ReplicaRegions": []},
         {"ReplicaRegions": [{"Region": "eu-west-2"}]},
-        "replicas that the record does not list are deleted, and other regions may read them",
+        "replicas that are not in the baseline are deleted, even if they are in use",
     ),
     "backups": (
         "AWS::RDS::DBInstance",
@@ -132,25 +132,25 @@ KEPT: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
         "AWS::Kinesis::Stream",
         {},
         {"RetentionPeriodHours": 168},
-        "records older than that are deleted",
+        "records older than the retention period are deleted",
     ),
     "messages": (
         "AWS::SQS::Queue",
         {},
         {"MessageRetentionPeriod": 1_209_600},
-        "messages older than that are deleted within 15 minutes",
+        "messages older than the retention period are deleted within 15 minutes",
     ),
 }
 
 
 @pytest.mark.parametrize("what", KEPT)
-def test_what_holds_data_is_never_removed_and_says_so(what: str) -> None:
+def test_removal_that_loses_data_is_refused(what: str) -> None:
     resource_type, captured, live, why = KEPT[what]
     (item,) = offered(resource_type, live, observed=captured).values()
     assert (item.cannot, item.how) == (f"it holds data: {why}", "")
 
 
-def test_every_loss_that_a_type_declares_has_its_case() -> None:
+def test_every_declared_data_loss_has_a_case() -> None:
     declarations = {
         prop.warn.text
         for spec in all_types()
@@ -162,10 +162,10 @@ def test_every_loss_that_a_type_declares_has_its_case() -> None:
 
 def test_a_retention_below_the_default_is_removed_because_nothing_is_lost() -> None:
     (item,) = offered("AWS::SQS::Queue", {"MessageRetentionPeriod": 60}, observed={}).values()
-    assert (item.cannot, item.how) == ("", "SetQueueAttributes with 345600, which says: not configured")
+    assert (item.cannot, item.how) == ("", "SetQueueAttributes with 345600 (the unset value)")
 
 
-def test_tags_that_aws_wrote_stay_beside_those_of_people() -> None:
+def test_service_tags_are_not_removable() -> None:
     aws = {"Key": "aws:autoscaling:groupName", "Value": "web"}
     assert offered("AWS::SQS::Queue", {"Tags": [aws]}, observed={"Tags": []}) == {}
 
@@ -196,7 +196,7 @@ def test_a_count_that_scaling_set_is_never_removed() -> None:
 
 
 @pytest.mark.parametrize(("targets", "usual"), [("instance", 30), ("lambda", 35)])
-def test_what_came_up_is_set_to_the_default_that_its_own_resource_has(targets: str, usual: int) -> None:
+def test_removal_uses_the_resource_specific_default(targets: str, usual: int) -> None:
     group = {"TargetType": targets}
     live = group | {"HealthCheckIntervalSeconds": 77}
     found = offered("AWS::ElasticLoadBalancingV2::TargetGroup", live, template=group)

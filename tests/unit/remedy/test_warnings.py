@@ -1,4 +1,4 @@
-"""A warning speaks of what this very change does."""
+"""Conditional revert warnings appear only for the changes that they describe."""
 
 from __future__ import annotations
 
@@ -50,18 +50,18 @@ def warns(where: str, recorded: Any, live: Any) -> bool:
 
 
 def answers(caution: Caution) -> dict[tuple[int, int], bool]:
-    """What it says of each pair of values that it can be asked about."""
+    """Evaluate a warning for each pair of sample values that it accepts."""
     found = {}
     for (n, ours), (m, theirs) in product(enumerate(VALUES), repeat=2):
         try:
             found[n, m] = caution.comes_true(ours, theirs)
         except (AttributeError, KeyError, TypeError, ValueError):
-            continue  # No value of this property's shape.
+            continue  # The sample has the wrong shape for this property.
     return found
 
 
 @pytest.mark.parametrize("where", sorted(CONDITIONAL))
-def test_every_conditional_warning_has_a_change_that_does_not_raise_it(where: str) -> None:
+def test_conditional_warning_does_not_apply_to_every_change(where: str) -> None:
     said = answers(CONDITIONAL[where])
     assert not any(raised for (ours, theirs), raised in said.items() if ours == theirs)
     assert not all(raised for (ours, theirs), raised in said.items() if ours != theirs)
@@ -86,9 +86,7 @@ def test_every_conditional_warning_has_a_change_that_does_not_raise_it(where: st
         ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 900}, {"IdleTimeout": 600}),
     ],
 )
-def test_a_change_that_does_not_do_it_does_not_raise_the_warning(
-    where: str, recorded: Any, live: Any
-) -> None:
+def test_harmless_change_has_no_warning(where: str, recorded: Any, live: Any) -> None:
     assert not warns(where, recorded, live)
 
 
@@ -109,5 +107,5 @@ def test_a_change_that_does_not_do_it_does_not_raise_the_warning(
         ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 600}, ABSENT),
     ],
 )
-def test_a_change_that_does_it_raises_the_warning(where: str, recorded: Any, live: Any) -> None:
+def test_risky_change_has_a_warning(where: str, recorded: Any, live: Any) -> None:
     assert warns(where, recorded, live)

@@ -1,4 +1,4 @@
-"""Whatever code makes a request: it carries no mask and no reference, and what is sent apart goes on."""
+"""No request contains a mask or reference, and a withheld write does not block other writes."""
 
 from __future__ import annotations
 
@@ -68,14 +68,12 @@ TAGS = Tags("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, pairs=tag_map.read)
 
 
 def the_same_unseen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Take the first look away, as if code made the placeholder only after it."""
+    """Disable the early check, so that only the per-request check remains."""
     monkeypatch.setattr(update, "_withheld", lambda *_: {})
 
 
 @carriers
-def test_a_declared_write_is_withheld_and_the_next_one_is_made(
-    requests: tuple[Requests, Any], carrier: str
-) -> None:
+def test_withheld_write_does_not_block_the_next(requests: tuple[Requests, Any], carrier: str) -> None:
     one = made(queue(A=attribute(), B=attribute()), {"A": "x", "B": "x"}, {"A": carrier, "B": "y"})
     push(one)
     assert [params["Attributes"] for _, params in requests[0]] == [{"B": "y"}]
@@ -83,7 +81,7 @@ def test_a_declared_write_is_withheld_and_the_next_one_is_made(
     assert one.drifted == {"B"}
 
 
-def test_a_write_of_everything_sends_the_live_value_of_what_is_withheld(
+def test_full_write_sends_the_live_value_of_a_withheld_property(
     requests: tuple[Requests, Any],
 ) -> None:
     both = Prop(
@@ -102,7 +100,7 @@ def test_a_tag_is_withheld_as_key_and_as_value(requests: tuple[Requests, Any], c
     assert requests[0] == []
 
 
-def test_a_tag_that_aws_holds_with_asterisks_goes_back_beside_another(requests: tuple[Requests, Any]) -> None:
+def test_live_tag_with_asterisks_does_not_block_other_tags(requests: tuple[Requests, Any]) -> None:
     stars = {"Key": "note", "Value": "*** keep"}
     push(
         made(
@@ -114,16 +112,14 @@ def test_a_tag_that_aws_holds_with_asterisks_goes_back_beside_another(requests: 
     assert [params["Tags"] for _, params in requests[0]] == [{"team": "shop"}]
 
 
-def test_a_tag_with_asterisks_that_somebody_added_is_taken_off(requests: tuple[Requests, Any]) -> None:
+def test_added_tag_with_asterisks_is_removed(requests: tuple[Requests, Any]) -> None:
     live = {"Tags": [{"Key": "*** x", "Value": "1"}]}
     push(made(queue(Tags=Prop(write=TAGS)), live, {"Tags": []}))
     assert [params["TagKeys"] for _, params in requests[0]] == [["*** x"]]
 
 
 @carriers
-def test_a_function_that_makes_the_placeholder_itself_is_stopped_at_the_request(
-    requests: tuple[Requests, Any], carrier: str
-) -> None:
+def test_placeholder_from_a_custom_write_is_withheld(requests: tuple[Requests, Any], carrier: str) -> None:
     def make(one: contexts.Update) -> None:
         one.call("SetQueueAttributes", {"QueueUrl": one.id, "Attributes": {"A": carrier}})
 
@@ -135,7 +131,7 @@ def test_a_function_that_makes_the_placeholder_itself_is_stopped_at_the_request(
     assert carrier not in one.withheld["A"]
 
 
-def test_a_converter_that_makes_the_placeholder_is_stopped_at_the_request(
+def test_placeholder_from_a_converter_is_withheld(
     requests: tuple[Requests, Any],
 ) -> None:
     each = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes", style="each")
@@ -146,7 +142,7 @@ def test_a_converter_that_makes_the_placeholder_is_stopped_at_the_request(
     assert set(one.withheld) == {"A"}
 
 
-def test_an_address_with_a_placeholder_in_it_is_not_written_to(requests: tuple[Requests, Any]) -> None:
+def test_physical_id_with_a_placeholder_is_withheld(requests: tuple[Requests, Any]) -> None:
     one = made(queue(A=attribute()), {"A": "x"}, {"A": "y"}, physical_id=REFERENCE)
     push(one)
     assert requests[0] == []
@@ -192,7 +188,7 @@ def test_a_patch_for_cloud_control_is_stopped_at_the_request(
     assert {name for name, _ in requests[0]} == {"GetResource"}
 
 
-def test_a_patch_carries_the_asterisks_that_aws_holds(requests: tuple[Requests, dict[str, Any]]) -> None:
+def test_patch_keeps_live_asterisks(requests: tuple[Requests, dict[str, Any]]) -> None:
     requests[1]["UpdateResource"] = {"ProgressEvent": {"OperationStatus": "SUCCESS", "RequestToken": "t"}}
     note = {"Key": "note", "Value": "*** keep"}
     live = {"Tags": [note, {"Key": "team", "Value": "x"}]}
@@ -213,7 +209,7 @@ SHAPES: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("seen", [True, False], ids=["looked at first", "at the request"])
+@pytest.mark.parametrize("seen", [True, False], ids=["property check", "request check"])
 @pytest.mark.parametrize("spec", WRITABLE, ids=lambda spec: spec.name)
 def test_no_write_of_any_type_carries_a_placeholder(
     requests: tuple[Requests, dict[str, Any]],
@@ -226,7 +222,7 @@ def test_no_write_of_any_type_carries_a_placeholder(
     tops = sorted({path.partition(".")[0] for path, prop in spec.properties.items() if prop.writes})
     for top in tops:
         for shape in SHAPES.values():
-            # A shape that the type does not know may be any fault, but never a request.
+            # An unexpected shape may raise any error, but must not be sent.
             with suppress(DriftwardenError, NotAddressable, ResourceGone, *FAULTS):
                 push(made(spec, {}, {top: shape}, physical_id="a|b|c"))
     written = [(name, params) for name, params in requests[0] if not name.startswith(READS)]
@@ -234,7 +230,7 @@ def test_no_write_of_any_type_carries_a_placeholder(
 
 
 def test_only_updates_and_state_records_are_written_with_a_writing_client() -> None:
-    """A new way to write has to pass a guard of its own: the list of ways is closed."""
+    """Every new write path needs its own placeholder check."""
     users = {
         str(module.relative_to(DRIVER))
         for module in DRIVER.rglob("*.py")
@@ -243,7 +239,7 @@ def test_only_updates_and_state_records_are_written_with_a_writing_client() -> N
     assert users == {"remedy/update.py", "state/bucket.py"}
 
 
-def test_cloud_control_has_no_other_way_than_the_update() -> None:
+def test_cloud_control_writes_only_with_update_resource() -> None:
     assert [operation.operation for one in ANY_TYPE.writes for operation in update.operations_of(one)] == [
         "UpdateResource"
     ]

@@ -1,4 +1,4 @@
-"""Running declared writes: what is sent, what is not, and what is repeated."""
+"""Execution of declared writes: request contents, retries and errors."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ URL = "https://queue"
 
 
 def queue(*writes: Any, properties: dict[str, Prop] | None = None, **more: Any) -> ResourceType:
-    """A made-up type on SQS's operations. The first write is its own properties', unless they say it."""
+    """Build a fake type on SQS operations. Its default properties use the first write."""
     first = writes[0] if writes else ()
     made = {"Delay": Prop(number, write=first), "Policy": Prop(dict), "Size": Prop(number, write=first)}
     return ResourceType(
@@ -51,12 +51,12 @@ def attributes(requests: Requests) -> list[dict[str, str]]:
     return [params["Attributes"] for _, params in requests]
 
 
-def test_a_patch_sends_what_drifted_in_the_spelling_of_the_service(sent: Sent) -> None:
+def test_patch_sends_only_drifted_values_serialized(sent: Sent) -> None:
     made = sent(queue(patch()), URL, live={"Delay": 5, "Size": 9}, desired={"Delay": 1})
     assert made == [("SetQueueAttributes", {"QueueUrl": URL, "Attributes": {"Delay": "1"}})]
 
 
-def test_a_whole_write_sends_the_rest_as_it_is_live(sent: Sent) -> None:
+def test_whole_write_includes_live_values(sent: Sent) -> None:
     made = sent(queue(patch(style="whole")), URL, live={"Delay": 5, "Size": 9}, desired={"Delay": 1})
     assert attributes(made) == [{"Delay": "1", "Size": "9"}]
 
@@ -73,17 +73,17 @@ def test_each_makes_one_request_per_drifted_property(sent: Sent) -> None:
     assert attributes(made) == [{"Delay": "1"}, {"Size": "2"}]
 
 
-def test_a_write_of_which_nothing_drifted_is_not_made(sent: Sent) -> None:
+def test_write_without_drift_is_skipped(sent: Sent) -> None:
     assert sent(queue(patch(style="whole")), URL, live={"Delay": 5, "Policy": 1}, desired={"Policy": 2}) == []
 
 
 @pytest.mark.parametrize("nothing", ["", None, [], {}])
-def test_an_empty_recorded_value_is_never_sent_as_it_is(sent: Sent, nothing: object) -> None:
+def test_empty_value_is_sent_as_the_unset_value(sent: Sent, nothing: object) -> None:
     made = sent(unset_to(30), URL, live={"Delay": 5}, desired={"Delay": nothing})
     assert attributes(made) == [{"Delay": "30"}]
 
 
-def test_an_empty_recorded_value_without_a_word_for_it_is_not_sent_at_all(sent: Sent) -> None:
+def test_empty_value_without_an_unset_value_is_not_sent(sent: Sent) -> None:
     assert sent(queue(patch()), URL, live={"Delay": 5}, desired={"Delay": ""}) == []
 
 
@@ -98,7 +98,7 @@ def test_an_empty_recorded_value_without_a_word_for_it_is_not_sent_at_all(sent: 
         (Prop(), ABSENT),
     ],
 )
-def test_what_unsets_a_property_is_said_once(prop: Prop, value: object) -> None:
+def test_unset_value_precedence(prop: Prop, value: object) -> None:
     assert prop.when_unset == value
 
 
@@ -119,18 +119,18 @@ def test_zero_and_false_are_values(sent: Sent) -> None:
     assert attributes(made) == [{"Delay": "0"}]
 
 
-def test_a_delete_call_unsets_and_the_other_one_stays_away(sent: Sent) -> None:
+def test_unsetting_uses_only_the_delete_call(sent: Sent) -> None:
     assert sent(removed(), URL, live={"Delay": 5}, desired={"Delay": None}) == [
         ("PurgeQueue", {"QueueUrl": URL})
     ]
 
 
-def test_a_delete_call_stays_away_from_a_value(sent: Sent) -> None:
+def test_setting_a_value_skips_the_delete_call(sent: Sent) -> None:
     made = sent(removed(), URL, live={"Delay": 5}, desired={"Delay": 4})
     assert [operation for operation, _ in made] == ["SetQueueAttributes"]
 
 
-def test_braces_in_a_value_are_no_placeholders(sent: Sent) -> None:
+def test_braces_in_a_value_are_not_expanded(sent: Sent) -> None:
     write = patch()
     policy = {"Policy": Prop(write=write)}
     made = sent(
@@ -183,7 +183,7 @@ def changed(sent: Sent, spec: ResourceType, live: list[Any], desired: list[Any],
     return sent(spec, "it", live={"List": live}, desired={"List": desired}, **more)
 
 
-def test_elements_go_in_before_others_come_out(sent: Sent) -> None:
+def test_elements_are_added_before_others_are_removed(sent: Sent) -> None:
     assert changed(sent, with_list("iam", GROUPS), ["a", "b"], ["b", "c"]) == [
         ("AddUserToGroup", {"UserName": "it", "GroupName": "c"}),
         ("RemoveUserFromGroup", {"UserName": "it", "GroupName": "a"}),
@@ -207,7 +207,7 @@ def test_one_request_may_take_many_elements(sent: Sent) -> None:
     ]
 
 
-def test_an_element_with_a_name_is_put_when_it_differs_and_taken_out_by_its_name(sent: Sent) -> None:
+def test_keyed_element_is_updated_and_removed_by_key(sent: Sent) -> None:
     items = Items("AddPermission", "RemovePermission", {"QueueUrl": "{id}"}, key="Label")
     live = [{"Label": name, "AWSAccountIds": ["1"], "Actions": ["*"]} for name in "abc"]
     other = {**live[0], "Actions": ["SendMessage"]}
@@ -217,7 +217,7 @@ def test_an_element_with_a_name_is_put_when_it_differs_and_taken_out_by_its_name
     ]
 
 
-def test_a_number_is_the_most_elements_that_one_request_takes(sent: Sent) -> None:
+def test_elements_are_batched_by_the_limit(sent: Sent) -> None:
     made = changed(sent, with_list("autoscaling", replace(BALANCERS, many=2)), ["x"], ["a", "b", "c"])
     assert [params["LoadBalancerNames"] for _, params in made] == [["a", "b"], ["c"], ["x"]]
 
@@ -231,7 +231,7 @@ LOGS = Items(
 )
 
 
-def test_one_operation_for_both_takes_the_difference_at_once(sent: Sent) -> None:
+def test_combined_operation_adds_and_removes_in_one_request(sent: Sent) -> None:
     spec = with_list("rds", LOGS)
     changed(sent, spec, ["a", "b"], ["b", "c"])
     made = changed(sent, spec, ["a", "b"], ["a"])
@@ -241,19 +241,17 @@ def test_one_operation_for_both_takes_the_difference_at_once(sent: Sent) -> None
     ]
 
 
-def test_elements_that_no_operation_takes_out_stay(sent: Sent) -> None:
+def test_elements_stay_without_a_remove_operation(sent: Sent) -> None:
     spec = with_list("iam", replace(GROUPS, remove=""))
     assert changed(sent, spec, ["a"], ["b"]) == [("AddUserToGroup", {"UserName": "it", "GroupName": "b"})]
-    with pytest.raises(UpdateFailed, match="does not say what the List should be"):
+    with pytest.raises(UpdateFailed, match="no value to restore for the extra List entries"):
         changed(sent, spec, ["a", "b"], ["b"])
     assert "no way to unset it" in unwritable(spec, "List", {"List": []})
 
 
-def test_an_answer_that_counts_failed_entries_is_a_failure(
-    sent: Sent, requests: tuple[Requests, dict[str, Any]]
-) -> None:
+def test_failed_entry_count_is_an_error(sent: Sent, requests: tuple[Requests, dict[str, Any]]) -> None:
     told = {"FailedEntryCount": 1, "FailedEntries": [{"TargetId": "b", "ErrorCode": "Busy"}]}
-    with pytest.raises(UpdateFailed, match="did not take all entries: b Busy"):
+    with pytest.raises(UpdateFailed, match="rejected some entries: b Busy"):
         sent(
             queue(patch()),
             URL,
@@ -264,7 +262,7 @@ def test_an_answer_that_counts_failed_entries_is_a_failure(
     assert len(requests[0]) == 1
 
 
-def test_where_no_more_elements_go_in_one_that_is_too_much_goes_first(sent: Sent) -> None:
+def test_full_list_removes_an_element_before_retrying(sent: Sent) -> None:
     spec = with_list("iam", replace(GROUPS, full="LimitExceeded"))
     made = changed(sent, spec, ["a", "b"], ["c"], answers={"AddUserToGroup": ["LimitExceeded"]})
     assert [(operation, params["GroupName"]) for operation, params in made] == [
@@ -275,12 +273,12 @@ def test_where_no_more_elements_go_in_one_that_is_too_much_goes_first(sent: Sent
     ]
 
 
-def test_an_element_that_is_out_already_is_out(sent: Sent) -> None:
+def test_already_removed_element_is_not_an_error(sent: Sent) -> None:
     spec = with_list("iam", replace(GROUPS, gone=("NoSuchEntity",)))
     assert len(changed(sent, spec, ["a"], [], answers={"RemoveUserFromGroup": "NoSuchEntity"})) == 1
 
 
-def test_a_request_is_completed_before_it_is_made(sent: Sent) -> None:
+def test_request_is_finalized_before_sending(sent: Sent) -> None:
     def slow(update: Update, request: dict[str, Any]) -> dict[str, Any]:
         return {**request, "Attributes": {**request["Attributes"], "Slow": "true"}}
 
@@ -288,7 +286,7 @@ def test_a_request_is_completed_before_it_is_made(sent: Sent) -> None:
     assert attributes(made) == [{"Delay": "1", "Slow": "true"}]
 
 
-def test_a_request_that_is_completed_to_nothing_is_not_made(sent: Sent) -> None:
+def test_empty_finalized_request_is_skipped(sent: Sent) -> None:
     write = patch(complete=lambda update, request: {})
     assert sent(queue(write), URL, live={"Delay": 5}, desired={"Delay": 1}) == []
 
@@ -302,16 +300,14 @@ def test_a_bare_write_sends_no_value(sent: Sent, desired: object) -> None:
     ]
 
 
-def test_a_converter_may_leave_a_member_out(sent: Sent) -> None:
+def test_converter_can_omit_a_field(sent: Sent) -> None:
     write = patch()
     silent = queue(write, properties={"Delay": Prop(write=write, send=lambda value: ABSENT)})
     made = sent(silent, URL, live={"Delay": 5, "Size": 1}, desired={"Delay": 1, "Size": 2})
     assert attributes(made) == [{"Size": "2"}]
 
 
-def test_a_check_stops_a_function_and_a_list_before_they_begin(
-    sent: Sent, requests: tuple[Requests, dict[str, Any]]
-) -> None:
+def test_check_stops_custom_and_list_writes(sent: Sent, requests: tuple[Requests, dict[str, Any]]) -> None:
     def refuse(update: Update) -> None:
         raise UpdateFailed("not now")
 
@@ -329,7 +325,7 @@ def test_a_check_stops_a_function_and_a_list_before_they_begin(
     assert requests[0] == []
 
 
-def test_a_busy_service_is_asked_again(sent: Sent) -> None:
+def test_retryable_errors_are_retried(sent: Sent) -> None:
     made = sent(
         queue(patch()),
         URL,
@@ -340,7 +336,7 @@ def test_a_busy_service_is_asked_again(sent: Sent) -> None:
     assert len(made) == 3
 
 
-def test_a_type_may_know_busy_codes_of_its_own(sent: Sent) -> None:
+def test_type_can_declare_retryable_codes(sent: Sent) -> None:
     made = sent(
         queue(patch(), busy=("QueueMoving",)),
         URL,
@@ -354,7 +350,7 @@ def test_a_type_may_know_busy_codes_of_its_own(sent: Sent) -> None:
 @pytest.mark.parametrize(
     "code", ["AccessDenied", "InvalidAttributeValue", "InternalError", "ServiceUnavailable"]
 )
-def test_no_other_failure_is_repeated(
+def test_other_errors_are_not_retried(
     sent: Sent, requests: tuple[Requests, dict[str, Any]], code: str
 ) -> None:
     with pytest.raises(UpdateFailed, match=f"sqs:SetQueueAttributes failed with {code}"):
@@ -368,7 +364,7 @@ def test_no_other_failure_is_repeated(
     assert len(requests[0]) == 1
 
 
-def test_a_service_that_stays_busy_fails_in_the_end(sent: Sent) -> None:
+def test_exhausted_retries_fail(sent: Sent) -> None:
     with pytest.raises(UpdateFailed, match="OperationAborted"):
         sent(
             queue(patch()),
@@ -390,9 +386,7 @@ def test_a_denied_write_names_the_permission(sent: Sent) -> None:
         )
 
 
-def test_a_lost_answer_is_not_repeated_and_says_that_nobody_knows(
-    sent: Sent, requests: tuple[Requests, dict[str, Any]]
-) -> None:
+def test_lost_response_is_not_retried(sent: Sent, requests: tuple[Requests, dict[str, Any]]) -> None:
     with pytest.raises(UpdateFailed, match="may or may not have taken effect"):
         sent(
             queue(patch()),
@@ -404,7 +398,7 @@ def test_a_lost_answer_is_not_repeated_and_says_that_nobody_knows(
     assert len(requests[0]) == 1
 
 
-def test_a_code_that_means_done_is_success(sent: Sent) -> None:
+def test_already_applied_code_is_success(sent: Sent) -> None:
     made = sent(
         queue(patch(done=("AlreadySo",))),
         URL,
@@ -415,7 +409,7 @@ def test_a_code_that_means_done_is_success(sent: Sent) -> None:
     assert len(made) == 1
 
 
-def test_after_a_write_the_main_call_is_repeated_until_the_resource_is_ready(sent: Sent) -> None:
+def test_resource_is_polled_until_ready(sent: Sent) -> None:
     made = sent(
         queue(patch(ready=lambda update: update.get("main.Status") == "ready")),
         URL,
@@ -432,7 +426,7 @@ def test_after_a_write_the_main_call_is_repeated_until_the_resource_is_ready(sen
     ]
 
 
-def test_a_resource_that_never_gets_ready_is_a_failure(sent: Sent) -> None:
+def test_polling_timeout_fails(sent: Sent) -> None:
     with pytest.raises(UpdateFailed, match="still being updated"):
         sent(
             queue(patch(ready=lambda update: False)),
@@ -457,7 +451,7 @@ def test_a_resource_that_never_gets_ready_is_a_failure(sent: Sent) -> None:
         (queue(By(lambda update: None, every=True)), "Unheard", "", ""),
     ],
 )
-def test_what_the_writes_cannot_do_is_known_beforehand(
+def test_unwritable_property_is_detected_before_writing(
     spec: ResourceType, top: str, value: object, said: str
 ) -> None:
     reason = unwritable(spec, top, {top: value})
@@ -465,7 +459,7 @@ def test_what_the_writes_cannot_do_is_known_beforehand(
     assert bool(said) == bool(reason)
 
 
-def test_a_request_that_the_client_refuses_was_not_sent_and_says_no_value(sent: Sent) -> None:
+def test_validation_error_does_not_leak_values(sent: Sent) -> None:
     refused = {"SetQueueAttributes": ParamValidationError(report="Invalid type for correct-horse")}
     with pytest.raises(UpdateFailed, match="was not sent") as refusal:
         sent(queue(patch()), URL, live={"Delay": 5}, desired={"Delay": 1}, answers=refused)

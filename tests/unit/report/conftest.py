@@ -1,4 +1,4 @@
-"""Documents to alert about, and a reports bucket and an alerts topic in memory."""
+"""Report factories, and a reports bucket and alerts topic in moto."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def story(document: Make) -> Story:
 
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
-    """An account with a reports bucket, an alerts topic and a queue that gets what the topic sends."""
+    """Create a reports bucket, an alerts topic and a queue subscribed to it."""
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         monkeypatch.delenv(name)
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
@@ -96,7 +96,7 @@ def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
 
 @pytest.fixture
 def failing() -> Callable[..., Any]:
-    """Makes an operation of a client fail: `failing(client, "put_object", "AccessDenied", when=...)`."""
+    """Return a function that makes a client operation raise a `ClientError`."""
 
     def make(
         client: Any, operation: str, code: str, *, status: int = 403, when: Callable[..., bool] | None = None

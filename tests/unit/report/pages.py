@@ -1,4 +1,4 @@
-"""What every page of this project keeps to, whatever it shows."""
+"""Security and accessibility assertions shared by all HTML pages."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Page(HTMLParser):
 
 
 def allows_its_own_script_alone(page: Page) -> None:
-    """The policy of the page lets its own style and script run, and nothing else."""
+    """Assert that the Content Security Policy allows only the page's inline style and script."""
     policy = next(a["content"] for tag, a in page.elements if tag == "meta" and "http-equiv" in a)
     assert policy is not None
     rules = dict(rule.strip().split(" ", 1) for rule in policy.split(";"))
@@ -41,7 +41,7 @@ def allows_its_own_script_alone(page: Page) -> None:
 
 
 def asks_nothing_of_others(page: Page) -> None:
-    """No element loads, sends or runs anything."""
+    """Assert that no element has an external reference or an event handler."""
     assert {tag for tag, _ in page.elements} <= {
         *(
             "html",
@@ -82,7 +82,7 @@ def asks_nothing_of_others(page: Page) -> None:
 
 
 def names_its_fields_and_cells(page: Page) -> None:
-    """Fields have labels, cells have headings, and the page says its language."""
+    """Assert that fields have labels, table headers have a scope, and the language is declared."""
     labels = {a.get("for") for tag, a in page.elements if tag == "label"}
     fields = {a.get("id") for tag, a in page.elements if tag in ("input", "select")}
     assert labels == fields

@@ -1,4 +1,4 @@
-"""Stories of scans of one stack, for tests of what becomes of findings."""
+"""Helpers for testing finding history over a sequence of scans."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ HOUR = timedelta(hours=1)
 
 @dataclass
 class Story:
-    """Scans of one stack, one after the other."""
+    """Applies successive scans to one stack's finding history."""
 
     document: Make
     history: History
@@ -34,10 +34,7 @@ class Story:
         part: tuple[str, ...] = (),
         **more: Any,
     ) -> News:
-        """One scan, of a `part` alone where one is named, and what it has to tell.
-
-        `lost`: the alert does not get out.
-        """
+        """Apply a scan, limited to `scope` if given, and return its alertable changes."""
         self.now += after
         etag = more.pop("etag", "e1")
         origin = StateOrigin(bucket="state", key="k", etag=etag)

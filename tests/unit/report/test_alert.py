@@ -1,4 +1,4 @@
-"""Alerts are true, readable, say what to do, and always fit into an SNS message."""
+"""Alert content, escaping and size limits."""
 
 from __future__ import annotations
 
@@ -26,28 +26,28 @@ STORED = Circumstances(location=LOCATION)
 
 
 def _alert(document: Document, circumstances: Circumstances = STORED) -> Alert:
-    made = alert(document, circumstances)
-    assert made is not None
-    return made
+    notification = alert(document, circumstances)
+    assert notification is not None
+    return notification
 
 
-def _bytes(made: Alert) -> int:
-    """What SNS counts: message, subject, and names, types and values of the attributes."""
+def _bytes(notification: Alert) -> int:
+    """Return the size that SNS counts: message, subject, and attribute names, types and values."""
     attributes = sum(
-        len(name) + len(value.encode()) + len("String") for name, value in made.attributes.items()
+        len(name) + len(value.encode()) + len("String") for name, value in notification.attributes.items()
     )
-    return len(made.message().encode()) + len(made.subject) + attributes
+    return len(notification.message().encode()) + len(notification.subject) + attributes
 
 
 def _changes(count: int, value: Any = "x") -> tuple[Change, ...]:
     return tuple(Change(path=("P", number), state=value, aws=value) for number in range(count))
 
 
-def test_a_clean_scan_alerts_nobody(document: Make, finding: Make) -> None:
+def test_clean_scan_has_no_alert(document: Make, finding: Make) -> None:
     assert alert(document(finding(Outcome.CLEAN), finding(Outcome.NOT_SUPPORTED)), STORED) is None
 
 
-def test_a_reference_that_nobody_resolves_alerts_nobody(document: Make, finding: Make) -> None:
+def test_unresolvable_token_has_no_alert(document: Make, finding: Make) -> None:
     unresolved = finding(Outcome.NOT_COMPARED, cause=Cause.UNRESOLVED_TOKEN)
     assert alert(document(unresolved), STORED) is None
 
@@ -56,14 +56,14 @@ class TestDrift:
     """Exit status 1."""
 
     @pytest.fixture
-    def made(self, document: Make, finding: Make, drifted: Finding) -> Alert:
+    def notification(self, document: Make, finding: Make, drifted: Finding) -> Alert:
         return _alert(document(drifted, finding(Outcome.DELETED, "Table", resource_type="AWS::SNS::Topic")))
 
-    def test_the_subject_counts(self, made: Alert) -> None:
-        assert made.subject == "[drift] Shop us-east-1: 1 drifted, 1 deleted"
+    def test_subject_includes_counts(self, notification: Alert) -> None:
+        assert notification.subject == "[drift] Shop us-east-1: 1 drifted, 1 deleted"
 
-    def test_the_attributes_serve_filter_policies(self, made: Alert) -> None:
-        assert made.attributes == {
+    def test_the_attributes_serve_filter_policies(self, notification: Alert) -> None:
+        assert notification.attributes == {
             "stack": "Shop",
             "region": "us-east-1",
             "account": "111122223333",
@@ -79,24 +79,22 @@ class TestDrift:
             "  Bucket (AWS::S3::Bucket)",
             '    VersioningConfiguration.Status: "Enabled" -> "Suspended"',
             "  Table (AWS::SNS::Topic)",
-            "  - A deleted resource: deploy the stack again, which creates it anew.",
+            "  - To recreate a deleted resource, deploy the stack again.",
             "  s3://reports/reports/111122223333/us-east-1/Shop/x.json",
             "  https://eu-west-1.console.aws.amazon.com/s3/object/reports?region=eu-west-1"
             "&prefix=reports%2F111122223333%2Fus-east-1%2FShop%2Fx.json",
         ],
     )
-    def test_the_text_says_what_changed_where_the_report_is_and_what_to_do(
-        self, made: Alert, line: str
-    ) -> None:
-        assert line in made.text.splitlines()
+    def test_text_includes_changes_links_and_next_steps(self, notification: Alert, line: str) -> None:
+        assert line in notification.text.splitlines()
 
-    def test_the_next_step_names_both_directions(self, made: Alert) -> None:
-        assert "driftwarden drift Shop --stack-region us-east-1 --accept" in made.text
-        assert "driftwarden drift Shop --stack-region us-east-1 --revert" in made.text
-        assert '{"stack": "Shop", "region": "us-east-1", "reason": "why"}' in made.text
+    def test_next_steps_offer_accept_and_revert(self, notification: Alert) -> None:
+        assert "driftwarden drift Shop --stack-region us-east-1 --accept" in notification.text
+        assert "driftwarden drift Shop --stack-region us-east-1 --revert" in notification.text
+        assert '{"stack": "Shop", "region": "us-east-1", "reason": "why"}' in notification.text
 
-    def test_programs_get_compact_json(self, made: Alert) -> None:
-        told = json.loads(made.json)
+    def test_json_body_is_compact(self, notification: Alert) -> None:
+        told = json.loads(notification.json)
         assert told["kind"] == "drift"
         assert told["changes"] == [
             {
@@ -109,76 +107,78 @@ class TestDrift:
         ]
         assert told["deleted"] == [{"logicalId": "Table", "type": "AWS::SNS::Topic"}]
         assert told["report"]["uri"] == LOCATION.uri
-        assert "\n" not in made.json
+        assert "\n" not in notification.json
 
-    def test_each_protocol_gets_the_version_it_can_use(self, made: Alert) -> None:
-        message = json.loads(made.message())
-        assert message["default"] == message["email"] == made.text
-        assert {message[name] for name in ("sqs", "lambda", "http", "https")} == {made.json}
+    def test_body_depends_on_protocol(self, notification: Alert) -> None:
+        message = json.loads(notification.message())
+        assert message["default"] == message["email"] == notification.text
+        assert {message[name] for name in ("sqs", "lambda", "http", "https")} == {notification.json}
 
 
-def test_a_side_that_holds_nothing_says_so(document: Make, finding: Make) -> None:
-    made = _alert(document(finding(Outcome.DRIFTED, changes=(Change(path=("Policy",), aws=None),))))
-    assert "    Policy: (nothing) -> null" in made.text.splitlines()
-    assert "from" not in json.loads(made.json)["changes"][0]
+def test_absent_side_is_labelled(document: Make, finding: Make) -> None:
+    notification = _alert(document(finding(Outcome.DRIFTED, changes=(Change(path=("Policy",), aws=None),))))
+    assert "    Policy: (nothing) -> null" in notification.text.splitlines()
+    assert "from" not in json.loads(notification.json)["changes"][0]
 
 
 class TestIncomplete:
     """Exit status 2."""
 
     @pytest.fixture
-    def made(self, document: Make, finding: Make) -> Alert:
+    def notification(self, document: Make, finding: Make) -> Alert:
         reason = "sqs:GetQueueAttributes was denied (AccessDenied); grant sqs:GetQueueAttributes"
         failed = finding(Outcome.NOT_COMPARED, "Queue", cause=Cause.READ_FAILED, reason=reason)
         return _alert(document(failed, finding(Outcome.CLEAN, "C")))
 
-    def test_it_is_a_kind_of_its_own(self, made: Alert) -> None:
-        assert made.subject == "[incomplete] Shop us-east-1: 1 not compared"
-        assert (made.attributes["kind"], made.attributes["exitStatus"]) == ("incomplete", "2")
+    def test_kind_is_incomplete(self, notification: Alert) -> None:
+        assert notification.subject == "[incomplete] Shop us-east-1: 1 not compared"
+        assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("incomplete", "2")
 
-    def test_it_names_the_permission_and_does_not_claim_health(self, made: Alert) -> None:
-        assert "grant sqs:GetQueueAttributes" in made.text
-        assert "not a clean bill of health" in made.text
-        assert "1 of 2 resources fully checked." in made.text
+    def test_names_permission_and_warns_of_possible_drift(self, notification: Alert) -> None:
+        assert "grant sqs:GetQueueAttributes" in notification.text
+        assert "not compared may have drifted" in notification.text
+        assert "1 of 2 resources fully checked." in notification.text
 
-    def test_it_offers_no_revert(self, made: Alert) -> None:
-        assert "--revert" not in made.text
+    def test_it_offers_no_revert(self, notification: Alert) -> None:
+        assert "--revert" not in notification.text
 
     @pytest.mark.parametrize("cause", [cause for cause in Cause if cause is not Cause.UNRESOLVED_TOKEN])
     def test_every_cause_has_a_next_step(self, document: Make, finding: Make, cause: Cause) -> None:
-        made = _alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
-        assert len(json.loads(made.json)["nextSteps"]) == 1
+        notification = _alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
+        assert len(json.loads(notification.json)["nextSteps"]) == 1
 
 
 class TestFailed:
     """The scan crashed."""
 
     @pytest.fixture
-    def made(self, crash_document: Make) -> Alert:
+    def notification(self, crash_document: Make) -> Alert:
         return _alert(crash_document(StateNotFound("There is no state for Shop. Deploy it first.")))
 
-    def test_the_subject_names_the_error(self, made: Alert) -> None:
-        assert made.subject == "[failed] Shop us-east-1: StateNotFound"
-        assert (made.attributes["kind"], made.attributes["exitStatus"]) == ("failed", "1")
+    def test_the_subject_names_the_error(self, notification: Alert) -> None:
+        assert notification.subject == "[failed] Shop us-east-1: StateNotFound"
+        assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("failed", "1")
 
-    def test_the_text_has_the_message_and_claims_nothing_about_drift(self, made: Alert) -> None:
-        assert "StateNotFound: There is no state for Shop. Deploy it first." in made.text
-        assert "neither that it drifted nor that it did not" in made.text
-        assert "WHAT CHANGED" not in made.text
-
-
-def test_a_repetition_is_marked_everywhere(document: Make, drifted: Finding) -> None:
-    made = _alert(document(drifted), Circumstances(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z"))
-    assert made.subject.endswith("(unchanged)")
-    assert "Unchanged since 2025-01-01T00:00:00Z: this repeats an earlier alert." in made.text
-    assert made.attributes["repeat"] == "true"
-    assert json.loads(made.json)["unchangedSince"] == "2025-01-01T00:00:00Z"
+    def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:
+        assert "StateNotFound: There is no state for Shop. Deploy it first." in notification.text
+        assert "drift status of this stack is unknown" in notification.text
+        assert "WHAT CHANGED" not in notification.text
 
 
-def test_an_alert_without_a_stored_report_says_why(document: Make, drifted: Finding) -> None:
-    made = _alert(document(drifted), Circumstances(problem="PutObject was denied"))
-    assert "  The report could not be stored: PutObject was denied" in made.text.splitlines()
-    assert json.loads(made.json)["report"] == {"problem": "PutObject was denied"}
+def test_reminder_is_marked_in_all_parts(document: Make, drifted: Finding) -> None:
+    notification = _alert(
+        document(drifted), Circumstances(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z")
+    )
+    assert notification.subject.endswith("(unchanged)")
+    assert "Unchanged since 2025-01-01T00:00:00Z: this repeats an earlier alert." in notification.text
+    assert notification.attributes["repeat"] == "true"
+    assert json.loads(notification.json)["unchangedSince"] == "2025-01-01T00:00:00Z"
+
+
+def test_includes_storage_error(document: Make, drifted: Finding) -> None:
+    notification = _alert(document(drifted), Circumstances(problem="PutObject was denied"))
+    assert "  The report could not be stored: PutObject was denied" in notification.text.splitlines()
+    assert json.loads(notification.json)["report"] == {"problem": "PutObject was denied"}
 
 
 @pytest.mark.parametrize("name", ["Shop~Payments", "S" * 300, "Größe\u202e\n\x1b[31m", "x; rm -rf ~"])
@@ -193,14 +193,14 @@ def test_the_subject_is_printable_ascii_of_at_most_100_characters(
 
 
 def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Make, drifted: Finding) -> None:
-    made = _alert(document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1")))
-    assert made.text.splitlines().count("NEXT STEP") == 1
-    assert "driftwarden drift 'Shop" in made.text
+    notification = _alert(document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1")))
+    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "driftwarden drift 'Shop" in notification.text
 
 
 def test_no_name_path_value_or_reason_can_forge_a_line(document: Make, finding: Make) -> None:
     bad = "x\nNEXT STEP\u2028\x1b]8;;http://evil\x07"
-    made = _alert(
+    notification = _alert(
         document(
             finding(
                 Outcome.DRIFTED,
@@ -213,8 +213,8 @@ def test_no_name_path_value_or_reason_can_forge_a_line(document: Make, finding: 
             finding(Outcome.DELETED, bad),
         )
     )
-    assert made.text.splitlines().count("NEXT STEP") == 1
-    assert "\x1b" not in made.text + made.json
+    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "\x1b" not in notification.text + notification.json
 
 
 LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
@@ -223,15 +223,13 @@ LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
 @pytest.mark.parametrize(
     ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
 )
-def test_an_alert_always_fits_and_says_how_much_is_left_out(
-    document: Make, finding: Make, value: Any, count: int
-) -> None:
-    made = _alert(document(finding(Outcome.DRIFTED, changes=_changes(count, value))))
-    assert _bytes(made) < SNS_LIMIT
-    told = json.loads(made.json)
+def test_fits_sns_limit_and_counts_omissions(document: Make, finding: Make, value: Any, count: int) -> None:
+    notification = _alert(document(finding(Outcome.DRIFTED, changes=_changes(count, value))))
+    assert _bytes(notification) < SNS_LIMIT
+    told = json.loads(notification.json)
     assert len(told["changes"]) + told["omitted"].get("changes", 0) == count
     if omitted := told["omitted"].get("changes"):
-        assert f"... and {omitted:,} more changes" in made.text
+        assert f"... and {omitted:,} more changes" in notification.text
 
 
 def test_thousands_of_hostile_names_in_every_list_fit(document: Make, finding: Make) -> None:
@@ -244,16 +242,16 @@ def test_thousands_of_hostile_names_in_every_list_fit(document: Make, finding: M
             (Outcome.NOT_COMPARED, {"cause": Cause.READ_FAILED, "reason": '"\\' * 2_000}),
         )
     ]
-    made = _alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
-    assert _bytes(made) < SNS_LIMIT
-    assert "more deleted resources" in made.text
+    notification = _alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
+    assert _bytes(notification) < SNS_LIMIT
+    assert "more deleted resources" in notification.text
 
 
-def test_an_endless_error_message_fits(crash_document: Make) -> None:
+def test_huge_error_message_fits(crash_document: Make) -> None:
     assert _bytes(_alert(crash_document(ValueError('"\\\n' * 1_000_000)))) < SNS_LIMIT
 
 
-def test_long_values_are_shown_from_where_they_part(document: Make, finding: Make) -> None:
+def test_long_values_are_excerpted_at_first_difference(document: Make, finding: Make) -> None:
     same = "s" * 5_000
     change = Change(path=("Body",), state=f"{same}-before", aws=f"{same}-after")
     entry = json.loads(_alert(document(finding(Outcome.DRIFTED, changes=(change,)))).json)["changes"][0]
@@ -263,30 +261,30 @@ def test_long_values_are_shown_from_where_they_part(document: Make, finding: Mak
     assert len(entry["from"]) < 250
 
 
-def test_of_a_long_list_only_what_came_and_went_is_shown(document: Make, finding: Make) -> None:
+def test_long_lists_show_only_added_and_removed_elements(document: Make, finding: Make) -> None:
     kept = [{"Port": port, "Description": "kept as it was"} for port in range(10)]
     opened = {"Port": 22, "Cidr": "0.0.0.0/0"}
     change = Change(path=("Ingress",), state=kept, aws=[*kept[1:], opened])
-    made = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
-    entry = json.loads(made.json)["changes"][0]
+    notification = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    entry = json.loads(notification.json)["changes"][0]
     assert "from" not in entry
     assert [json.loads(text) for text in entry["added"]] == [opened]
     assert [json.loads(text) for text in entry["removed"]] == [kept[0]]
-    assert '+ {"Port":22,"Cidr":"0.0.0.0/0"}' in made.text
+    assert '+ {"Port":22,"Cidr":"0.0.0.0/0"}' in notification.text
 
 
 def test_many_new_elements_are_counted(document: Make, finding: Make) -> None:
     change = Change(path=("Tags",), state=[], aws=[{"Key": f"key-{n}", "Value": "v" * 30} for n in range(40)])
-    made = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
-    entry = json.loads(made.json)["changes"][0]
+    notification = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    entry = json.loads(notification.json)["changes"][0]
     assert len(entry["added"]) + entry["addedMore"] == 40
-    assert "+ and 35 more" in made.text
+    assert "+ and 35 more" in notification.text
 
 
-def test_no_secret_is_in_any_part(redactor: Redactor, document: Make, finding: Make) -> None:
+def test_secrets_are_redacted(redactor: Redactor, document: Make, finding: Make) -> None:
     secret = "correct-horse-battery"
     redactor.add(secret)
-    made = _alert(
+    notification = _alert(
         document(
             finding(
                 Outcome.DRIFTED,
@@ -299,15 +297,13 @@ def test_no_secret_is_in_any_part(redactor: Redactor, document: Make, finding: M
             )
         ),
     )
-    everything = made.message() + made.subject + "".join(made.attributes.values())
+    everything = notification.message() + notification.subject + "".join(notification.attributes.values())
     assert secret not in everything
     assert "p1n" not in everything
 
 
 class TestSeverity:
-    """How bad it is: as an attribute for subscriptions, and the worst first for people."""
-
-    def made(self, document: Callable[..., Document], finding: Callable[..., Finding]) -> Alert:
+    def make_alert(self, document: Callable[..., Document], finding: Callable[..., Finding]) -> Alert:
         report = StackReport(
             ref=StackRef("Shop", "us-east-1"),
             findings=(
@@ -322,34 +318,34 @@ class TestSeverity:
             ),
         )
         judgement = judged(report, {}, (), date(2026, 3, 1))
-        made = alert(document(*judgement.findings), Circumstances())
-        assert made is not None
-        return made
+        notification = alert(document(*judgement.findings), Circumstances())
+        assert notification is not None
+        return notification
 
-    def test_the_worst_level_is_an_attribute(
+    def test_highest_severity_is_an_attribute(
         self, document: Callable[..., Document], finding: Callable[..., Finding]
     ) -> None:
-        made = self.made(document, finding)
-        assert made.attributes["severity"] == "critical"
-        assert json.loads(made.json)["levels"] == {"critical": 1, "medium": 1}
+        notification = self.make_alert(document, finding)
+        assert notification.attributes["severity"] == "critical"
+        assert json.loads(notification.json)["levels"] == {"critical": 1, "medium": 1}
 
-    def test_people_read_what_is_worst_and_why(
+    def test_text_includes_severity_and_reason(
         self, document: Callable[..., Document], finding: Callable[..., Finding]
     ) -> None:
-        text = self.made(document, finding).text
-        assert "Worst: CRITICAL (1 critical, 1 medium)." in text
-        assert "    CRITICAL: no evidence of anything any more [L-TRAIL, CloudTrail.1]" in text
+        text = self.make_alert(document, finding).text
+        assert "Highest severity: CRITICAL (1 critical, 1 medium)." in text
+        assert "    CRITICAL: API activity is no longer logged [L-TRAIL, CloudTrail.1]" in text
         assert "      MEDIUM: behaviour may differ [G5]" in text
-        assert "    A change nobody looked for could be up to critical." in text
+        assert "    Potential severity of undetected drift: critical." in text
 
 
-def test_what_no_read_answers_is_told_beside_the_drift_and_alone_alerts_nobody(
+def test_unreturned_properties_are_listed_but_trigger_no_alert(
     document: Make, drifted: Finding, finding: Make
 ) -> None:
-    told = Unanswered(path=("Backups",), reason="told in the other region only")
-    partly = finding(Outcome.CLEAN, "Database", unanswered=(told,))
-    made = _alert(document(drifted, partly))
-    assert "Database (AWS::S3::Bucket) Backups: told in the other region only" in made.text
+    unreturned = Unanswered(path=("Backups",), reason="returned in the other region only")
+    partly = finding(Outcome.CLEAN, "Database", unanswered=(unreturned,))
+    notification = _alert(document(drifted, partly))
+    assert "Database (AWS::S3::Bucket) Backups: returned in the other region only" in notification.text
     alone = document(partly)
     assert alone.exit_status == 0
     assert alone.summary.checked == 0

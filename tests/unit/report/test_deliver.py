@@ -1,4 +1,4 @@
-"""Report and alert go out independently; nobody misses an alert because of a repetition that was none."""
+"""Publishing reports and alerts, including deduplication and partial failures."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _is_latest(**arguments: Any) -> bool:
     return bool(arguments["Key"].startswith("latest/"))
 
 
-def test_drift_leaves_a_report_a_latest_report_and_an_alert_that_points_there(
+def test_drift_stores_reports_and_alerts_with_link(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
 ) -> None:
     delivery = deliver(document(drifted))
@@ -73,7 +73,7 @@ def test_a_clean_scan_leaves_reports_and_no_alert(
     assert html_key(delivery.location.key) not in stored
 
 
-def test_the_same_drift_is_alerted_again_by_a_reminder_alone(
+def test_unchanged_drift_alerts_only_on_reminder(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
 ) -> None:
     deliveries = [
@@ -86,7 +86,7 @@ def test_the_same_drift_is_alerted_again_by_a_reminder_alone(
     assert alerts[1]["unchangedSince"] == "2025-01-31T08:16:30Z"
 
 
-def test_an_end_is_alerted_once(
+def test_resolution_alerts_once(
     world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     for findings in ((drifted,), (finding(Outcome.CLEAN),), (finding(Outcome.CLEAN),)):
@@ -101,7 +101,7 @@ def test_an_end_is_alerted_once(
     assert [(over["logicalId"], over["state"]) for over in last["over"]] == [("Bucket", "resolved")]
 
 
-def test_of_two_scans_at_once_neither_loses_what_the_other_saw(
+def test_concurrent_history_writes_are_merged(
     world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
@@ -120,7 +120,7 @@ def test_of_two_scans_at_once_neither_loses_what_the_other_saw(
     assert [(life.logical_id, life.count) for life in kept.open] == [("Bucket", 2), ("Other", 2)]
 
 
-def test_a_history_that_nobody_can_read_means_that_all_is_new(
+def test_malformed_history_makes_findings_new(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
 ) -> None:
     deliver(document(drifted))
@@ -129,7 +129,7 @@ def test_a_history_that_nobody_can_read_means_that_all_is_new(
     assert deliver(document(drifted)).alerted is None
 
 
-def test_another_drift_is_news(
+def test_different_drift_alerts_again(
     world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     other = finding(Outcome.DRIFTED, changes=(Change(path=("P",), aws="other"),))
@@ -138,7 +138,7 @@ def test_another_drift_is_news(
     assert [alert["repeat"] for alert in _received(world)] == [False, False, False]
 
 
-def test_drift_that_comes_back_after_a_clean_scan_is_news(
+def test_recurring_drift_alerts_again(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
 ) -> None:
     for findings in ((drifted,), (), (drifted,)):
@@ -150,7 +150,9 @@ def test_drift_that_comes_back_after_a_clean_scan_is_news(
     ]
 
 
-def test_the_same_crash_is_a_repetition(world: SimpleNamespace, crash_document: Make, deliver: Make) -> None:
+def test_repeated_failure_is_deduplicated(
+    world: SimpleNamespace, crash_document: Make, deliver: Make
+) -> None:
     deliver(crash_document(KeyError("request 1")))
     assert deliver(crash_document(KeyError("request 2"))).repeat
     deliver(crash_document(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
@@ -160,7 +162,7 @@ def test_the_same_crash_is_a_repetition(world: SimpleNamespace, crash_document: 
     ]
 
 
-def test_an_alert_goes_out_without_its_report_and_says_so(
+def test_alert_is_sent_when_storage_fails(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
 ) -> None:
     failing(world.bucket.client, "put_object", "AccessDenied", when=_is_report)
@@ -169,7 +171,7 @@ def test_an_alert_goes_out_without_its_report_and_says_so(
     assert "PutObject" in _received(world)[0]["report"]["problem"]
 
 
-def test_a_report_is_stored_without_its_alert_and_the_loss_is_known(
+def test_report_is_stored_when_alert_fails(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
 ) -> None:
     failing(world.clients.reader("sns", "us-east-1"), "publish", "AuthorizationError")
@@ -179,7 +181,7 @@ def test_a_report_is_stored_without_its_alert_and_the_loss_is_known(
     assert "AuthorizationError" in delivery.problems[0]
 
 
-def test_an_alert_that_was_lost_does_not_make_the_next_one_a_repetition(
+def test_failed_alert_is_retried_as_new(
     world: SimpleNamespace,
     document: Make,
     drifted: Finding,
@@ -196,14 +198,14 @@ def test_an_alert_that_was_lost_does_not_make_the_next_one_a_repetition(
     assert [alert["repeat"] for alert in _received(world)] == [False]
 
 
-def test_a_quiet_scan_without_a_report_is_a_loss(
+def test_storage_failure_without_alert_fails_publish(
     document: Make, deliver: Make, failing: Make, world: SimpleNamespace
 ) -> None:
     failing(world.bucket.client, "put_object", "AccessDenied")
     assert deliver(document()).lost
 
 
-def test_both_failing_is_a_loss_with_both_reasons(
+def test_storage_and_alert_errors_are_both_reported(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
 ) -> None:
     failing(world.bucket.client, "put_object", "AccessDenied")
@@ -213,7 +215,7 @@ def test_both_failing_is_a_loss_with_both_reasons(
     assert [word in " ".join(delivery.problems) for word in ("PutObject", "Publish")] == [True, True]
 
 
-def test_a_latest_report_that_cannot_be_written_or_read_hides_no_alert(
+def test_latest_and_history_failures_do_not_block_alert(
     world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
 ) -> None:
     failing(world.bucket.client, "put_object", "AccessDenied", when=_is_latest)
@@ -223,7 +225,7 @@ def test_a_latest_report_that_cannot_be_written_or_read_hides_no_alert(
     assert (delivery.alerted, delivery.lost, len(delivery.problems)) == (True, False, 2)
 
 
-def test_no_problem_shows_a_secret_or_a_control_character(
+def test_errors_are_redacted_and_escaped(
     world: SimpleNamespace,
     document: Make,
     drifted: Finding,
@@ -245,8 +247,6 @@ SECRET = "correct-horse/battery+staple"
 
 
 class TestWho:
-    """Who made a difference stands beside it, in the alert, the report and the history."""
-
     @pytest.fixture
     def drifted(self, drifted: Finding) -> Finding:
         overwritten = Severity(level=Level.HIGH, reason="overwritten data is lost", rule="D-VERS")
@@ -254,11 +254,11 @@ class TestWho:
         return replace(drifted, changes=(replace(change, severity=overwritten),))
 
     @pytest.fixture
-    def asked(self) -> list[list[str]]:
+    def lookups(self) -> list[list[str]]:
         return []
 
     @pytest.fixture
-    def trail(self, asked: list[list[str]]) -> Callable[..., Any]:
+    def trail(self, lookups: list[list[str]]) -> Callable[..., Any]:
         def of(person: str = "ann") -> Callable[[Sequence[str], datetime], dict[str, Suspect]]:
             deed = Deed(
                 event_id="e-1",
@@ -272,14 +272,14 @@ class TestWho:
             )
 
             def ask(logical_ids: Sequence[str], now: datetime) -> dict[str, Suspect]:
-                asked.append([*logical_ids])
+                lookups.append([*logical_ids])
                 return {name: Suspect(deed=deed, certainty="exact") for name in logical_ids if person}
 
             return ask
 
         return of
 
-    def test_the_alert_and_the_report_name_who_did_it(
+    def test_alert_and_report_include_actor(
         self, world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, trail: Make
     ) -> None:
         delivery = deliver(document(drifted), trail())
@@ -289,7 +289,7 @@ class TestWho:
         stored = world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
         assert json.loads(stored)["lives"][0]["who"]["event"] == "PutBucketVersioning"
 
-    def test_a_late_event_amends_the_finding_and_is_no_news(
+    def test_late_event_updates_finding_without_alert(
         self, world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, trail: Make
     ) -> None:
         deliver(document(drifted), trail(person=""))
@@ -299,20 +299,20 @@ class TestWho:
         stored = world.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
         assert json.loads(stored)["lives"][0]["who"]["person"] == "ann"
 
-    def test_who_is_known_is_not_asked_about_again(
+    def test_attributed_finding_is_not_looked_up_again(
         self,
         document: Make,
         drifted: Finding,
         deliver: Make,
         trail: Make,
-        asked: list[list[str]],
+        lookups: list[list[str]],
     ) -> None:
         deliver(document(drifted), trail())
         deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
         deliver(document(drifted, finished=FINISHED + timedelta(hours=3)), trail())
-        assert asked == [["Bucket"], [], []]
+        assert lookups == [["Bucket"], [], []]
 
-    def test_no_secret_comes_in_with_a_name(
+    def test_actor_name_is_redacted(
         self,
         world: SimpleNamespace,
         document: Make,

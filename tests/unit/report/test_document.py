@@ -1,4 +1,4 @@
-"""The S3 report: schema version 1, without secrets, and never clean after a crash."""
+"""Schema and redaction of the stored scan report."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def _stored(document: Document) -> dict[str, Any]:
     return stored
 
 
-def test_the_schema_in_the_package_is_the_one_of_the_models() -> None:
+def test_committed_schema_matches_models() -> None:
     kept = files("driftwarden.report").joinpath("report.schema.json").read_text(encoding="utf-8")
     assert kept == schema_text(), "run: python -m driftwarden.report.document"
 
@@ -81,7 +81,7 @@ def test_every_kind_of_document_is_valid_under_the_schema(
         jsonschema.validate(_stored(each), json.loads(schema_text()))
 
 
-def test_only_what_was_wholly_compared_counts_as_checked(finding: Make, document: Make) -> None:
+def test_only_fully_compared_resources_count_as_checked(finding: Make, document: Make) -> None:
     summary = document(
         finding(Outcome.CLEAN, "A"),
         finding(Outcome.DELETED, "B"),
@@ -94,14 +94,12 @@ def test_only_what_was_wholly_compared_counts_as_checked(finding: Make, document
     assert (summary.resources, summary.checked, summary.not_compared, summary.masked) == (7, 3, 2, 1)
 
 
-def test_the_reason_of_an_uncompared_resource_is_kept_beside_the_report(
-    finding: Make, document: Make
-) -> None:
+def test_not_compared_reason_is_stored(finding: Make, document: Make) -> None:
     made = document(finding(Outcome.NOT_COMPARED, "F", cause=Cause.READ_FAILED, reason="grant sqs:Get"))
     assert _stored(made)["reasons"] == [{"logicalId": "F", "reason": "grant sqs:Get"}]
 
 
-def test_a_crash_has_its_error_and_no_verdicts(crash_document: Make) -> None:
+def test_failed_scan_has_error_and_no_results(crash_document: Make) -> None:
     stored = _stored(crash_document(StateNotFound("There is no state for Shop.")))
     assert stored["error"] == {"class": "StateNotFound", "message": "There is no state for Shop."}
     assert stored["exitStatus"] == 1
@@ -131,14 +129,14 @@ def test_no_known_secret_is_stored(
         assert b"***" in each.json_bytes()
 
 
-def test_the_text_of_a_foreign_error_is_not_stored(crash_document: Make) -> None:
+def test_third_party_error_message_is_not_stored(crash_document: Make) -> None:
     stored = crash_document(KeyError("whatever it quotes")).json_bytes()
     assert b"KeyError" in stored
     assert b"quotes" not in stored
 
 
 @pytest.mark.parametrize("value", [object(), b"\xff", "\ud800", 2**100, {"a": {1, 2}}, [[["deep"] * 3] * 3]])
-def test_no_value_keeps_a_report_from_being_written(finding: Make, document: Make, value: Any) -> None:
+def test_any_value_can_be_serialized(finding: Make, document: Make, value: Any) -> None:
     made = document(finding(Outcome.DRIFTED, changes=(Change(path=("P",), state=value, aws="x"),)))
     assert _stored(made)["report"]["drifted"]
 

@@ -1,4 +1,4 @@
-"""The fleet report: what it says of each stack, in which order, and what its page keeps to."""
+"""Content, ordering and HTML rendering of the fleet report."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def _row(stack: str, level: Level | None = None, **more: object) -> StackRow:
 
 @pytest.fixture
 def report(story: Story, document: Make, crash_document: Make) -> FleetReport:
-    """A stack with a life, one that was never scanned, one whose scan failed, and all that nobody sees."""
+    """Build a report with drifted, clean, failed and unscanned stacks, plus discovery gaps."""
     story.scan(drifted(), critical())
     last = document(drifted(), critical(), clean(), finished=story.now)
     failed = crash_document(StateUnreadable(f"{EVIL} is no state"), ref=StackRef("Broken", "us-east-1"))
@@ -61,7 +61,7 @@ def report(story: Story, document: Make, crash_document: Make) -> FleetReport:
     )
 
 
-def test_the_worst_comes_first_and_what_was_not_scanned_before_what_is_fine(
+def test_stacks_sort_by_severity_with_unscanned_before_clean(
     report: FleetReport,
 ) -> None:
     assert [row.stack for row in report.stacks] == ["Shop", "Broken", "Lost", "Fine"]
@@ -69,7 +69,7 @@ def test_the_worst_comes_first_and_what_was_not_scanned_before_what_is_fine(
     assert (report.totals.not_scanned, report.totals.unowned) == (2, 2)
 
 
-def test_a_row_tells_level_age_coverage_and_owner(report: FleetReport) -> None:
+def test_row_has_severity_age_coverage_and_owner(report: FleetReport) -> None:
     shop = report.stacks[0]
     assert (shop.level, shop.levels, shop.owner) == (
         Level.CRITICAL,
@@ -80,43 +80,43 @@ def test_a_row_tells_level_age_coverage_and_owner(report: FleetReport) -> None:
     assert (shop.checked, shop.resources, shop.exit_status) == (3, 3, 1)
 
 
-def test_what_was_not_compared_is_never_good(document: Make) -> None:
+def test_incomplete_scan_is_not_good(document: Make) -> None:
     row = row_of_report(document(clean(), unread("Db"), finished=START), now=NOW)
     assert (row.level, row.exit_status, row.checked, row.resources) == (Level.HIGH, 2, 1, 2)
 
 
-def test_a_stack_keeps_its_age_over_scans(story: Story) -> None:
+def test_oldest_finding_time_survives_changes(story: Story) -> None:
     story.scan(drifted())
     story.scan(drifted(aws=90), after=5 * HOUR)
     assert row_of(story.history, None, now=NOW).oldest_finding == "2026-03-01T01:00:00Z"
 
 
-def test_the_document_is_as_its_schema_says(report: FleetReport) -> None:
+def test_report_matches_schema(report: FleetReport) -> None:
     stored = json.loads(report.json_bytes())
     jsonschema.validate(stored, json.loads(schema_text()))
     assert FleetReport.model_validate_json(report.json_bytes()) == report
 
 
 class TestThePage:
-    def test_keeps_to_what_every_page_does(self, report: FleetReport) -> None:
+    def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
         page = Page(fleet_page(report).decode())
         allows_its_own_script_alone(page)
         asks_nothing_of_others(page)
         names_its_fields_and_cells(page)
 
-    def test_hostile_names_and_reasons_are_text(self, report: FleetReport) -> None:
+    def test_hostile_text_is_escaped(self, report: FleetReport) -> None:
         text = fleet_page(report).decode()
         assert text.count("&lt;img src=x") == 3
         assert "<img" not in text
         assert "\x1b" not in text
 
-    def test_names_what_nobody_sees(self, report: FleetReport) -> None:
+    def test_lists_coverage_gaps(self, report: FleetReport) -> None:
         text = fleet_page(report).decode()
         assert "account <b>sandbox</b>" in text
         assert "the role cannot be assumed" in text
         assert "<b>2</b> without owner" in text
 
-    def test_says_what_it_leaves_out(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_counts_omitted_stacks(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(fleet_pages, "MOST_SHOWN", 2)
         assert (
             "2 more stacks are in the JSON document, 1 of them with findings" in fleet_page(report).decode()

@@ -1,4 +1,4 @@
-"""The `--json` object of a stack has exactly the documented shape, and its text is safe anywhere."""
+"""The shape and escaping of `--json` output."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_every_group_has_its_documented_entry(finding: Make) -> None:
     }
 
 
-def test_the_groups_that_not_every_stack_needs_are_left_out_when_empty() -> None:
+def test_empty_optional_groups_are_omitted() -> None:
     assert _object() == {
         "stack": "Shop",
         "region": "us-east-1",
@@ -90,7 +90,7 @@ def test_the_groups_that_not_every_stack_needs_are_left_out_when_empty() -> None
     }
 
 
-def test_what_appeared_and_what_rules_ignore_have_groups_of_their_own(finding: Make) -> None:
+def test_undeclared_and_ignored_changes_have_own_groups(finding: Make) -> None:
     change = Change(path=("Policies",), aws=["Admin"])
     made = _object(
         finding(Outcome.CLEAN, "A", appeared=(change,)),
@@ -120,7 +120,7 @@ def test_what_appeared_and_what_rules_ignore_have_groups_of_their_own(finding: M
         (Change(path=("P",), state=None, aws=False), {"path": "P", "stateValue": None, "awsValue": False}),
     ],
 )
-def test_a_side_that_holds_nothing_is_left_out_and_null_is_something(
+def test_absent_side_is_omitted_and_null_is_kept(
     finding: Make, change: Change, entry: dict[str, Any]
 ) -> None:
     assert _object(finding(Outcome.DRIFTED, changes=(change,)))["drifted"][0]["changes"] == [entry]
@@ -175,11 +175,11 @@ class _Opaque:
         ("half \ud83d a pair", '"half ? a pair"'),
     ],
 )
-def test_what_json_cannot_hold_becomes_a_text_that_leaks_nothing(value: Any, text: str) -> None:
+def test_non_json_values_become_safe_strings(value: Any, text: str) -> None:
     assert dumps(value).decode() == text
 
 
-def test_bottomless_nesting_is_cut_instead_of_crashing() -> None:
+def test_deep_nesting_is_truncated() -> None:
     value: Any = "bottom"
     for _ in range(5_000):
         value = [value]
@@ -187,7 +187,7 @@ def test_bottomless_nesting_is_cut_instead_of_crashing() -> None:
     assert text == "[" * MAX_DEPTH + f'"<nested deeper than {MAX_DEPTH} levels>"' + "]" * MAX_DEPTH
 
 
-def test_a_value_of_many_megabytes_is_written_whole() -> None:
+def test_large_value_is_not_truncated() -> None:
     value = {"Body": "x" * 5_000_000}
     assert json.loads(dumps(value)) == value
 
@@ -204,5 +204,5 @@ JSON = st.recursive(
 
 @settings(max_examples=50, deadline=None)
 @given(JSON, st.booleans())
-def test_any_json_value_is_read_back_as_it_was(value: Any, indent: bool) -> None:
+def test_json_values_round_trip(value: Any, indent: bool) -> None:
     assert json.loads(dumps(value, indent=indent)) == value

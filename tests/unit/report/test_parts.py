@@ -1,4 +1,4 @@
-"""A scan of a part of a stack says nothing of the rest: neither that it ended, nor that anybody was told."""
+"""The effect of partial scans on finding history and alerts."""
 
 from __future__ import annotations
 
@@ -22,36 +22,36 @@ QUEUE = ("Queue",)
 
 
 class TestTheRestOfTheStack:
-    def test_is_left_as_it_was_to_the_last_letter(self, story: Story) -> None:
+    def test_are_unchanged(self, story: Story) -> None:
         story.scan(drifted(), critical(), drifted("Other"))
         before = {life.key: life for life in story.history.lives if life.logical_id != "Queue"}
         story.scan(clean(), part=QUEUE)
         after = {life.key: life for life in story.history.lives if life.logical_id != "Queue"}
         assert after == before
 
-    def test_is_no_news_and_needs_no_reminder(self, story: Story) -> None:
+    def test_trigger_no_reminder(self, story: Story) -> None:
         story.scan(drifted(), critical())
         assert not story.scan(drifted(), part=QUEUE, after=5 * HOUR).due
         assert names(story.scan(drifted(), critical()).reminders) == ["Url"]
 
-    def test_stays_untold_when_something_else_is_told(self, story: Story) -> None:
+    def test_are_not_marked_notified(self, story: Story) -> None:
         story.scan(drifted("Other"), lost=True)
         assert names(story.scan(drifted(), part=QUEUE).new) == ["Queue"]
         assert names(story.scan(drifted(), drifted("Other")).new) == ["Other"]
 
-    def test_is_reminded_of_at_its_own_time(self, story: Story) -> None:
+    def test_keep_their_reminder_time(self, story: Story) -> None:
         story.scan(critical())
         story.scan(drifted(), part=QUEUE, after=3 * HOUR)
         assert names(story.scan(drifted(), critical(), after=HOUR).reminders) == ["Url"]
 
-    def test_waits_no_longer_for_the_end_of_a_deployment(self, story: Story) -> None:
+    def test_keep_their_deferral_deadline(self, story: Story) -> None:
         locked: Any = {"during_deployment": "the stack is locked"}
         story.scan(drifted("Other"), **locked)
         story.scan(clean(), part=QUEUE)
         assert not story.scan(drifted("Other"), **locked).due
         assert names(story.scan(drifted("Other"), **locked).new) == ["Other"]
 
-    def test_is_held_against_its_own_state(self, story: Story) -> None:
+    def test_use_state_etag_of_last_full_scan(self, story: Story) -> None:
         story.scan(drifted(), drifted("Other"))
         story.scan(clean(), part=QUEUE, etag="e2")
         assert story.states["Queue.VisibilityTimeout"] == "accepted"
@@ -60,32 +60,30 @@ class TestTheRestOfTheStack:
 
 
 class TestThePart:
-    def test_has_news_of_its_own(self, story: Story) -> None:
+    def test_alert_on_open_change_and_close(self, story: Story) -> None:
         story.scan(clean(), drifted("Other"))
         assert names(story.scan(drifted(), part=QUEUE).new) == ["Queue"]
         assert names(story.scan(drifted(aws=90), part=QUEUE).changed) == ["Queue"]
         assert names(story.scan(clean(), part=QUEUE).over) == ["Queue"]
 
-    def test_is_known_to_the_next_scan_of_the_whole(self, story: Story) -> None:
+    def test_are_not_repeated_by_next_full_scan(self, story: Story) -> None:
         story.scan(drifted(), part=QUEUE)
         assert not story.scan(drifted()).due
 
-    def test_that_could_not_be_read_is_unknown_and_told_once(self, story: Story) -> None:
+    def test_become_unknown_after_failed_read(self, story: Story) -> None:
         story.scan(drifted())
         assert names(story.scan(unread(), part=QUEUE).new) == ["(what was compared)"]
         assert story.states["Queue.VisibilityTimeout"] == "unknown"
         assert not story.scan(unread(), part=QUEUE).due
         assert not story.scan(unread()).due
 
-    def test_does_not_end_what_others_could_not_be_compared(self, story: Story) -> None:
+    def test_coverage_gap_stays_open_until_full_scan(self, story: Story) -> None:
         story.scan(clean(), unread("Other"))
         assert not story.scan(clean(), part=QUEUE).due
         assert not story.scan(unread(), part=QUEUE).due
         assert names(story.scan(clean(), clean("Other")).over) == ["(what was compared)"]
 
-    def test_that_crashed_leaves_the_rest_alone_and_the_whole_ends_it(
-        self, story: Story, crash_document: Make
-    ) -> None:
+    def test_scan_failure_stays_open_until_full_scan(self, story: Story, crash_document: Make) -> None:
         story.scan(drifted(), drifted("Other"))
         crash = crash_document(KeyError("x"), finished=story.now + HOUR)
         found = story.take(crash.model_copy(update={"looked_at": ["Queue"]}))
@@ -96,7 +94,7 @@ class TestThePart:
         assert names(story.scan(drifted(), drifted("Other")).over) == ["(the scan)"]
 
 
-def test_only_a_scan_of_the_whole_makes_a_stack_freshly_scanned(story: Story) -> None:
+def test_only_full_scan_updates_scanned_at(story: Story) -> None:
     story.scan(clean())
     whole = story.history.scanned_at
     story.scan(clean(), part=QUEUE)
@@ -124,7 +122,7 @@ def _received(world: SimpleNamespace) -> list[dict[str, Any]]:
     return [json.loads(message["Body"]) for message in answer.get("Messages", [])]
 
 
-def test_the_latest_report_stays_the_one_on_the_whole(
+def test_partial_scan_does_not_replace_latest_report(
     world: SimpleNamespace, document: Make, part: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     deliver(document(finding(Outcome.CLEAN), finding(Outcome.CLEAN, "Other")))
@@ -141,7 +139,7 @@ def test_the_latest_report_stays_the_one_on_the_whole(
     assert [life["logicalId"] for life in report["lives"]] == ["Bucket"]
 
 
-def test_an_alert_says_what_was_looked_at_and_what_else_is_open(
+def test_alert_lists_scope_and_other_open_findings(
     world: SimpleNamespace, document: Make, part: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
@@ -157,7 +155,7 @@ def test_an_alert_says_what_was_looked_at_and_what_else_is_open(
     )
 
 
-def test_the_end_of_one_finding_is_told_and_does_not_call_the_stack_resolved(
+def test_stack_stays_drifted_while_other_findings_are_open(
     world: SimpleNamespace, document: Make, part: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
@@ -170,7 +168,7 @@ def test_the_end_of_one_finding_is_told_and_does_not_call_the_stack_resolved(
     assert [over["logicalId"] for over in alert["over"]] == ["Bucket"]
 
 
-def test_the_end_of_the_last_finding_is_the_end(
+def test_closing_last_finding_resolves_stack(
     world: SimpleNamespace, document: Make, part: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
@@ -178,10 +176,10 @@ def test_the_end_of_the_last_finding_is_the_end(
     _, envelope = _received(world)
     alert = json.loads(envelope["Message"])
     assert (alert["kind"], alert["exitStatus"]) == ("resolved", 0)
-    assert "everything that can be compared" not in alert["meaning"]
+    assert "The rest of the stack was not scanned" in alert["meaning"]
 
 
-def test_a_part_that_is_as_before_is_quiet(
+def test_unchanged_partial_scan_sends_no_alert(
     world: SimpleNamespace, document: Make, part: Make, finding: Make, drifted: Finding, deliver: Make
 ) -> None:
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))

@@ -1,4 +1,4 @@
-"""Reports land under their documented keys, alerts at the topic, and every failure says what to do."""
+"""S3 report keys, SNS publishing and their error messages."""
 
 from __future__ import annotations
 
@@ -33,9 +33,7 @@ def _keys(world: SimpleNamespace) -> list[str]:
     return [entry["Key"] for entry in world.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
 
 
-def test_a_report_lies_under_account_region_stack_day_time_and_scan(
-    world: SimpleNamespace, document: Make
-) -> None:
+def test_report_key_layout(world: SimpleNamespace, document: Make) -> None:
     location = world.bucket.store(document())
     assert location.key == "reports/111122223333/us-east-1/Shop/2025/01/31/20250131T081630Z-scan-1.json"
     stored = world.s3.get_object(Bucket="reports", Key=location.key)
@@ -55,7 +53,7 @@ def test_a_report_lies_under_account_region_stack_day_time_and_scan(
         ("half\ud83d", "half%3F"),
     ],
 )
-def test_no_stack_name_leaves_its_prefix(
+def test_stack_name_cannot_escape_prefix(
     world: SimpleNamespace, document: Make, name: str, segment: str
 ) -> None:
     made = document(ref=StackRef(name, "us-east-1"))
@@ -67,14 +65,12 @@ def test_no_stack_name_leaves_its_prefix(
     ]
 
 
-def test_storing_the_same_scan_twice_changes_nothing(world: SimpleNamespace, document: Make) -> None:
+def test_store_is_idempotent(world: SimpleNamespace, document: Make) -> None:
     assert world.bucket.store(document()) == world.bucket.store(document())
     assert len(_keys(world)) == 1
 
 
-def test_every_call_names_the_account_that_must_own_the_bucket(
-    world: SimpleNamespace, document: Make
-) -> None:
+def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, document: Make) -> None:
     owners: list[tuple[str, str | None]] = []
 
     def note(params: dict[str, Any], model: Any, **_: Any) -> None:
@@ -110,7 +106,7 @@ def test_an_alert_arrives_with_its_attributes(world: SimpleNamespace) -> None:
     assert envelope["MessageAttributes"]["exitStatus"]["Type"] == "Number"
 
 
-def test_an_owner_is_told_at_his_own_topic_and_what_has_none_at_the_one_for_all(
+def test_alert_goes_to_owner_topic_or_default(
     world: SimpleNamespace,
 ) -> None:
     topics = {owner: f"alerts-of-{name}" for owner, name in (("shop", "shop"), ("Größe", "Gr--e-aedc3f80"))}
@@ -137,7 +133,7 @@ def test_the_topic_is_called_in_its_own_region(world: SimpleNamespace) -> None:
 
 
 @pytest.mark.parametrize("arn", ["alerts", "arn:aws:sqs:us-east-1:123456789012:alerts", ""])
-def test_what_is_no_topic_is_refused(world: SimpleNamespace, arn: str) -> None:
+def test_invalid_topic_arn_is_rejected(world: SimpleNamespace, arn: str) -> None:
     with pytest.raises(ConfigurationError, match="ALERTS_TOPIC_ARN"):
         publish_alert(world.clients, arn, ALERT)
 

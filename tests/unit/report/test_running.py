@@ -1,4 +1,4 @@
-"""Only one scan of a stack runs at a time, and a dead one blocks nobody for long."""
+"""Acquisition, takeover and release of the scan lease."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def _marker(world: SimpleNamespace) -> Any:
     return json.loads(world.s3.get_object(Bucket="reports", Key=KEY)["Body"].read())
 
 
-def test_the_first_scan_sets_the_marker(world: SimpleNamespace) -> None:
+def test_first_scan_acquires_lease(world: SimpleNamespace) -> None:
     _mine(_claim(world, "one"))
     assert _marker(world) == {
         "scanId": "one",
@@ -46,43 +46,43 @@ def test_the_first_scan_sets_the_marker(world: SimpleNamespace) -> None:
     }
 
 
-def test_a_second_scan_learns_who_is_running_until_when(world: SimpleNamespace) -> None:
+def test_second_scan_gets_holder_and_expiry(world: SimpleNamespace) -> None:
     _claim(world, "one")
     assert _claim(world, "two") == Theirs(scan_id="one", expires="2025-01-31T08:30:00Z")
     assert _marker(world)["scanId"] == "one"
 
 
-def test_other_stacks_and_regions_are_not_in_the_way(world: SimpleNamespace) -> None:
+def test_leases_are_per_account_region_and_stack(world: SimpleNamespace) -> None:
     _claim(world, "one")
     _mine(_claim(world, "two", stack=replace(STACK, name="Shop")))
     _mine(_claim(world, "three", stack=replace(STACK, region="eu-west-1")))
     _mine(_claim(world, "four", stack=replace(STACK, account="444455556666")))
 
 
-def test_a_finished_scan_makes_room(world: SimpleNamespace) -> None:
+def test_released_lease_can_be_acquired(world: SimpleNamespace) -> None:
     release(world.bucket, STACK, _mine(_claim(world, "one")))
     _mine(_claim(world, "two"))
 
 
-def test_an_expired_marker_is_taken_over(world: SimpleNamespace) -> None:
+def test_expired_lease_is_taken_over(world: SimpleNamespace) -> None:
     _claim(world, "dead")
     _mine(_claim(world, "two", now=LATER))
     assert _marker(world)["scanId"] == "two"
 
 
-def test_the_same_scan_tried_again_keeps_its_marker(world: SimpleNamespace) -> None:
+def test_retry_renews_own_lease(world: SimpleNamespace) -> None:
     _claim(world, "one")
     _mine(_claim(world, "one", now=NOW + timedelta(minutes=1)))
     assert _marker(world)["startedAt"] == "2025-01-31T08:16:00Z"
 
 
 @pytest.mark.parametrize("body", [b"", b"not json", b"[]", b'{"scanId": "x"}', b"\xff"])
-def test_a_marker_that_nobody_can_read_blocks_nobody(world: SimpleNamespace, body: bytes) -> None:
+def test_malformed_lease_is_taken_over(world: SimpleNamespace, body: bytes) -> None:
     world.s3.put_object(Bucket="reports", Key=KEY, Body=body)
     _mine(_claim(world, "two"))
 
 
-def test_a_marker_that_somebody_took_over_is_not_taken_away(world: SimpleNamespace) -> None:
+def test_release_keeps_lease_of_new_holder(world: SimpleNamespace) -> None:
     dead = _mine(_claim(world, "dead"))
     _claim(world, "two", now=LATER)
     release(world.bucket, STACK, dead)
@@ -95,9 +95,7 @@ def test_releasing_twice_is_harmless(world: SimpleNamespace) -> None:
     release(world.bucket, STACK, mine)
 
 
-def test_of_two_that_take_over_at_once_one_wins(
-    world: SimpleNamespace, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_concurrent_takeover_has_one_winner(world: SimpleNamespace, monkeypatch: pytest.MonkeyPatch) -> None:
     _claim(world, "dead")
     client = world.bucket.client
     real = client.put_object
@@ -112,7 +110,7 @@ def test_of_two_that_take_over_at_once_one_wins(
     assert _claim(world, "slower", now=LATER) == Theirs(scan_id="faster", expires="2025-01-31T08:45:00Z")
 
 
-def test_a_marker_that_goes_away_while_it_is_looked_at_is_set(
+def test_lease_released_during_read_is_acquired(
     world: SimpleNamespace, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     mine = _mine(_claim(world, "one"))
@@ -127,22 +125,18 @@ def test_a_marker_that_goes_away_while_it_is_looked_at_is_set(
     _mine(_claim(world, "two"))
 
 
-def test_an_endless_conflict_counts_as_somebody_else(
-    world: SimpleNamespace, failing: Callable[..., Any]
-) -> None:
+def test_repeated_conflict_counts_as_held(world: SimpleNamespace, failing: Callable[..., Any]) -> None:
     failing(world.bucket.client, "put_object", "ConditionalRequestConflict", status=409)
     assert isinstance(_claim(world, "one"), Theirs)
 
 
-def test_a_refusal_names_the_permissions(world: SimpleNamespace, failing: Callable[..., Any]) -> None:
+def test_access_denied_names_permissions(world: SimpleNamespace, failing: Callable[..., Any]) -> None:
     failing(world.bucket.client, "put_object", "AccessDenied")
     with pytest.raises(PublishError, match="s3:GetObject, s3:PutObject, s3:DeleteObject"):
         _claim(world, "one")
 
 
-def test_a_release_that_fails_says_that_scans_will_be_skipped(
-    world: SimpleNamespace, failing: Callable[..., Any]
-) -> None:
+def test_release_error_warns_of_skipped_scans(world: SimpleNamespace, failing: Callable[..., Any]) -> None:
     mine = _mine(_claim(world, "one"))
     failing(world.bucket.client, "delete_object", "AccessDenied")
     with pytest.raises(PublishError, match="skipped until it expires"):
@@ -150,7 +144,7 @@ def test_a_release_that_fails_says_that_scans_will_be_skipped(
 
 
 class TestAPart:
-    def test_keeps_no_scan_of_the_whole_waiting(self, world: SimpleNamespace) -> None:
+    def test_does_not_block_full_scan(self, world: SimpleNamespace) -> None:
         part = _mine(_claim(world, "part", part=True))
         whole = _mine(_claim(world, "whole"))
         release(world.bucket, STACK, part)

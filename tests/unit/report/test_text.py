@@ -1,4 +1,4 @@
-"""The human report: glyphs, blocks and counts, and no line that a hostile name could forge."""
+"""The terminal report: summary line, sections and escaping."""
 
 from __future__ import annotations
 
@@ -86,18 +86,16 @@ SKIPPED = _finding(Outcome.SKIPPED, "Skipped")
         ((), "⚠ Shop (eu-west-1): no drift detected, but NOTHING was compared — 0 of 0 resources checked"),
     ],
 )
-def test_a_tick_stands_only_where_everything_was_compared(
-    findings: tuple[Finding, ...], summary: str
-) -> None:
+def test_check_mark_requires_complete_comparison(findings: tuple[Finding, ...], summary: str) -> None:
     assert _lines(*findings)[-1] == summary
 
 
-def test_a_record_whose_region_nobody_knows_says_so() -> None:
+def test_unknown_region_is_labelled() -> None:
     (summary,) = report_lines(StackReport(ref=StackRef("Shop", ""), findings=()))
     assert summary.text.startswith("⚠ Shop (region unknown):")
 
 
-def test_a_stack_with_nothing_to_tell_takes_one_line() -> None:
+def test_clean_stack_is_one_line() -> None:
     assert len(_lines(CLEAN)) == 1
     assert _lines(CLEAN, warnings=("look here",))[0] == "Shop (eu-west-1)"
 
@@ -121,30 +119,30 @@ def test_each_difference_shows_both_sides(state: object, aws: object, line: str)
     assert line in _drifted(Change(path=("Versioning", "Status"), state=state, aws=aws))
 
 
-def test_of_a_list_only_the_elements_of_one_side_are_shown() -> None:
+def test_list_shows_only_added_and_removed_elements() -> None:
     lines = _drifted(Change(path=("Rules",), state=[{"p": 1}, {"p": 2}], aws=[{"p": 2}, {"p": 3}]))
     assert lines[2:5] == ["      +/- Rules:", '          - {"p":1}', '          + {"p":3}']
 
 
-def test_a_list_in_another_order_is_shown_whole() -> None:
+def test_reordered_list_is_shown_in_full() -> None:
     assert '      +/- Layers: ["a","b"] -> ["b","a"] (order)' in _drifted(
         Change(path=("Layers",), state=["a", "b"], aws=["b", "a"])
     )
 
 
-def test_a_huge_value_is_shortened_and_says_how_long_it_is() -> None:
+def test_long_value_is_truncated_with_length() -> None:
     (line,) = [text for text in _drifted(Change(path=("Body",), aws="x" * 5000)) if "Body" in text]
     assert line.endswith("… (5,002 characters)")
     assert len(line) < LONGEST_VALUE + 60
 
 
-def test_what_was_not_compared_names_cause_and_remedy() -> None:
+def test_uncompared_resource_shows_cause_and_advice() -> None:
     lines = _lines(CLEAN, PARTLY)
     assert "  1 resource only PARTIALLY compared:" in lines
     assert "    ! Partly (AWS::SQS::Queue) [refused]: spell it as an ARN" in lines
 
 
-def test_a_resource_that_was_not_read_at_all_is_never_called_partial() -> None:
+def test_unread_resource_is_not_labelled_partial() -> None:
     (heading,) = [text for text in _lines(CLEAN, PARTLY, FAILED) if "NOT fully compared" in text]
     assert heading.startswith("  2 resources NOT fully compared — 1 not compared AT ALL")
 
@@ -161,7 +159,7 @@ def test_a_drifted_resource_can_be_partly_compared_too() -> None:
     assert lines[-1].endswith("0 of 1 resource fully checked (1 only partially compared)")
 
 
-def test_masked_appeared_and_ignored_values_have_blocks_of_their_own() -> None:
+def test_masked_undeclared_and_ignored_values_have_sections() -> None:
     hidden = IgnoredChange(change=Change(path=("Tags",), aws=[]), reason="billing sets it")
     lines = _lines(
         _finding(
@@ -195,10 +193,10 @@ def test_names_and_values_cannot_forge_a_line_or_a_colour() -> None:
     assert not any(c in line for line in lines for c in "\n\x1b\u202e")
 
 
-def test_no_tick_stands_where_a_declared_value_is_answered_by_no_read() -> None:
-    told = Unanswered(path=("Backups", "Days"), reason="told in the other region only")
+def test_unreturned_property_prevents_check_mark() -> None:
+    told = Unanswered(path=("Backups", "Days"), reason="returned in the other region only")
     lines = _lines(CLEAN, _finding(Outcome.CLEAN, "Database", unanswered=(told,)))
-    assert "    ! Database (AWS::SQS::Queue) Backups.Days: told in the other region only" in lines
+    assert "    ! Database (AWS::SQS::Queue) Backups.Days: returned in the other region only" in lines
     assert lines[-1] == (
         "⚠ Shop (eu-west-1): no drift detected — 1 of 2 resources fully checked (1 only partially compared)"
     )

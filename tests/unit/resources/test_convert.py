@@ -1,4 +1,4 @@
-"""Converters: what services answer becomes what CloudFormation properties look like, and back."""
+"""Converters between API values and CloudFormation properties."""
 
 from __future__ import annotations
 
@@ -37,14 +37,12 @@ from driftwarden.resources.convert import (
 @pytest.mark.parametrize(
     ("answer", "expected"), [("45", 45), (45, 45), ("1.5", 1.5), ("0", 0), ("soon", ABSENT), ("", ABSENT)]
 )
-def test_a_number_in_text_becomes_a_number_and_garbage_becomes_nothing(
-    answer: object, expected: object
-) -> None:
+def test_parses_number_or_returns_absent(answer: object, expected: object) -> None:
     assert number(answer) == expected
 
 
 @given(st.integers(min_value=-(2**53), max_value=2**53))
-def test_a_written_number_reads_back_the_same(value: int) -> None:
+def test_number_round_trips(value: int) -> None:
     assert number.read(number.write(value)) == value
 
 
@@ -56,7 +54,7 @@ def test_a_flag_is_true_only_for_true(answer: object, expected: bool) -> None:
     assert flag.read(flag.write(expected)) is expected
 
 
-def test_a_json_document_is_parsed_and_text_that_is_no_json_stays() -> None:
+def test_parses_json_and_keeps_invalid_text() -> None:
     assert json_document('{"Version": "2012-10-17"}') == {"Version": "2012-10-17"}
     assert json_document("not json") == "not json"
     assert json_document({"already": "parsed"}) == {"already": "parsed"}
@@ -75,7 +73,7 @@ def test_a_json_document_is_parsed_and_text_that_is_no_json_stays() -> None:
         {"env": "prod", "Team": "x", "aws:cloudformation:stack-name": "s", "": "nameless"},
     ],
 )
-def test_every_spelling_of_tags_gives_one_sorted_list_without_the_services_own(tags: object) -> None:
+def test_tag_formats_normalize_to_sorted_user_tags(tags: object) -> None:
     assert tag_list(tags) == [{"Key": "Team", "Value": "x"}, {"Key": "env", "Value": "prod"}]
     assert tag_map(tags) == {"Team": "x", "env": "prod"}
 
@@ -85,24 +83,24 @@ def test_a_tag_without_a_value_has_an_empty_one() -> None:
 
 
 @pytest.mark.parametrize("nothing", ["", [], {}])
-def test_an_empty_answer_means_not_configured(nothing: object) -> None:
+def test_empty_value_is_absent(nothing: object) -> None:
     assert non_empty()(nothing) is ABSENT
     assert non_empty(json_document)("[1]") == [1]
 
 
-def test_zero_and_false_are_values_not_emptiness() -> None:
+def test_zero_and_false_are_not_empty() -> None:
     assert non_empty()(0) == 0
     assert non_empty()(False) is False
 
 
-def test_picking_members_renames_converts_and_leaves_the_others_out() -> None:
+def test_pick_renames_converts_and_omits_fields() -> None:
     read = pick("Region", KmsKey="KeyId", Size=("SizeText", number))
     answer = {"Region": "eu-west-1", "KeyId": "k", "SizeText": "7", "Status": "InSync", "Nothing": None}
     assert read(answer) == {"Region": "eu-west-1", "KmsKey": "k", "Size": 7}
     assert read({"SizeText": "many"}) == {}
 
 
-def test_what_is_made_of_two_way_conversions_goes_both_ways() -> None:
+def test_composed_converters_round_trip() -> None:
     size = pick("Region", KmsKey="KeyId", Size=("SizeText", if_any(number)))
     both = pick(Mode=("Mode", holding("Value")), Sizes=("Sizes", each(size)), Rest=("Rest", inside(N=number)))
     answer = {
@@ -120,24 +118,24 @@ def test_what_is_made_of_two_way_conversions_goes_both_ways() -> None:
     assert back(completed({"A": []}, "B"), {"A": [1], "B": None, "C": 3}) == {"A": [1]}
 
 
-def test_what_is_made_of_a_one_way_conversion_cannot_write() -> None:
+def test_one_way_part_makes_converter_read_only() -> None:
     one_way = every("Arn")
     for made in (pick(Layers=("Layers", one_way)), each(one_way), if_any(one_way), inside(Layers=one_way)):
         assert not isinstance(made, Converter)
 
 
-def test_every_takes_one_member_of_each_structure() -> None:
+def test_pluck_extracts_field_from_each_element() -> None:
     assert every("GroupId")([{"GroupId": "sg-1", "GroupName": "a"}, {"GroupName": "b"}]) == ["sg-1"]
     assert each(number)(["1", "2"]) == [1, 2]
 
 
-def test_renaming_goes_both_ways() -> None:
+def test_rename_fields_round_trips() -> None:
     names = renamed({"ID": "Id"})
     assert names({"ID": "rule", "Status": "Enabled"}) == {"Id": "rule", "Status": "Enabled"}
     assert names.write({"Id": "rule", "Status": "Enabled"}) == {"ID": "rule", "Status": "Enabled"}
 
 
-def test_capitalising_leaves_maps_of_the_users_alone() -> None:
+def test_capitalize_keys_preserves_user_maps() -> None:
     shape = capitalised("options")
     answer = {"logDriver": "awslogs", "options": {"awslogs-group": "g"}, "list": [{"name": "n"}]}
     expected = {"LogDriver": "awslogs", "Options": {"awslogs-group": "g"}, "List": [{"Name": "n"}]}
@@ -145,14 +143,14 @@ def test_capitalising_leaves_maps_of_the_users_alone() -> None:
     assert shape.write(expected) == answer
 
 
-def test_a_time_is_told_in_utc_with_milliseconds() -> None:
+def test_formats_time_as_utc_with_milliseconds() -> None:
     moment = datetime(2024, 1, 2, 5, 4, 5, 6000, tzinfo=timezone(timedelta(hours=2)))
     assert iso_time(moment) == "2024-01-02T03:04:05.006Z"
     assert iso_time(datetime(2024, 1, 2, tzinfo=UTC)) == "2024-01-02T00:00:00.000Z"
     assert iso_time("2024-01-02T03:04:05Z") == "2024-01-02T03:04:05Z"
 
 
-def test_dictionary_order_puts_punctuation_before_digits_before_letters_and_ignores_case() -> None:
+def test_collation_order() -> None:
     assert sorted(["Team", "env", "a1", "a.b", "Env"], key=dictionary_key) == [
         "a.b",
         "a1",
@@ -166,5 +164,5 @@ def test_dictionary_order_puts_punctuation_before_digits_before_letters_and_igno
 @pytest.mark.parametrize(
     ("written", "expected"), [("6", "tcp"), ("TCP", "tcp"), ("58", "icmpv6"), ("50", "50"), ("-1", "-1")]
 )
-def test_a_protocol_goes_by_the_name_that_ec2_has_for_it(written: str, expected: str) -> None:
+def test_normalizes_ip_protocol(written: str, expected: str) -> None:
     assert ip_protocol(written) == expected

@@ -1,4 +1,4 @@
-"""The worked example in the papers on resource types is a declaration that works."""
+"""Check that the example declaration in the resource type guide works."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ LINTS: Final[tuple[Lint, ...]] = tuple(
 
 @pytest.fixture
 def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
-    """The declared type, found as if the page's module were one of the package."""
+    """Load the guide's example as a service module and yield its type."""
     (code,) = re.findall(r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     module = ModuleType("driftwarden.resources.ivs")
     monkeypatch.setitem(sys.modules, module.__name__, module)
@@ -64,11 +64,11 @@ def _forget() -> None:
 
 
 @pytest.mark.parametrize("lint", LINTS, ids=lambda lint: lint.__name__)
-def test_the_example_passes_every_check_of_declarations(lint: Lint, channel: ResourceType) -> None:
+def test_example_passes_declaration_checks(lint: Lint, channel: ResourceType) -> None:
     lint(channel)
 
 
-def test_an_untouched_resource_of_the_example_is_clean(channel: ResourceType) -> None:
+def test_unmodified_example_resource_is_clean(channel: ResourceType) -> None:
     record = Record(logical_id="News", resource_type=channel.name, physical_id=ARN, properties=TEMPLATE)
     live = {"Name": "news", "Authorized": True, "LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
     context = Context(region="eu-west-1", account_id="111122223333", siblings={"News": record})
@@ -77,7 +77,7 @@ def test_an_untouched_resource_of_the_example_is_clean(channel: ResourceType) ->
     assert change.path == ("Authorized",)
 
 
-def test_a_revert_of_the_example_sends_what_drifted_alone(channel: ResourceType) -> None:
+def test_example_revert_sends_only_drifted_fields(channel: ResourceType) -> None:
     answers = {"GetChannel": {"channel": {**ANSWER, "latencyMode": "NORMAL", "tags": {"team": "web"}}}}
     wanted = {"LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
     assert sent(a_record(channel.name, ARN), answers, wanted) == [

@@ -1,4 +1,4 @@
-"""The packed registry facts: complete, current, and read only where needed."""
+"""Tests for the bundled CloudFormation registry schemas."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ def data() -> bytes:
     return resources.files("driftwarden.schema").joinpath("types.bin").read_bytes()
 
 
-def test_the_data_file_is_what_the_distiller_makes_of_the_pinned_schemas(distiller: Any) -> None:
+def test_schema_file_is_up_to_date(distiller: Any) -> None:
     source, _, _ = unpack(data())
     if source != f"cfn-lint {metadata.version('cfn-lint')}":
-        pytest.skip("another cfn-lint is installed than the data file was made from")
+        pytest.skip("the schema file was generated with a different cfn-lint version")
     assert distiller.pack({name: distiller.distil(s) for name, s in distiller.schemas().items()}) == data()
 
 
-def test_packing_and_unpacking_gives_the_entries_back(distiller: Any) -> None:
+def test_pack_round_trip(distiller: Any) -> None:
     entries = {"AWS::A::B": {"properties": {"X": {"type": "string"}}}, "AWS::C::D": {"identifier": ["Y"]}}
     _, index, blobs = unpack(distiller.pack(entries))
     import zlib
@@ -48,21 +48,21 @@ def test_packing_and_unpacking_gives_the_entries_back(distiller: Any) -> None:
         assert json.loads(zlib.decompress(blobs[offset : offset + length])) == entry
 
 
-def test_a_damaged_file_says_what_to_do() -> None:
+def test_corrupt_file_error_names_fix() -> None:
     with pytest.raises(ValueError, match="make schemas"):
         unpack(b"nope" + data()[4:])
 
 
-def test_it_knows_the_public_types() -> None:
+def test_public_types_are_included() -> None:
     assert len(known_types()) > 1500
     assert {"AWS::S3::Bucket", "AWS::Lambda::Function", "AWS::IAM::Role"} <= known_types()
 
 
-def test_an_unknown_type_has_no_facts() -> None:
+def test_unknown_type_has_no_schema() -> None:
     assert schema_of("AWS::Unheard::Of") is None
 
 
-def test_the_facts_of_a_bucket() -> None:
+def test_bucket_schema() -> None:
     bucket = schema_of("AWS::S3::Bucket")
     assert bucket is not None
     assert bucket.identifier == ("BucketName",)
@@ -74,7 +74,7 @@ def test_the_facts_of_a_bucket() -> None:
     assert any("Filter" in path for path in bucket.transforms)
 
 
-def test_a_handler_reads_and_answers_nothing_that_people_keep_in_a_resource() -> None:
+def test_read_actions_exclude_data_access_and_writes() -> None:
     authorizer = schema_of("AWS::IoT::Authorizer")
     assert authorizer is not None
     assert authorizer.reads == ("iot:DescribeAuthorizer", "iot:ListTagsForResource")
@@ -107,7 +107,7 @@ def test_order_defaults_maps_and_formats() -> None:
     assert ("PricingPlan",) in schema_of("AWS::Location::Tracker").deprecated  # type: ignore[union-attr]
 
 
-def test_references_are_followed_and_recursive_definitions_end() -> None:
+def test_recursive_references_are_resolved() -> None:
     acl = schema_of("AWS::WAFv2::WebACL")
     assert acl is not None
     shape = acl.root.member("Rules").element.member("Statement")

@@ -1,4 +1,4 @@
-"""Builders of records and states, and a resolver that answers from a table."""
+"""State builders and a fake reference resolver."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from driftwarden.secrets.resolve import Answer, Resolved, Unresolved, record_tok
 
 @dataclasses.dataclass
 class Table:
-    """A resolver over a table of token -> text (a secret), answer, or nothing (refused)."""
+    """Resolves tokens from a mapping. Strings are secrets, and missing tokens are refused."""
 
     answers: Mapping[str, str | Answer]
     redactor: Redactor = dataclasses.field(default_factory=Redactor)
@@ -70,7 +70,7 @@ def bind_to() -> Callable[..., Bound]:
 
 @pytest.fixture
 def shown(bind_to: Callable[..., Bound]) -> Callable[..., Change]:
-    """What a report shows of a change at `path` whose sides are the bound baseline's and `aws`."""
+    """Build a change from the resolved baseline at `path` to `aws`, and mask it."""
 
     def show(
         record: Record, path: Path, aws: Any = ABSENT, state: Any = None, **answers: str | Answer
@@ -88,7 +88,7 @@ def shown(bind_to: Callable[..., Bound]) -> Callable[..., Change]:
 
 @pytest.fixture
 def as_text() -> Callable[[Any], str]:
-    """Everything printable of changes or anything else, as one text."""
+    """Serialize any value to a string that can be searched for secrets."""
 
     def text(value: Any) -> str:
         if dataclasses.is_dataclass(value) and not isinstance(value, type):

@@ -1,4 +1,4 @@
-"""A property under two names, or made of another one: hidden under one of them is hidden under all."""
+"""Secrets stay masked across property aliases and definition substitutions."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def changes(record: Record, bound: Bound, aws: dict[str, Any]) -> tuple[Change, 
 
 
 @forms
-def test_a_definition_holds_the_resolved_values(make_record: Make, bind_to: Bind, form: Any) -> None:
+def test_definition_contains_resolved_secret(make_record: Make, bind_to: Bind, form: Any) -> None:
     record = machine(make_record, form, PW)
     bound = bind_to(record, pw=CURRENT)
     assert changes(record, bound, live(f"Bearer {CURRENT}")) == ()
@@ -66,7 +66,7 @@ def test_a_definition_holds_the_resolved_values(make_record: Make, bind_to: Bind
 
 
 @forms
-def test_a_rotated_value_in_a_definition_is_drift_with_nothing_to_see(
+def test_rotated_secret_in_definition_is_masked_drift(
     make_record: Make, bind_to: Bind, as_text: Any, form: Any
 ) -> None:
     record = machine(make_record, form, PW)
@@ -78,9 +78,7 @@ def test_a_rotated_value_in_a_definition_is_drift_with_nothing_to_see(
 
 
 @forms
-def test_another_edit_of_the_definition_is_shown_where_it_is(
-    make_record: Make, bind_to: Bind, form: Any
-) -> None:
+def test_other_definition_edit_is_shown(make_record: Make, bind_to: Bind, form: Any) -> None:
     record = machine(make_record, form, PW)
     for password in (CURRENT, OTHER):
         found = changes(record, bind_to(record, pw=CURRENT), live(f"Bearer {password}", StartAt="Other"))
@@ -89,7 +87,7 @@ def test_another_edit_of_the_definition_is_shown_where_it_is(
 
 @forms
 @pytest.mark.parametrize("extra", [{"TimeoutSeconds": 5}, {"Comment": "by hand"}])
-def test_what_somebody_added_to_a_definition_with_a_secret_is_drift(
+def test_key_added_to_definition_is_drift(
     make_record: Make, bind_to: Bind, form: Any, extra: dict[str, Any]
 ) -> None:
     record = machine(make_record, form, PW)
@@ -100,7 +98,7 @@ def test_what_somebody_added_to_a_definition_with_a_secret_is_drift(
 
 @forms
 @pytest.mark.parametrize("answer", [CURRENT, NOBODYS])
-def test_a_secret_that_was_taken_out_of_a_definition_is_drift(
+def test_secret_removed_from_definition_is_drift(
     make_record: Make, bind_to: Bind, form: Any, answer: Any
 ) -> None:
     record = machine(make_record, form, PW)
@@ -112,7 +110,7 @@ def test_a_secret_that_was_taken_out_of_a_definition_is_drift(
 
 
 @forms
-def test_a_definition_that_is_answered_as_text_is_compared_as_the_same(
+def test_definition_returned_as_string_is_equivalent(
     make_record: Make, bind_to: Bind, as_text: Any, form: Any
 ) -> None:
     record = machine(make_record, form, PW)
@@ -142,7 +140,7 @@ MASKED = {"no_echo_leaves": (("DefinitionSubstitutions", "Password"),)}
         ("***", {"no_echo_leaves": (("definitionSubstitutions", "Password"),)}),
     ],
 )
-def test_a_substitution_that_nobody_can_tell_leaves_its_place_out_and_says_so(
+def test_unknown_substitution_is_skipped_with_reason(
     make_record: Make, bind_to: Bind, form: Any, given: Any, more: Any
 ) -> None:
     record = machine(make_record, form, given, **more)
@@ -157,9 +155,7 @@ def test_a_substitution_that_nobody_can_tell_leaves_its_place_out_and_says_so(
 
 
 @forms
-def test_substitutions_that_are_masked_whole_leave_every_name_out(
-    make_record: Make, bind_to: Bind, form: Any
-) -> None:
+def test_fully_masked_substitutions_skip_all_variables(make_record: Make, bind_to: Bind, form: Any) -> None:
     template = {**form(definition("Bearer ${Password}")), "DefinitionSubstitutions": "***"}
     record = make_record(template, resource_type=MACHINE, no_echo_leaves=(("DefinitionSubstitutions",),))
     bound = bind_to(record)
@@ -167,7 +163,7 @@ def test_substitutions_that_are_masked_whole_leave_every_name_out(
     assert bound.cause is Cause.UNRESOLVED_TOKEN
 
 
-def test_a_name_outside_of_quotes_is_filled_too(make_record: Make, bind_to: Bind) -> None:
+def test_unquoted_variable_is_substituted(make_record: Make, bind_to: Bind) -> None:
     text = '{"StartAt": "A", "TimeoutSeconds": ${Seconds}, "Comment": "${Password}"}'
     names = {"Seconds": PW, "Password": "plain"}
     record = make_record({"DefinitionString": text, "DefinitionSubstitutions": names}, resource_type=MACHINE)
@@ -179,7 +175,7 @@ def test_a_name_outside_of_quotes_is_filled_too(make_record: Make, bind_to: Bind
     assert change.aws == "***"
 
 
-def test_a_definition_without_anything_hidden_is_filled_as_text(make_record: Make, bind_to: Bind) -> None:
+def test_definition_without_secrets_stays_a_string(make_record: Make, bind_to: Bind) -> None:
     template = {"DefinitionString": '{"Resource": "${Task}"}', "DefinitionSubstitutions": {"Task": "arn:f"}}
     record = make_record(template, resource_type=MACHINE)
     bound = bind_to(record)
@@ -191,7 +187,7 @@ def test_a_definition_without_anything_hidden_is_filled_as_text(make_record: Mak
 
 @forms
 @pytest.mark.parametrize("given", [PW, "***"])
-def test_a_capture_that_holds_the_plain_value_shows_it_nowhere(
+def test_observed_plaintext_is_masked(
     make_record: Make, bind_to: Bind, as_text: Any, form: Any, given: str
 ) -> None:
     more = MASKED if given == "***" else {}
@@ -210,9 +206,7 @@ def test_a_capture_that_holds_the_plain_value_shows_it_nowhere(
     assert "Other" in as_text(whole)
 
 
-def test_a_definition_that_lies_elsewhere_is_hidden_whole_where_secrets_fill_it(
-    make_record: Make, bind_to: Bind
-) -> None:
+def test_s3_definition_with_secret_substitution_is_fully_masked(make_record: Make, bind_to: Bind) -> None:
     template = {"DefinitionS3Location": {"Bucket": "b"}, "DefinitionSubstitutions": {"Password": PW}}
     record = make_record(template, resource_type=MACHINE)
     bound = bind_to(record, pw=CURRENT)
@@ -224,7 +218,7 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Sid": PW, "Effect": "Allow", 
 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
-def test_a_document_hides_the_same_as_text_and_as_object(
+def test_document_is_masked_as_string_and_as_object(
     make_record: Make, bind_to: Bind, as_text: Any, policy: Any
 ) -> None:
     record = make_record({"KeyPolicy": policy, "Description": "d"}, resource_type=KEY)
@@ -243,9 +237,7 @@ def test_a_document_hides_the_same_as_text_and_as_object(
 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
-def test_an_unresolved_place_of_a_document_hides_no_other_edit(
-    make_record: Make, bind_to: Bind, policy: Any
-) -> None:
+def test_unresolved_reference_hides_no_other_edit(make_record: Make, bind_to: Bind, policy: Any) -> None:
     record = make_record({"KeyPolicy": policy}, resource_type=KEY)
     bound = bind_to(record, pw=NOBODYS)
     statement = {"Sid": OTHER, "Effect": "Allow", "Action": "kms:*"}
@@ -258,9 +250,7 @@ ENVIRONMENT = {"Environment": {"variables": {"KEY": PW, "MODE": "a"}}}
 FUNCTION = "AWS::Lambda::Function"
 
 
-def test_a_key_in_another_case_than_the_schemas_hides_the_same(
-    make_record: Make, bind_to: Bind, as_text: Any
-) -> None:
+def test_mask_ignores_case_of_schema_fields(make_record: Make, bind_to: Bind, as_text: Any) -> None:
     record = make_record(ENVIRONMENT, resource_type=FUNCTION)
     bound = bind_to(record, pw=CURRENT)
     aws = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
@@ -273,9 +263,7 @@ def test_a_key_in_another_case_than_the_schemas_hides_the_same(
     assert "'MODE': 'a'" in as_text(shown)
 
 
-def test_a_masked_coordinate_in_another_case_than_the_captures_is_not_compared_nor_shown(
-    make_record: Make, bind_to: Bind, as_text: Any
-) -> None:
+def test_no_echo_path_ignores_case_of_schema_fields(make_record: Make, bind_to: Bind, as_text: Any) -> None:
     captured = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
     record = make_record(
         {"Environment": {"variables": {"KEY": "***", "MODE": "a"}}},
@@ -293,7 +281,7 @@ def test_a_masked_coordinate_in_another_case_than_the_captures_is_not_compared_n
     assert CURRENT not in shown + as_text(bound.shown)
 
 
-def test_a_users_own_keys_that_differ_in_case_are_two(make_record: Make, bind_to: Bind) -> None:
+def test_user_map_keys_are_case_sensitive(make_record: Make, bind_to: Bind) -> None:
     template = {"Environment": {"Variables": {"KEY": "***", "key": "a"}}}
     leaves = (("Environment", "Variables", "KEY"),)
     record = make_record(template, resource_type=FUNCTION, no_echo_leaves=leaves)

@@ -1,4 +1,4 @@
-"""Bound, compared and concealed: every arm of the rules on secrets, as a scan runs them."""
+"""Resolving, comparing and masking together, as in a scan."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CONTEXT = Context(region="eu-west-1", account_id="111122223333", stack="Shop", s
 
 @pytest.fixture
 def report(make_record: Callable[..., Record], bind_to: Callable[..., Bound]) -> Report:
-    """The changes that a report shows, for recorded properties and what AWS holds."""
+    """Return the masked (path, state, aws) changes between recorded and live properties."""
 
     def changes(recorded: Any, live: Any, **more: Any) -> list[tuple[Path, Any, Any]]:
         answers = {name: more.pop(name) for name in ("pw", "user") if name in more}
@@ -41,11 +41,11 @@ def test_equal_is_clean(report: Report) -> None:
     assert report(recorded, live, pw=CURRENT, user="ann") == []
 
 
-def test_different_is_drift_with_nothing_to_see(report: Report) -> None:
+def test_changed_secret_is_masked_drift(report: Report) -> None:
     assert report({"Password": PW}, {"Password": OTHER}, pw=CURRENT) == [(("Password",), PW, "***")]
 
 
-def test_absent_where_no_read_returns_anything_is_no_drift(report: Report) -> None:
+def test_missing_write_only_secret_is_not_drift(report: Report) -> None:
     assert report({"MasterUserPassword": PW, "Size": 1}, {"Size": 1}, pw=CURRENT) == []
     assert report({"MasterUserPassword": PW, "Size": 1}, {"Size": 1}, pw=REFUSED) == []
 
@@ -67,9 +67,7 @@ def test_a_removed_secret_is_drift(report: Report, live: Any, path: Path, answer
 
 @pytest.mark.parametrize("placeholder", [{"Variables": {}}, {}, {"Variables": None}, None])
 @pytest.mark.parametrize("recorded", [PW, "***"])
-def test_the_placeholder_of_an_empty_block_hides_no_removed_secret(
-    report: Report, placeholder: Any, recorded: str
-) -> None:
+def test_empty_object_does_not_hide_removed_secret(report: Report, placeholder: Any, recorded: str) -> None:
     leaves = (("Environment", "Variables", "A"),) if recorded == "***" else ()
     block = {"Environment": {"Variables": {"A": recorded}}}
     assert report(block, {"Environment": placeholder}, pw=CURRENT, no_echo_leaves=leaves)
@@ -84,7 +82,7 @@ def test_a_removed_tag_whose_value_is_a_secret_is_drift(report: Report) -> None:
     assert report({"Tags": pairs}, {"Tags": {"team": "shop"}}, pw=REFUSED)
 
 
-def test_a_whole_block_gone_is_drift(report: Report) -> None:
+def test_removed_object_is_drift(report: Report) -> None:
     block = {"Variables": {"A": PW}}
     assert report({"Environment": block, "Size": 1}, {"Size": 1}, pw=CURRENT) == [
         (("Environment",), block, ABSENT)
@@ -92,12 +90,12 @@ def test_a_whole_block_gone_is_drift(report: Report) -> None:
 
 
 @pytest.mark.parametrize("live", [OTHER, CURRENT, ABSENT])
-def test_what_nobody_can_tell_never_drifts_and_all_else_does(report: Report, live: Any) -> None:
+def test_unresolved_reference_is_skipped(report: Report, live: Any) -> None:
     aws = {"Size": 2} if live is ABSENT else {"Password": live, "Size": 2}
     assert report({"Password": PW, "Size": 1}, aws, pw=REFUSED) == [(("Size",), 1, 2)]
 
 
-def test_what_nobody_can_tell_never_drifts_inside_a_list_either(report: Report) -> None:
+def test_unresolved_reference_in_list_is_skipped(report: Report) -> None:
     pairs = [{"Name": "DB", "Value": PW}, {"Name": "MODE", "Value": "live"}]
     live = [{"Name": "DB", "Value": OTHER}, {"Name": "MODE", "Value": "live"}]
     assert (
@@ -108,17 +106,17 @@ def test_what_nobody_can_tell_never_drifts_inside_a_list_either(report: Report) 
     )
 
 
-def test_a_recorded_mask_drifts_with_nothing_to_see_on_either_side(report: Report) -> None:
+def test_recorded_mask_is_drift_with_both_sides_masked(report: Report) -> None:
     assert report({"Value": "***"}, {"Value": OTHER}) == [(("Value",), "***", "***")]
 
 
-def test_a_masked_coordinate_never_drifts(report: Report) -> None:
+def test_no_echo_path_never_drifts(report: Report) -> None:
     assert (
         report({"Value": "***", "Size": 1}, {"Value": OTHER, "Size": 1}, no_echo_leaves=(("Value",),)) == []
     )
 
 
-def test_a_secret_in_a_reordered_list_is_never_seen(report: Report, as_text: Callable[[Any], str]) -> None:
+def test_secret_in_reordered_list_is_masked(report: Report, as_text: Callable[[Any], str]) -> None:
     recorded = {"Environment": [{"Name": "DB", "Value": PW}, {"Name": "MODE", "Value": "live"}]}
     live = {"Environment": [{"Name": "MODE", "Value": "test"}, {"Name": "DB", "Value": OTHER}]}
     found = report(recorded, live, pw=CURRENT)
@@ -127,5 +125,5 @@ def test_a_secret_in_a_reordered_list_is_never_seen(report: Report, as_text: Cal
     assert OTHER not in as_text(found)
 
 
-def test_a_number_that_is_a_secret_compares_as_its_text(report: Report) -> None:
+def test_numeric_secret_is_compared_as_string(report: Report) -> None:
     assert report({"Port": PW}, {"Port": "5432"}, pw="5432") == []

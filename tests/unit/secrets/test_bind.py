@@ -1,4 +1,4 @@
-"""What a record's baseline becomes before it is compared."""
+"""Resolving dynamic references and masks in a baseline."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_several_references_in_one_text_are_replaced_in_place(make_record: Make,
     assert isinstance(bound.values["Url"], SecretText)
 
 
-def test_a_string_parameter_is_no_secret(make_record: Make, bind_to: Bind) -> None:
+def test_string_parameter_is_not_secret(make_record: Make, bind_to: Bind) -> None:
     bound = bind_to(make_record({"Image": PW}), pw=Resolved(text="ami-1", secret=False))
     assert bound.values["Image"] == "ami-1"
     assert not isinstance(bound.values["Image"], SecretText)
@@ -49,23 +49,21 @@ def test_one_secret_makes_the_whole_text_secret(make_record: Make, bind_to: Bind
 
 
 @pytest.mark.parametrize("answer", [NOBODY, REFUSED])
-def test_what_nobody_can_tell_is_unknown_and_all_else_is_compared(
-    make_record: Make, bind_to: Bind, answer: Unresolved
-) -> None:
+def test_unresolved_reference_becomes_unknown(make_record: Make, bind_to: Bind, answer: Unresolved) -> None:
     record = make_record({"Password": PW, "Url": f"db://{USER}:{PW}@host", "Size": 3, "User": USER})
     bound = bind_to(record, pw=answer, user="canary-user")
     assert bound.values == {"Password": UNKNOWN, "Url": UNKNOWN, "Size": 3, "User": "canary-user"}
     assert (bound.cause, bound.reason) == (answer.cause, answer.reason)
 
 
-def test_a_refusal_outranks_a_spelling_that_nobody_resolves(make_record: Make, bind_to: Bind) -> None:
+def test_refusal_takes_precedence_over_unsupported_reference(make_record: Make, bind_to: Bind) -> None:
     bound = bind_to(make_record({"A": USER, "B": PW}), user=NOBODY, pw=REFUSED)
     assert bound.cause is Cause.REFUSED
     assert NOBODY.reason in bound.reason
     assert REFUSED.reason in bound.reason
 
 
-def test_only_the_baseline_decides_what_was_not_compared(make_record: Make, bind_to: Bind) -> None:
+def test_reference_outside_baseline_sets_no_cause(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"MasterUserPassword": PW, "Size": 1}, {"Size": 1})
     bound = bind_to(record, pw=REFUSED)
     assert bound.values == {"Size": 1}
@@ -77,18 +75,18 @@ def test_a_map_key_is_resolved_too(make_record: Make, bind_to: Bind) -> None:
     assert bound.values == {"Labels": {"canary-key": "v", "other": "w"}}
 
 
-def test_a_map_with_a_key_nobody_can_tell_is_unknown_as_a_whole(make_record: Make, bind_to: Bind) -> None:
+def test_map_with_unresolved_key_becomes_unknown(make_record: Make, bind_to: Bind) -> None:
     bound = bind_to(make_record({"Labels": {PW: "v", "other": "w"}, "Size": 1}), pw=REFUSED)
     assert bound.values == {"Labels": UNKNOWN, "Size": 1}
 
 
-def test_a_recorded_mask_stays_so_that_the_comparison_reports_it(make_record: Make, bind_to: Bind) -> None:
+def test_recorded_mask_is_kept(make_record: Make, bind_to: Bind) -> None:
     bound = bind_to(make_record({"Value": "***", "List": ["a", "***"]}))
     assert bound.values == {"Value": "***", "List": ["a", "***"]}
     assert (bound.cause, bound.masked) == (None, ())
 
 
-def test_masked_coordinates_are_not_compared_and_named(make_record: Make, bind_to: Bind) -> None:
+def test_no_echo_paths_become_unknown_and_are_listed(make_record: Make, bind_to: Bind) -> None:
     leaves = (("Value",), ("List", 1, "Pw"), ("Gone", "From", "Record"))
     record = make_record({"Value": "***", "List": [{}, {"Pw": "***", "Name": "x"}]}, no_echo_leaves=leaves)
     bound = bind_to(record)
@@ -97,34 +95,32 @@ def test_masked_coordinates_are_not_compared_and_named(make_record: Make, bind_t
     assert bound.cause is None
 
 
-def test_a_masked_coordinate_counts_though_aws_never_reports_it(make_record: Make, bind_to: Bind) -> None:
+def test_unobserved_no_echo_path_is_listed(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"Pw": "***", "Size": 1}, {"Size": 1}, no_echo_leaves=(("Pw",),))
     bound = bind_to(record)
     assert bound.values == {"Size": 1}
     assert bound.masked == (("Pw",),)
 
 
-def test_a_masked_coordinate_that_holds_plain_text_is_not_compared_either(
-    make_record: Make, bind_to: Bind
-) -> None:
+def test_plaintext_at_no_echo_path_becomes_unknown(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"Pw": "***"}, {"Pw": "canary-plain"}, no_echo_leaves=(("Pw",),))
     bound = bind_to(record)
     assert bound.values == {"Pw": UNKNOWN}
     assert bound.shown == {"Pw": "***"}
 
 
-def test_a_record_without_secrets_is_handed_on_untouched(make_record: Make, bind_to: Bind) -> None:
+def test_baseline_without_secrets_is_not_copied(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"A": 1}, {"A": 2, "B": [{"C": "**"}]})
     assert bind_to(record).values is record.observed
 
 
-def test_nothing_recorded_is_changed(make_record: Make, bind_to: Bind) -> None:
+def test_record_is_not_mutated(make_record: Make, bind_to: Bind) -> None:
     properties: dict[str, Any] = {"A": [{"B": PW}], PW: {"C": "***"}}
     bind_to(make_record(properties), pw="canary")
     assert properties == {"A": [{"B": PW}], PW: {"C": "***"}}
 
 
-def test_offline_resolves_nothing_and_says_so(
+def test_offline_resolver_reports_unresolved_tokens(
     make_record: Make, make_state: Callable[..., StackState]
 ) -> None:
     record = make_record({"Password": PW, "Size": 1})
@@ -134,7 +130,7 @@ def test_offline_resolves_nothing_and_says_so(
     assert PW in bound.reason
 
 
-def test_no_repr_of_what_was_bound_shows_a_secret(make_record: Make, bind_to: Bind) -> None:
+def test_repr_contains_no_secret(make_record: Make, bind_to: Bind) -> None:
     bound = bind_to(make_record({"Password": PW, "Url": f"x{PW}"}), pw="canary-value")
     assert "canary-value" not in repr(bound)
     assert "canary-value" not in f"{bound.values} {bound.values['Url']} {bound.values['Url']!r}"

@@ -1,4 +1,4 @@
-"""How far a secret's value is looked for: a common word at its own position only."""
+"""Only distinctive secrets are redacted by value."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from driftwarden.secrets.commonplace import is_distinctive, names_plainly
      "app-user", "us-east-1", "eu-central-1a", "10.120.230.140", "123456789012", "20240131", "true",
      "aaaaaaaaaaaaaaaaaaaa", "arn:aws:iam::123456789012:role/a-role-of-many-words-9f2"],
 )  # fmt: skip
-def test_a_common_word_is_masked_at_its_own_position_only(text: str) -> None:
+def test_common_value_is_not_redacted(text: str) -> None:
     assert not is_distinctive(text)
     redactor = Redactor()
     redactor.add(text)
@@ -30,14 +30,14 @@ def test_a_common_word_is_masked_at_its_own_position_only(text: str) -> None:
     ["aB3$xY9z", "5ffdda40e01c", "TempPass1234!", "correct horse battery", "canary-property-1",
      "supersecretvalue", "Tr0ub4dor&3", "6fa459ea-ee8a-3ca4-894e-db77e160355e", "9082734615"],
 )  # fmt: skip
-def test_whatever_takes_more_than_a_guess_is_looked_for_everywhere(text: str) -> None:
+def test_distinctive_value_is_redacted(text: str) -> None:
     assert is_distinctive(text)
     redactor = Redactor()
     redactor.add(text)
     assert redactor.redact_text(f"x/{text}/y {text}") == "x/***/y ***"
 
 
-def test_a_secret_of_digits_is_no_part_of_a_longer_number() -> None:
+def test_numeric_secret_does_not_match_within_longer_number() -> None:
     redactor = Redactor()
     redactor.add("9082734615")
     assert redactor.redact_text("19082734615 90827346150 a9082734615b") == "19082734615 90827346150 a***b"
@@ -49,7 +49,7 @@ def test_a_secret_of_digits_is_no_part_of_a_longer_number() -> None:
      ("login", "x"), ("email", "ann@example.com"), ("host", "db.cluster-c9a.eu-west-1.rds.amazonaws.com"),
      ("endpoint", "db.internal:5432")],
 )  # fmt: skip
-def test_user_names_and_hosts_are_no_secrets(name: str, value: str) -> None:
+def test_usernames_and_hosts_are_exempt(name: str, value: str) -> None:
     assert names_plainly(name, value)
 
 
@@ -57,11 +57,11 @@ def test_user_names_and_hosts_are_no_secrets(name: str, value: str) -> None:
     ("name", "value"),
     [("password", "x"), ("host", "kanari-in-a-host"), ("MasterUserPassword", "x"), ("x", "y"), ("", "y")],
 )
-def test_any_other_name_promises_nothing(name: str, value: str) -> None:
+def test_other_names_are_not_exempt(name: str, value: str) -> None:
     assert not names_plainly(name, value)
 
 
-def test_the_user_name_of_a_json_secret_stays_readable_wherever_it_is_written() -> None:
+def test_username_in_json_secret_stays_readable() -> None:
     redactor = Redactor()
     redactor.add(json.dumps({"username": "svc-orders-reader-81", "password": "kanari-pw-9f2", "port": 5432}))
     assert redactor.redact_text("svc-orders-reader-81 kanari-pw-9f2 5432") == "svc-orders-reader-81 *** 5432"

@@ -1,4 +1,4 @@
-"""What a report may show of changes, arm by arm, and with everything that could make a secret slip."""
+"""Masking of secrets in reported changes."""
 
 from __future__ import annotations
 
@@ -40,37 +40,35 @@ def test_an_embedded_reference_shows_the_recorded_text(make_record: Make, shown:
 
 
 @pytest.mark.parametrize("aws", [None, "", 5432, True, [], {}, ["a"], {"a": ROTATED}])
-def test_whatever_aws_holds_at_a_secret_place_is_masked(make_record: Make, shown: Show, aws: Any) -> None:
+def test_any_live_value_at_secret_path_is_masked(make_record: Make, shown: Show, aws: Any) -> None:
     assert shown(make_record({"Password": PW}), ("Password",), aws, pw=CURRENT).aws == "***"
 
 
-def test_a_short_secret_is_masked_by_its_place(make_record: Make, shown: Show) -> None:
+def test_short_secret_is_masked_only_by_path(make_record: Make, shown: Show) -> None:
     record = make_record({"Pin": PW, "Note": "x"})
     assert sides(shown(record, ("Pin",), "43", pw="42")) == (PW, "***")
     assert sides(shown(record, ("Note",), "42nd street", pw="42")) == ("x", "42nd street")
 
 
-def test_a_block_that_is_gone_shows_the_references_it_held(make_record: Make, shown: Show) -> None:
+def test_removed_object_shows_its_references(make_record: Make, shown: Show) -> None:
     block = {"Variables": {"DB": PW, "MODE": "live"}}
     change = shown(make_record({"Environment": block}), ("Environment",), pw=CURRENT)
     assert sides(change) == (block, ABSENT)
 
 
-def test_a_users_plain_password_does_not_show_where_it_is_gone(
-    make_record: Make, shown: Show, as_text: Text
-) -> None:
+def test_removed_plaintext_password_is_masked(make_record: Make, shown: Show, as_text: Text) -> None:
     record = make_record({"LoginProfile": {"Password": CURRENT, "PasswordResetRequired": True}})
     change = shown(record, ("LoginProfile",), "no password")
     assert CURRENT not in as_text(sides(change))
 
 
-def test_a_block_that_became_something_else_is_masked(make_record: Make, shown: Show) -> None:
+def test_object_that_changed_type_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Environment": {"Variables": {"DB": PW}}})
     for aws in (json.dumps({"DB": ROTATED}), [ROTATED], [{"Name": "DB", "Value": ROTATED}], 5):
         assert shown(record, ("Environment",), aws, pw=CURRENT).aws == "***"
 
 
-def test_neighbours_of_a_secret_are_shown(make_record: Make, shown: Show) -> None:
+def test_non_secret_fields_are_shown(make_record: Make, shown: Show) -> None:
     record = make_record({"Environment": {"Variables": {"DB": PW, "MODE": "live"}}})
     change = shown(record, ("Environment",), {"Variables": {"DB": ROTATED, "MODE": "test"}}, pw=CURRENT)
     assert sides(change) == (
@@ -79,15 +77,13 @@ def test_neighbours_of_a_secret_are_shown(make_record: Make, shown: Show) -> Non
     )
 
 
-def test_a_secret_in_a_list_of_texts_is_masked_wherever_it_moved(make_record: Make, shown: Show) -> None:
+def test_secret_in_reordered_string_list_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Hosts": ["a", PW, "b"]})
     change = shown(record, ("Hosts",), ["b", "a", ROTATED, "new"], pw=CURRENT)
     assert sides(change) == (["a", PW, "b"], ["b", "a", "***", "***"])
 
 
-def test_a_secret_in_a_named_list_is_masked_by_name_when_the_order_changed(
-    make_record: Make, shown: Show
-) -> None:
+def test_secret_in_reordered_pair_list_is_masked_by_name(make_record: Make, shown: Show) -> None:
     pairs = [{"Name": "DB", "Value": PW}, {"Name": "MODE", "Value": "live"}]
     live = [
         {"Name": "MODE", "Value": "test"},
@@ -110,7 +106,7 @@ def test_a_change_at_a_shifted_list_position_is_masked(make_record: Make, shown:
     assert shown(record, ("List", 7), {"V": ROTATED}, state=ABSENT, pw=CURRENT).aws == {"V": "***"}
 
 
-def test_a_list_that_the_comparison_sorted_still_shows_references(make_record: Make, shown: Show) -> None:
+def test_sorted_state_list_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Hosts": ["z", PW]})
     bound_value = ["a-secret", "z"]
     change = shown(record, ("Hosts",), ["z", ROTATED], state=bound_value, pw="a-secret")
@@ -118,13 +114,13 @@ def test_a_list_that_the_comparison_sorted_still_shows_references(make_record: M
     assert change.aws == ["z", "***"]
 
 
-def test_a_baseline_that_the_comparison_lower_cased_does_not_show(make_record: Make, shown: Show) -> None:
+def test_lowercased_state_value_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Name": PW, "Host": "h"})
     change = shown(record, ("Name",), "other", state="canary-upper-77", pw="CANARY-Upper-77")
     assert sides(change) == ("***", "***")
 
 
-def test_json_in_a_text_is_masked_whole_and_inside(make_record: Make, shown: Show) -> None:
+def test_json_string_and_its_fields_are_masked(make_record: Make, shown: Show) -> None:
     raw = json.dumps({"user": "ann", "pw": PW})
     record = make_record({"Config": raw})
     live = {"user": "bob", "pw": ROTATED}
@@ -134,12 +130,12 @@ def test_json_in_a_text_is_masked_whole_and_inside(make_record: Make, shown: Sho
     assert sides(shown(record, ("Config", "new"), ROTATED, state=ABSENT, pw=CURRENT)) == (ABSENT, "***")
 
 
-def test_a_text_that_is_no_json_is_masked_below_too(make_record: Make, shown: Show) -> None:
+def test_paths_below_secret_string_are_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Config": f"a={PW}"})
     assert sides(shown(record, ("Config", "a"), ROTATED, state=CURRENT, pw=CURRENT)) == ("***", "***")
 
 
-def test_a_json_text_without_secrets_in_a_map_with_some_is_shown(make_record: Make, shown: Show) -> None:
+def test_element_without_secret_is_shown(make_record: Make, shown: Show) -> None:
     record = make_record({"Statement": [{"Sid": "A", "Resource": "x"}, {"Sid": "B", "Resource": PW}]})
     live = [{"Sid": "B", "Resource": ROTATED}, {"Sid": "A", "Resource": "y"}]
     change = shown(record, ("Statement",), live, pw=CURRENT)
@@ -156,14 +152,14 @@ def test_a_recorded_mask_shows_masks_on_both_sides(make_record: Make, shown: Sho
     )
 
 
-def test_a_masked_coordinate_shows_nothing_in_a_list_that_changed(make_record: Make, shown: Show) -> None:
+def test_no_echo_path_in_changed_list_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"List": [{"Pw": "***", "N": 1}]}, {"List": [{"Pw": CURRENT, "N": 1}]},
                          no_echo_leaves=(("List", 0, "Pw"),))  # fmt: skip
     change = shown(record, ("List",), [{"Pw": ROTATED, "N": 2}])
     assert sides(change) == ([{"Pw": "***", "N": 1}], [{"Pw": "***", "N": 2}])
 
 
-def test_plain_text_observed_where_a_reference_was_sent_is_masked(
+def test_observed_plaintext_at_reference_path_is_masked(
     make_record: Make, shown: Show, as_text: Text
 ) -> None:
     sent = {"Pw": PW, "List": ["a", PW], "Env": [{"Name": "DB", "Value": PW}]}
@@ -188,13 +184,13 @@ def test_plain_text_observed_beside_references_is_masked(
     assert ROTATED not in text
 
 
-def test_an_unresolvable_place_masks_what_aws_holds(make_record: Make, shown: Show) -> None:
+def test_live_value_of_unresolved_reference_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Environment": {"Variables": {"DB": PW, "MODE": "live"}}})
     change = shown(record, ("Environment",), {"Variables": {"DB": ROTATED}}, pw=REFUSED)
     assert sides(change) == ({"Variables": {"DB": PW, "MODE": "live"}}, {"Variables": {"DB": "***"}})
 
 
-def test_a_map_whose_key_nobody_can_tell_is_masked(make_record: Make, shown: Show) -> None:
+def test_map_with_unresolved_key_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Labels": {PW: "v"}})
     assert shown(record, ("Labels", ROTATED), "v", state=ABSENT, pw=REFUSED).aws == "***"
 
@@ -222,14 +218,14 @@ def test_a_known_secret_is_masked_inside_other_values_keys_and_paths(
     assert CURRENT not in as_text(change)
 
 
-def test_a_secret_that_is_a_common_word_is_masked_at_its_place_alone(make_record: Make, shown: Show) -> None:
+def test_common_word_secret_is_masked_only_by_path(make_record: Make, shown: Show) -> None:
     record = make_record({"Password": "{{resolve:secretsmanager:pw}}", "Mode": "secretsmanager"})
     assert shown(record, ("Password",), "secretsmanage", pw="secretsmanager").aws == "***"
     assert shown(record, ("Password",), "x", pw="secretsmanager").state == PW
     assert shown(record, ("Mode",), PW, pw="secretsmanager").state == "secretsmanager"
 
 
-def test_a_reference_that_is_not_recorded_hides_no_secret(
+def test_secret_within_unrecorded_reference_is_redacted(
     make_record: Make, shown: Show, as_text: Text
 ) -> None:
     record = make_record({"Password": PW, "Note": "x"})
@@ -251,7 +247,7 @@ def test_long_numbers_equal_to_a_secret_are_masked(make_record: Make, shown: Sho
     assert shown(record, ("Other",), 5432, pw="5432").aws == 5432
 
 
-def test_sides_that_hold_nothing_stay_absent(make_record: Make, shown: Show) -> None:
+def test_absent_values_stay_absent(make_record: Make, shown: Show) -> None:
     record = make_record({"Password": PW, "Environment": {"Variables": {"API_KEY": "x"}}})
     assert shown(record, ("Password",), ABSENT, pw=CURRENT).aws is ABSENT
     assert (
@@ -259,7 +255,7 @@ def test_sides_that_hold_nothing_stay_absent(make_record: Make, shown: Show) -> 
     )
 
 
-def test_the_order_and_number_of_changes_stay(make_record: Make, bind_to: Bind) -> None:
+def test_order_and_count_of_changes_are_preserved(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"A": 1, "B": PW})
     changes = [Change(path=("B",), state="x", aws="y"), Change(path=("A",), state=1, aws=2)]
     concealed = conceal(changes, bind_to(record, pw=CURRENT), record)

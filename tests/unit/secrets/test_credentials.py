@@ -1,4 +1,4 @@
-"""Credentials known by where they stand, though no reference says so."""
+"""Detection of plaintext credentials by name and path."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Show = Callable[..., Change]
      "SecretToken", "db-password", "x-api-key", "ConnectionString", "ApplicationKey", "AppSKey",
      "FNwkSIntKey", "StreamKey"],
 )  # fmt: skip
-def test_names_of_credentials(name: str) -> None:
+def test_credential_names_are_recognized(name: str) -> None:
     assert is_credential_name(name)
 
 
@@ -39,7 +39,7 @@ def test_names_of_credentials(name: str) -> None:
      "AuthType", "RotateMasterUserPasswordAt", "RoutingKeys", "PartitionKey", "TokenValidityUnits",
      "ApplicationTagKey", "ApiMappingKey"],
 )  # fmt: skip
-def test_names_that_only_speak_of_credentials(name: str) -> None:
+def test_credential_metadata_names_are_not_secret(name: str) -> None:
     assert not is_credential_name(name)
 
 
@@ -49,14 +49,14 @@ def test_names_that_only_speak_of_credentials(name: str) -> None:
      "SESSION_SECRET_2", "AWS_SECRET_ACCESS_KEY", "BASIC_AUTH", "SENTRY_DSN", "ENCRYPTIONKEY",
      "DbPasswd", "CREDENTIALS"],
 )  # fmt: skip
-def test_names_of_secret_variables(name: str) -> None:
+def test_secret_variable_names_are_recognized(name: str) -> None:
     assert is_secret_variable(name)
 
 
 @pytest.mark.parametrize(
     "name", ["MODE", "LOG_LEVEL", "TABLE_NAME", "KEYBOARD_LAYOUT", "COMPASS", "AUTHOR", "REGION"]
 )
-def test_names_of_harmless_variables(name: str) -> None:
+def test_ordinary_variable_names_are_not_secret(name: str) -> None:
     assert not is_secret_variable(name)
 
 
@@ -86,7 +86,7 @@ PLACES: list[tuple[Path, Any]] = [
 
 
 @pytest.mark.parametrize(("path", "value"), PLACES, ids=[".".join(map(str, path)) for path, _ in PLACES])
-def test_a_credential_in_the_clear_is_shown_on_neither_side(
+def test_plaintext_credential_is_masked_on_both_sides(
     make_record: Make, shown: Show, as_text: Callable[[Any], str], path: Path, value: Any
 ) -> None:
     bag: Any = {path[0]: value} if len(path) == 1 else {"X": 1}
@@ -115,13 +115,11 @@ KEPT: list[tuple[Path, Any]] = [
 
 
 @pytest.mark.parametrize(("path", "value"), KEPT, ids=[".".join(map(str, path)) for path, _ in KEPT])
-def test_what_is_no_credential_is_shown(make_record: Make, shown: Show, path: Path, value: Any) -> None:
+def test_non_credential_is_shown(make_record: Make, shown: Show, path: Path, value: Any) -> None:
     assert shown(make_record({"X": 1}), path, value, state=value).aws == value
 
 
-def test_the_pair_at_a_list_position_is_judged_by_every_name_recorded_there(
-    make_record: Make, shown: Show
-) -> None:
+def test_pair_value_is_masked_if_any_sibling_is_secret(make_record: Make, shown: Show) -> None:
     pairs = [{"Name": "MODE", "Value": "live"}, {"Name": "API_KEY", "Value": "x"}]
     record = make_record({"Environment": pairs})
     assert CANARY not in str(shown(record, ("Environment", 0, "Value"), CANARY).aws)
@@ -129,7 +127,7 @@ def test_the_pair_at_a_list_position_is_judged_by_every_name_recorded_there(
     assert shown(harmless, ("Environment", 0, "Value"), "test").aws == "test"
 
 
-def test_the_value_of_a_parameter_named_like_a_credential(make_record: Make, shown: Show) -> None:
+def test_parameter_with_credential_name_is_masked(make_record: Make, shown: Show) -> None:
     record = make_record({"Name": "/app/db-password", "Value": "old", "Type": "String"})
     change = shown(record, ("Value",), CANARY)
     assert str(change.state).startswith("***")
@@ -144,7 +142,7 @@ def test_two_different_credentials_stay_distinguishable(make_record: Make, shown
     assert same.aws["Password"].startswith("*** (#")
 
 
-def test_references_and_masks_at_credential_places_stay_as_they_are(make_record: Make, shown: Show) -> None:
+def test_references_and_masks_get_no_fingerprint(make_record: Make, shown: Show) -> None:
     reference = "{{resolve:secretsmanager:pw}}"
     change = shown(make_record({"MasterUserPassword": reference}), ("MasterUserPassword",), "x", pw="canary")
     assert (change.state, change.aws) == (reference, "***")
@@ -152,7 +150,7 @@ def test_references_and_masks_at_credential_places_stay_as_they_are(make_record:
     assert (change.state, change.aws) == ("***", "***")
 
 
-def test_a_recorded_credential_is_known_everywhere(make_record: Make, bind_to: Callable[..., Bound]) -> None:
+def test_recorded_credential_is_redacted_everywhere(make_record: Make, bind_to: Callable[..., Bound]) -> None:
     record = make_record(
         {
             "ClientSecret": "canary-property-1",
@@ -165,11 +163,11 @@ def test_a_recorded_credential_is_known_everywhere(make_record: Make, bind_to: C
     assert redactor.redact_text(text) == "*** *** *** *** arn:aws:iam::1:user/x"
 
 
-def test_a_side_without_a_value_is_left_out(make_record: Make, shown: Show) -> None:
+def test_absent_value_stays_absent(make_record: Make, shown: Show) -> None:
     assert shown(make_record({"X": 1}), ("Password",), CANARY, state=ABSENT).state is ABSENT
 
 
 @pytest.mark.parametrize("kind", [[], {}, None, 5])
-def test_a_pair_whose_type_is_no_text_is_still_looked_at(kind: Any) -> None:
+def test_pair_with_non_string_type_is_checked(kind: Any) -> None:
     pair = {"Name": "DB_PASSWORD", "Value": "x", "Type": kind}
     assert secret_value_field(pair, ("EnvironmentVariables", 0)) == "Value"

@@ -1,4 +1,4 @@
-"""What a redactor learns beforehand: credentials in the clear, live values at secret places, secret names."""
+"""Collecting secret values from recorded and live properties."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ REF = "{{resolve:secretsmanager:one}}"
         {"Document": json.dumps({"a": [{"Password": CANARY}]})},
     ],
 )
-def test_a_credential_in_the_clear_is_known(make_record: Make, properties: Any) -> None:
+def test_plaintext_credential_is_collected(make_record: Make, properties: Any) -> None:
     assert recorded_credentials(make_record(properties)) == [CANARY]
 
 
@@ -47,7 +47,7 @@ def test_a_credential_in_the_clear_is_known(make_record: Make, properties: Any) 
         {"Description": CANARY},
     ],
 )
-def test_what_only_names_a_credential_is_none(make_record: Make, properties: Any) -> None:
+def test_references_and_non_secrets_are_not_collected(make_record: Make, properties: Any) -> None:
     assert recorded_credentials(make_record(properties)) == []
 
 
@@ -56,9 +56,7 @@ def test_what_only_names_a_credential_is_none(make_record: Make, properties: Any
     "physical_id",
     [CANARY, f"https://sqs/123456789012/{CANARY}", f"arn:aws:sns:eu-west-1:1:{CANARY}", f"a|{CANARY}"],
 )
-def test_a_name_that_a_secret_gives_is_known_by_the_physical_id(
-    make_record: Make, name: str, physical_id: str
-) -> None:
+def test_physical_id_derived_from_secret_is_collected(make_record: Make, name: str, physical_id: str) -> None:
     record = make_record({"QueueName": name}, physical_id=physical_id)
     assert CANARY in recorded_credentials(record)
 
@@ -72,7 +70,7 @@ def test_a_name_that_a_secret_gives_is_known_by_the_physical_id(
         ({"A": "b"}, {"A": "b", "Env": [{"Name": "NEW_PASSWORD", "Value": CANARY}]}),
     ],
 )
-def test_a_live_value_at_a_secret_place_is_masked_everywhere(
+def test_live_value_at_secret_path_is_redacted_everywhere(
     make_record: Make, bind_to: Bind, recorded: Any, live: Any
 ) -> None:
     record = make_record(recorded)
@@ -81,7 +79,7 @@ def test_a_live_value_at_a_secret_place_is_masked_everywhere(
     assert bound.redactor.redact_text(f"it said {CANARY}.") == "it said ***."
 
 
-def test_an_element_that_nobody_can_pair_may_be_harmless(make_record: Make, bind_to: Bind) -> None:
+def test_unpaired_list_element_is_not_collected(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"Command": ["--token", REF]})
     bound = bind_to(record, one=OTHER)
     learn_live({"Command": ["--token", "--another-flag"]}, record, bound)
@@ -99,7 +97,7 @@ def test_an_element_that_nobody_can_pair_may_be_harmless(make_record: Make, bind
         ({"Value": "***"}, {"Value": CANARY}),
     ],
 )
-def test_a_refusal_does_not_repeat_what_was_sent(
+def test_request_values_are_redacted_from_error(
     make_record: Make, bind_to: Bind, recorded: Any, sent: Any
 ) -> None:
     record = make_record(recorded, resource_type="AWS::Lambda::Function")

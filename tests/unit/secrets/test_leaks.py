@@ -1,4 +1,4 @@
-"""Wherever secrets are placed, and whatever a comparison reports, nothing printable gives one away."""
+"""Property-based tests that masked changes contain no secret, wherever it is placed."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ BAGS = st.dictionaries(NAMES, TREES, min_size=1, max_size=4)
 
 
 def rotated(value: Any) -> Any:
-    """What AWS holds after every secret was replaced: nothing in it can be recognised by its value."""
+    """Replace every secret with a value that the redactor does not know."""
     if isinstance(value, Mapping):
         return {key: rotated(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -56,7 +56,7 @@ def rotated(value: Any) -> Any:
 
 
 def disturbed(value: Any, chance: random.Random) -> Any:
-    """A live value: lists in another order, longer or shorter, keys gone, values other than names changed."""
+    """Randomly reorder and resize lists, drop keys and change non-string values."""
     if isinstance(value, Mapping):
         items = [(k, disturbed(v, chance)) for k, v in value.items() if k == "Name" or chance.random() < 0.9]
         chance.shuffle(items)
@@ -71,7 +71,7 @@ def disturbed(value: Any, chance: random.Random) -> Any:
 
 
 def differences(mine: Any, live: Any, chance: random.Random, path: Path = ()) -> Iterator[Change]:
-    """What some comparison might report: whole blocks or leaves, lists by position or sorted."""
+    """Yield changes at random granularity: whole objects, leaves, indexed or sorted lists."""
     if mine is UNKNOWN or mine == live:
         return
     if isinstance(mine, Mapping) and isinstance(live, Mapping) and (not path or chance.random() < 0.8):
@@ -134,7 +134,7 @@ def test_no_placement_leaks(
 
 
 def plain_text_of(value: Any) -> Any:
-    """What an older record observed: plain text where a reference was sent."""
+    """Simulate older state, which has observed plaintext in place of references."""
     if isinstance(value, Mapping):
         return {key: plain_text_of(item) for key, item in value.items()}
     if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""Credentials that only their look gives away, and the plain identifiers that no look may touch."""
+"""Pattern-based credential detection and its false positives."""
 
 from __future__ import annotations
 
@@ -55,9 +55,9 @@ X = "kanariA1kanari"
         (f"SG.{X}{X}.{X}{X}", "***"),
     ],
 )  # fmt: skip
-def test_a_credential_that_the_text_itself_gives_away(text: str, veiled: str) -> None:
+def test_credential_in_text_is_masked(text: str, veiled: str) -> None:
     assert veil_text(text) == veiled
-    assert veil_text(veiled) == veiled, "a second look changes nothing"
+    assert veil_text(veiled) == veiled, "masking must be idempotent"
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_a_credential_that_the_text_itself_gives_away(text: str, veiled: str) ->
         "AccessToken: hours", "Secret: see the runbook", "xkcd1-AKIAIOSFODNN7", "task-sk-live",
     ],
 )  # fmt: skip
-def test_plain_identifiers_and_references_stay(text: str) -> None:
+def test_identifiers_and_references_are_unchanged(text: str) -> None:
     assert veil_text(text) == text
     assert veil_credentials(text, ("Description",), "AWS::SNS::Topic", lambda value: "***") == text
 
@@ -132,7 +132,7 @@ YAML = f"db:\n  user: ann\n  password: {X}\nlist:\n  - token: '{X}'\nmode: live\
         (base64.b64encode(YAML.encode()).decode(), ()),
     ],
 )  # fmt: skip
-def test_a_credential_at_a_place_that_gives_it_away(value: Any, path: tuple[str, ...]) -> None:
+def test_credential_in_structured_value_is_masked(value: Any, path: tuple[str, ...]) -> None:
     text = json.dumps(shown(value, *path))
     assert X not in text
     assert "***" in text
@@ -156,7 +156,7 @@ def test_a_credential_at_a_place_that_gives_it_away(value: Any, path: tuple[str,
         {"Text": "password: ${DB_PASSWORD}\ntoken: |\n  x\nsecret: !Ref Secret\n"},
     ],
 )
-def test_what_only_resembles_one_is_shown(value: Any) -> None:
+def test_similar_non_secret_is_unchanged(value: Any) -> None:
     assert shown(value, "Properties") == value
 
 
@@ -170,6 +170,6 @@ def test_what_only_resembles_one_is_shown(value: Any) -> None:
      '{"a":' * 20_000, "Authorization: " * 9_000, "token" * 20_000, "&amp;" * 20_000, "://" + "?a=" * 30_000],
     ids=lambda text: text[:12],
 )  # fmt: skip
-def test_hostile_text_is_looked_at_in_passing(text: str) -> None:
+def test_pathological_input_completes(text: str) -> None:
     shown(text)
     shown([text], "Command")

@@ -1,4 +1,4 @@
-"""Parts and spellings of a known secret: members, joined texts, captured values, and ways to write it."""
+"""Redaction of JSON secret fields, interpolated secrets and encoded secrets."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ def knowing(*secrets: str) -> Redactor:
 
 
 @pytest.mark.parametrize("name", ["password", "x", "slot7", "host", "note"])
-def test_every_member_of_a_json_secret_is_known_whatever_it_is_called(name: str) -> None:
+def test_json_secret_fields_are_redacted(name: str) -> None:
     redactor = knowing(
         json.dumps({name: "kanari-member-1", "deep": [{"y": "kanari-member-2"}], "n": 9082734615})
     )
     assert redactor.redact_text("kanari-member-1 kanari-member-2 9082734615") == "*** *** ***"
 
 
-def test_a_document_inside_a_member_is_taken_apart_too() -> None:
+def test_nested_json_string_fields_are_redacted() -> None:
     redactor = knowing(json.dumps({"config": json.dumps({"inner": "kanari-member-3"})}))
     assert redactor.redact_text("kanari-member-3") == "***"
 
@@ -55,14 +55,14 @@ def test_a_document_inside_a_member_is_taken_apart_too() -> None:
         lambda document: json.dumps(json.dumps(document)),
     ],
 )
-def test_a_json_secret_written_again_shows_none_of_it(write: Callable[[Any], str]) -> None:
+def test_reserialized_json_secret_is_redacted(write: Callable[[Any], str]) -> None:
     document = {"user": "bob", "code": "admin"}
     text = write(document)
     redacted = knowing(json.dumps(document, indent=1)).redact_text(f"it is {text}")
     assert "admin" not in redacted
 
 
-def test_a_json_secret_of_hostile_depth_is_plain_text() -> None:
+def test_deeply_nested_json_secret_does_not_raise() -> None:
     knowing("[" * 5000 + "]" * 5000, '{"a":' * 3000 + "1" + "}" * 3000)
 
 
@@ -85,22 +85,24 @@ SPELLINGS: dict[str, Callable[[str], str]] = {
     "percent signs everywhere": lambda text: "".join(f"%{byte:02x}" for byte in text.encode()),
     "entities of escapes": lambda text: html.escape(json.dumps(text)[1:-1]),
     "composed": lambda text: unicodedata.normalize("NFC", text),
-    "apart": lambda text: unicodedata.normalize("NFD", text),
-    "apart in JSON": lambda text: json.dumps(unicodedata.normalize("NFD", text)),
-    "apart in Base64": lambda text: base64.b64encode(unicodedata.normalize("NFD", text).encode()).decode(),
+    "decomposed": lambda text: unicodedata.normalize("NFD", text),
+    "decomposed in JSON": lambda text: json.dumps(unicodedata.normalize("NFD", text)),
+    "decomposed in Base64": lambda text: base64.b64encode(
+        unicodedata.normalize("NFD", text).encode()
+    ).decode(),
     "lines of Base64": lambda text: base64.encodebytes(b"#!/bin/sh\n" * 9 + text.encode()).decode(),
     "compressed": lambda text: base64.b64encode(gzip.compress(text.encode(), mtime=0)).decode(),
 }
 
 
 @pytest.mark.parametrize("how", SPELLINGS)
-def test_a_known_secret_is_found_however_it_is_written(how: str) -> None:
+def test_encoded_secret_is_redacted(how: str) -> None:
     spelled = SPELLINGS[how](SECRET)
     redacted = knowing(SECRET).redact_text(f"before {spelled} after")
     assert redacted.replace('"', "").split() == ["before", "***", "after"]
 
 
-def test_text_between_escapes_stays() -> None:
+def test_surrounding_escapes_are_preserved() -> None:
     assert knowing("kanari-9f2-x").redact_text('a &lt;b&gt; \\"kanari-9f2-x\\" &amp; c%20d') == (
         'a &lt;b&gt; \\"***\\" &amp; c%20d'
     )
@@ -125,13 +127,11 @@ def test_text_between_escapes_stays() -> None:
         ("plain", "plain", []),
     ],
 )
-def test_what_stands_between_the_fixed_texts_of_a_joined_one(
-    recorded: Any, other: Any, parts: list[str]
-) -> None:
+def test_interpolated_secrets_are_extracted(recorded: Any, other: Any, parts: list[str]) -> None:
     assert list(joined_parts(recorded, other)) == parts
 
 
-def test_the_old_secret_of_a_joined_text_is_masked_elsewhere(make_record: Make, bind_to: Bind) -> None:
+def test_old_interpolated_secret_is_redacted_elsewhere(make_record: Make, bind_to: Bind) -> None:
     record = make_record({"URL": f"postgres://u:{REF}@h", "Note": "x"})
     bound = bind_to(record, **{"prod/db": "unused"})
     learn_live({"URL": "postgres://u:kanari-old-7c1@h", "Note": "x"}, record, bound)
@@ -148,24 +148,24 @@ def test_the_old_secret_of_a_joined_text_is_masked_elsewhere(make_record: Make, 
     ],
 )
 @pytest.mark.parametrize("where", ["observed", "attributes"])
-def test_what_was_captured_where_a_reference_was_sent_is_known(
+def test_observed_value_at_reference_path_is_collected(
     make_record: Make, where: str, sent: Any, captured: Any
 ) -> None:
     assert "kanari-captured-1" in recorded_credentials(make_record(sent, **{where: captured}))
 
 
-def test_a_user_name_captured_where_a_reference_was_sent_is_not_looked_for(make_record: Make) -> None:
+def test_observed_username_is_not_collected(make_record: Make) -> None:
     record = make_record({"MasterUsername": USER_REF}, observed={"MasterUsername": "svc-orders-reader-81"})
     assert recorded_credentials(record) == []
 
 
-def test_the_members_of_a_secret_of_which_one_is_referenced_are_all_known() -> None:
+def test_unreferenced_json_secret_fields_are_redacted() -> None:
     redactor = Redactor()
     redactor.add(json.dumps({"password": "kanari-pw-9f2", "apiToken": "kanari-other-9f3"}), "")
     assert redactor.redact_text("kanari-other-9f3") == "***"
 
 
-def test_a_key_that_is_a_known_value_is_masked() -> None:
+def test_secret_map_key_is_redacted() -> None:
     redactor = knowing("kanari-key-9f2")
     assert redactor.redact({"kanari-key-9f2": 1}) == {"***": 1}
     assert redactor.redact_path(("Tags", "kanari-key-9f2", "Value")) == ("Tags", "***", "Value")

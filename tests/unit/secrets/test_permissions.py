@@ -1,4 +1,4 @@
-"""Which IAM actions references need."""
+"""IAM actions required by dynamic references."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What stands for a secret is found in every spelling, and only what AWS holds itself goes back."""
+"""Placeholders are rejected in writes unless AWS already stores them at the same path."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ HARMLESS: dict[str, Any] = {
 
 
 @pytest.mark.parametrize("value", CARRIERS.values(), ids=CARRIERS.keys())
-def test_a_placeholder_is_found_in_every_spelling(value: Any) -> None:
+def test_placeholder_is_found_in_every_encoding(value: Any) -> None:
     assert list(placeholders(value))
     assert withheld({"P": value}, {"P": "by hand"})
     assert withheld({"P": value}, {})
@@ -69,7 +69,7 @@ def test_a_placeholder_is_found_in_every_spelling(value: Any) -> None:
 
 
 @pytest.mark.parametrize("value", HARMLESS.values(), ids=HARMLESS.keys())
-def test_other_values_go_out(value: Any) -> None:
+def test_ordinary_values_are_allowed(value: Any) -> None:
     assert list(placeholders(value)) == []
     assert withheld({"P": value}, {}) is None
     assert smuggled({"Member": value}, []) is None
@@ -91,7 +91,7 @@ STARS = "*** keep off ***"
         ({"a": STARS, "b": 1}, json.dumps({"b": 2, "a": STARS})),
     ],
 )
-def test_what_aws_holds_at_the_same_place_goes_back(desired: Any, live: Any) -> None:
+def test_live_placeholder_at_same_path_is_allowed(desired: Any, live: Any) -> None:
     assert withheld(desired, live) is None
 
 
@@ -107,11 +107,11 @@ def test_what_aws_holds_at_the_same_place_goes_back(desired: Any, live: Any) -> 
         ("***", None),
     ],
 )
-def test_what_aws_holds_somewhere_else_does_not(desired: Any, live: Any) -> None:
+def test_live_placeholder_at_other_path_is_rejected(desired: Any, live: Any) -> None:
     assert withheld(desired, live) is not None
 
 
-def test_a_request_may_spell_the_place_of_an_answer_in_its_own_way() -> None:
+def test_request_fields_match_response_fields_by_name() -> None:
     answers = [{"Attributes": {"DisplayName": STARS}, "Tags": [{"Key": "note", "Value": STARS}]}]
     for request in (
         {"AttributeName": "DisplayName", "AttributeValue": STARS},
@@ -128,7 +128,7 @@ def test_a_request_may_spell_the_place_of_an_answer_in_its_own_way() -> None:
         assert smuggled(request, answers) is not None
 
 
-def test_a_finding_names_the_place_and_the_kind() -> None:
+def test_placeholder_has_path_and_kind() -> None:
     found = withheld({"a": [{"b": json.dumps({"c": REFERENCE})}]}, {})
     assert found is not None
     assert (found.path, found.kind) == (("a", 0, "b", "c"), "a reference that was not resolved")

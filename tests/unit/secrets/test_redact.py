@@ -1,4 +1,4 @@
-"""One redaction rule: a known secret is masked in any text, in any spelling."""
+"""Redaction of known secrets by value."""
 
 from __future__ import annotations
 
@@ -68,8 +68,8 @@ def base64_at(shift: int, secret: str) -> str:
         f"An error occurred: queue {CANARY} does not exist",
     ],
 )
-def test_a_secret_is_masked_in_every_spelling(spelled: str, leaks: Callable[[str, str], bool]) -> None:
-    assert leaks(spelled, CANARY), "the oracle must see what it is to look for"
+def test_secret_is_masked_in_every_encoding(spelled: str, leaks: Callable[[str, str], bool]) -> None:
+    assert leaks(spelled, CANARY), "the leak check must detect this encoding"
     redacted = knowing(CANARY).redact_text(f"before {spelled} after")
     assert not leaks(redacted, CANARY)
     assert redacted.startswith("before ")
@@ -77,7 +77,7 @@ def test_a_secret_is_masked_in_every_spelling(spelled: str, leaks: Callable[[str
     assert "***" in redacted
 
 
-def test_a_text_without_secrets_is_handed_on() -> None:
+def test_text_without_secrets_is_unchanged() -> None:
     text = "nothing to hide"
     assert knowing(CANARY).redact_text(text) is text
     assert Redactor().redact_text(text) is text
@@ -88,12 +88,12 @@ def test_secrets_that_overlap_are_masked_as_one() -> None:
     assert knowing("a1b2c3d4a1b2c3d4").redact_text("a1b2c3d4" * 3) == "***"
 
 
-def test_the_lines_of_a_many_line_secret_count_on_their_own() -> None:
+def test_lines_of_multiline_secret_are_redacted() -> None:
     key = "-----BEGIN-----\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASC\nshort\n-----END-----"
     assert knowing(key).redact_text("  | MIIEvQIBADANBgkqhkiG9w0BAQEFAASC |") == "  | *** |"
 
 
-def test_credentials_inside_a_json_secret_count_on_their_own() -> None:
+def test_fields_of_json_secret_are_redacted() -> None:
     redactor = knowing('{"username": "service", "password": "canary-pw-5e", "port": 1}')
     assert redactor.redact_text("service canary-pw-5e") == "service ***"
 
@@ -111,7 +111,7 @@ def test_recorded_references_stay_readable() -> None:
     assert redactor.redact_text("{{resolve:secretsmanager:prod/db-9f3a}}") == "{{resolve:secretsmanager:***}}"
 
 
-def test_any_json_value_is_redacted_without_being_changed() -> None:
+def test_json_value_is_redacted_without_mutation() -> None:
     value = {"canary-one-7f1": ["canary-one-7f1", {"a": "x canary-one-7f1"}, 1, None, True], "b": 2.5}
     before = json.dumps(value)
     assert knowing("canary-one-7f1").redact(value) == {
@@ -121,7 +121,7 @@ def test_any_json_value_is_redacted_without_being_changed() -> None:
     assert json.dumps(value) == before
 
 
-def test_map_keys_that_become_alike_stay_apart() -> None:
+def test_colliding_redacted_keys_are_numbered() -> None:
     assert knowing("canary-one-7f1", "canary-one-7f2").redact({"canary-one-7f1": 1, "canary-one-7f2": 2}) == {
         "***": 1,
         "*** (2)": 2,
@@ -137,12 +137,12 @@ def test_a_number_equal_to_a_secret_is_masked() -> None:
     ]
 
 
-def test_markers_and_resolved_secrets_come_through_safely() -> None:
+def test_markers_are_kept_and_secret_text_is_masked() -> None:
     assert Redactor().redact(ABSENT) is ABSENT
     assert Redactor().redact(SecretText("never-added")) == "***"
 
 
-def test_a_report_is_redacted_everywhere_but_in_names_of_the_template() -> None:
+def test_report_is_redacted_except_logical_ids() -> None:
     change = Change(path=("Tags", "canary-one-7f1"), state="canary-one-7f1", aws={"k": "canary-one-7f1"})
     finding = Finding(
         logical_id="canary-one-7f1",
@@ -159,12 +159,14 @@ def test_a_report_is_redacted_everywhere_but_in_names_of_the_template() -> None:
     )
     redacted = knowing("canary-one-7f1").redact_report(report)
     assert redacted.findings[0].logical_id == "canary-one-7f1"
-    text = repr((redacted.warnings, [getattr(redacted.findings[0], name) for name in
-                 ("changes", "reason", "masked", "appeared", "ignored")]))  # fmt: skip
+    result = redacted.findings[0]
+    text = repr(
+        (redacted.warnings, result.changes, result.reason, result.masked, result.appeared, result.ignored)
+    )
     assert "canary-one-7f1" not in text
 
 
-def test_what_is_forgotten_is_known_no_more() -> None:
+def test_clear_discards_secrets() -> None:
     redactor = knowing("canary-one-7f1")
     redactor.add_references(["{{resolve:ssm:/a}}"])
     before = redactor.fingerprint("x")
@@ -187,7 +189,7 @@ def test_safe_text_is_redacted_before_it_is_escaped() -> None:
     assert knowing(secret).safe_text(escape_controls(secret)) == "***"
 
 
-def test_threads_may_add_and_redact_at_once() -> None:
+def test_redactor_is_thread_safe() -> None:
     redactor = Redactor()
     names = [f"canary-{number:03}-mark" for number in range(60)]
     failures: list[str] = []
@@ -212,7 +214,7 @@ SECRETS = st.text(min_size=8, max_size=14).filter(lambda text: is_distinctive(te
 
 @given(secret=SECRETS, before=st.text(max_size=8), after=st.text(max_size=8))
 @example(secret="s1t2s1t2s1t2", before="s1t2", after="s1t2")
-def test_no_text_around_a_secret_makes_it_visible(secret: str, before: str, after: str) -> None:
+def test_secret_is_redacted_in_any_surrounding_text(secret: str, before: str, after: str) -> None:
     redactor = knowing(secret)
     for spell in SPELLINGS:
         text = before + spell(secret) + after
@@ -237,7 +239,7 @@ SPELLINGS: tuple[Callable[[str], str], ...] = (
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=4), inner, max_size=3),
     max_leaves=6,
 ))  # fmt: skip
-def test_redacting_twice_changes_nothing_more(secret: str, document: Any) -> None:
+def test_redaction_is_idempotent(secret: str, document: Any) -> None:
     redactor = knowing(secret)
     once = redactor.redact({"x": document, "y": f"_{secret}_"})
     assert redactor.redact(once) == once

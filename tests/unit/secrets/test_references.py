@@ -1,4 +1,4 @@
-"""The grammar of dynamic references, and the region that answers them."""
+"""Parsing dynamic references and determining their region."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def sm(name: str, key: str = "", stage: str = "", version: str = "") -> Referenc
         ("nothing", Reference(text="", service="nothing", name="")),
     ],
 )
-def test_every_spelling_is_taken_apart(body: str, expected: Reference) -> None:
+def test_reference_forms_are_parsed(body: str, expected: Reference) -> None:
     token = f"{{{{resolve:{body}}}}}"
     parsed = parse(token)
     assert parsed.text == token
@@ -70,11 +70,11 @@ def test_every_spelling_is_taken_apart(body: str, expected: Reference) -> None:
         "secretsmanager:a:SecretString:k:s:v:more",
     ],
 )
-def test_spellings_that_nobody_resolves(body: str) -> None:
+def test_unsupported_references_are_not_resolvable(body: str) -> None:
     assert not parse(f"{{{{resolve:{body}}}}}").resolvable
 
 
-def test_tokens_are_found_embedded_several_to_a_text_and_in_map_keys() -> None:
+def test_tokens_are_found_in_strings_and_map_keys() -> None:
     value = {
         "{{resolve:ssm:/key}}": 1,
         "Url": "db://{{resolve:secretsmanager:user}}:{{resolve:secretsmanager:pw}}@host",
@@ -91,7 +91,7 @@ def test_tokens_are_found_embedded_several_to_a_text_and_in_map_keys() -> None:
 @pytest.mark.parametrize(
     "text", ["{{resolve:}}", "{resolve:ssm:/a}", "{{resolve:ssm:/a}", "{{ resolve:ssm:/a }}"]
 )
-def test_what_only_resembles_a_token_is_text(text: str) -> None:
+def test_malformed_token_is_ignored(text: str) -> None:
     assert list(tokens_of([text])) == []
 
 
@@ -99,7 +99,7 @@ def verdict(state: StackState, body: str) -> str | Elsewhere:
     return region_of(parse(f"{{{{resolve:{body}}}}}"), state)
 
 
-def test_an_arn_answers_in_its_own_region_and_a_name_in_the_stack_s(
+def test_region_comes_from_arn_or_stack(
     make_state: Callable[..., StackState],
 ) -> None:
     state = make_state()
@@ -118,12 +118,12 @@ def test_a_name_is_ambiguous_in_a_stack_that_reads_from_other_regions(
     assert verdict(state, f"secretsmanager:{ARN}") == "us-east-2"
 
 
-def test_reading_from_its_own_region_makes_nothing_ambiguous(make_state: Callable[..., StackState]) -> None:
+def test_same_region_import_is_not_ambiguous(make_state: Callable[..., StackState]) -> None:
     assert verdict(make_state(foreign=frozenset({"eu-west-1"})), "ssm:/app") == "eu-west-1"
 
 
 @pytest.mark.parametrize("region", ["evil.example/", "us-east-1.attacker", "US-EAST-1", "x"])
-def test_a_region_that_is_none_is_never_called(make_state: Callable[..., StackState], region: str) -> None:
+def test_invalid_region_is_rejected(make_state: Callable[..., StackState], region: str) -> None:
     hostile = f"secretsmanager:arn:aws:secretsmanager:{region}:1:secret:x"
     assert verdict(make_state(), hostile) is Elsewhere.MALFORMED
 
@@ -147,7 +147,7 @@ def test_an_arn_without_a_region_counts_as_a_name(make_state: Callable[..., Stac
         ({"A": 2**70}, {}, True),
     ],
 )
-def test_a_record_without_secrets_is_told_apart_at_once(
+def test_quick_check_detects_possible_secrets(
     make_record: Callable[..., Record], properties: Any, more: Any, expected: bool
 ) -> None:
     record = make_record(properties, **more)

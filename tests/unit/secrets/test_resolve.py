@@ -1,4 +1,4 @@
-"""Resolving references through AWS: what is asked, where, how often, and what a failure means."""
+"""Resolving references through Secrets Manager and Parameter Store."""
 
 from __future__ import annotations
 
@@ -130,14 +130,14 @@ def test_ambiguous_and_malformed_references_are_refused_without_a_call(answers: 
     assert "full ARN" in texts(found)[0]
 
 
-def test_spellings_that_nobody_resolves(answers: Ask) -> None:
+def test_unsupported_references_are_unresolved(answers: Ask) -> None:
     found = answers("ssm-secure:/pw:1", "vault:x", "secretsmanager:", foreign=frozenset({ABROAD}))
     assert [answer.cause for answer in found if isinstance(answer, Unresolved)] == [
         Cause.UNRESOLVED_TOKEN
     ] * 3
 
 
-def test_what_is_missing_is_refused_by_name_and_the_rest_resolved(clients: Clients, answers: Ask) -> None:
+def test_missing_secret_fails_only_its_reference(clients: Clients, answers: Ask) -> None:
     home = clients.reader("secretsmanager", HOME)
     home.create_secret(Name="there", SecretString='{"pw": "canary-pw"}')
     home.create_secret(Name="bytes", SecretBinary=b"canary-bytes")
@@ -163,7 +163,7 @@ def test_what_is_missing_is_refused_by_name_and_the_rest_resolved(clients: Clien
 
 
 class Fake:
-    """A client of either service: notes calls, answers from a table, raises the exceptions in it."""
+    """Fake for both services. Records calls and returns, or raises, the entries of `values`."""
 
     def __init__(self, values: dict[str, Any], batch: Exception | None = None) -> None:
         self.values, self.batch = values, batch
@@ -242,9 +242,7 @@ def test_without_the_batch_permission_every_secret_is_read_singly(
     assert sorted(map(str, singles)) == ["('a', {})", "('b', {})", "/p", "/q"]
 
 
-def test_one_bad_member_of_a_batch_decides_about_itself_only(
-    make_record: Make, make_state: MakeState
-) -> None:
+def test_bad_batch_entry_does_not_fail_the_others(make_record: Make, make_state: MakeState) -> None:
     values = {
         "a": "canary-fetched-1",
         "b": error("ResourceNotFoundException"),
@@ -258,7 +256,7 @@ def test_one_bad_member_of_a_batch_decides_about_itself_only(
     assert [type(answer) for answer in found.values()] == [Resolved, Unresolved, Resolved, Unresolved]
 
 
-def test_a_version_is_never_asked_for_in_a_batch(make_record: Make, make_state: MakeState) -> None:
+def test_versioned_references_are_not_batched(make_record: Make, make_state: MakeState) -> None:
     fake = Fake({"a": "canary-fetched-1", "b": "canary-2"})
     bodies = ("a", "b", "a:SecretString::AWSPREVIOUS", "b:SecretString:::v1")
     record = make_record({"L": [token(f"secretsmanager:{body}") for body in bodies]})
@@ -277,7 +275,7 @@ def test_a_version_is_never_asked_for_in_a_batch(make_record: Make, make_state: 
         (EndpointConnectionError(endpoint_url="https://x"), "EndpointConnectionError"),
     ],
 )
-def test_a_failure_refuses_that_record_s_secrets_and_says_what_to_do(
+def test_fetch_failure_gives_actionable_reason(
     make_record: Make, make_state: MakeState, failure: Exception, needed: str
 ) -> None:
     record = make_record({"Password": token("secretsmanager:a"), "Size": 1})
@@ -289,9 +287,7 @@ def test_a_failure_refuses_that_record_s_secrets_and_says_what_to_do(
     assert bound.values["Size"] == 1
 
 
-def test_an_unexpected_error_reaches_the_caller_and_blocks_nobody(
-    make_record: Make, make_state: MakeState
-) -> None:
+def test_unexpected_error_propagates_to_every_caller(make_record: Make, make_state: MakeState) -> None:
     record = make_record({"Password": token("secretsmanager:a")})
     resolver = LiveResolver(Fake({"a": KeyError("broken answer")}))  # type: ignore[arg-type]
     for _ in range(2):
@@ -299,9 +295,7 @@ def test_an_unexpected_error_reaches_the_caller_and_blocks_nobody(
             resolver.resolve_all(record, make_state(record))
 
 
-def test_resolved_secrets_are_known_to_the_redactor_and_forgotten_on_request(
-    make_record: Make, make_state: MakeState
-) -> None:
+def test_secrets_are_registered_and_refetched_after_clear(make_record: Make, make_state: MakeState) -> None:
     fake = Fake({"a": "canary-fetched-1"})
     resolver = LiveResolver(fake)  # type: ignore[arg-type]
     record = make_record({"Password": token("secretsmanager:a")})
@@ -322,14 +316,12 @@ def test_a_string_parameter_is_not_masked_elsewhere(
     assert resolver.redactor.redact_text("ami-12345") == "ami-12345"
 
 
-def test_no_repr_on_the_way_shows_a_secret(clients: Clients, answers: Ask) -> None:
+def test_repr_contains_no_secret(clients: Clients, answers: Ask) -> None:
     clients.reader("secretsmanager", HOME).create_secret(Name="a", SecretString="canary-fetched-1")
     assert "canary-fetched-1" not in repr(answers("secretsmanager:a"))
 
 
-def test_a_stack_s_secrets_can_be_learnt_without_comparing_its_resources(
-    make_record: Make, make_state: MakeState
-) -> None:
+def test_stack_secrets_are_registered_without_comparison(make_record: Make, make_state: MakeState) -> None:
     fake = Fake({"a": "canary-fetched-1", "b": error("AccessDeniedException")})
     named = make_record({"Name": token("secretsmanager:a"), "Other": token("secretsmanager:b")})
     key = make_record({}, attributes={"SecretAccessKey": "canary-recorded-2"})

@@ -1,4 +1,4 @@
-"""Policies by what they grant, not by their text."""
+"""Severity of IAM policy changes."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def told(kind: str, before: list[Any], after: list[Any], name: str = "PolicyDocu
 
 
 class TestWhoMayCall:
-    def test_anybody(self) -> None:
+    def test_wildcard_principal_is_critical(self) -> None:
         public = {**OURS, "Principal": "*"}
         assert told("SQS::QueuePolicy", [OURS], [public]) == ("P-RES-PUB", "critical")
         assert told("S3::BucketPolicy", [], [{**public, "Action": "s3:GetObject"}]) == (
@@ -42,7 +42,7 @@ class TestWhoMayCall:
             {"IpAddress": {"aws:SourceIp": ["10.0.0.0/8"]}},
         ],
     )
-    def test_anybody_under_a_condition_that_binds_is_other_people(self, condition: Any) -> None:
+    def test_wildcard_with_caller_condition_is_high(self, condition: Any) -> None:
         bound = {**OURS, "Principal": "*", "Condition": condition}
         assert told("SQS::QueuePolicy", [OURS], [OURS, bound]) == ("P-RES-X", "high")
 
@@ -58,20 +58,20 @@ class TestWhoMayCall:
             {"StringEquals": {"aws:PrincipalAccount": "${aws:SourceAccount}"}},
         ],
     )
-    def test_anybody_under_a_condition_that_does_not_bind_is_anybody(self, condition: Any) -> None:
+    def test_wildcard_with_weak_condition_is_critical(self, condition: Any) -> None:
         loose = {**OURS, "Principal": {"AWS": "*"}, "Condition": condition}
         assert told("SQS::QueuePolicy", [OURS], [OURS, loose]) == ("P-RES-PUB", "critical")
 
-    def test_a_service_that_lost_the_condition_on_its_source(self) -> None:
+    def test_removed_source_condition_is_high(self) -> None:
         service = {**OURS, "Principal": {"Service": "sns.amazonaws.com"}}
         guarded = {**service, "Condition": {"ArnLike": {"aws:SourceArn": "arn:aws:sns:us-east-1:1:t"}}}
         assert told("SQS::QueuePolicy", [guarded], [service]) == ("P-RES-SVC", "high")
 
-    def test_another_account_that_can_open_the_bucket_again(self) -> None:
+    def test_cross_account_bucket_administration_is_high(self) -> None:
         foreign = {**OURS, "Principal": {"AWS": "999988887777"}, "Action": "s3:PutBucketPolicy"}
         assert told("S3::BucketPolicy", [OURS], [OURS, foreign]) == ("P-S3-POL-X", "high")
 
-    def test_a_lost_demand_for_tls(self) -> None:
+    def test_removed_tls_requirement_is_medium(self) -> None:
         deny = {
             "Effect": "Deny",
             "Principal": "*",
@@ -97,40 +97,42 @@ class TestWhatAnIdentityMayDo:
             (allow(["iam:PassRole"]), "A-WIDE", "high"),
         ],
     )
-    def test_a_new_statement(self, statement: Any, rule: str, level: str) -> None:
+    def test_added_statement_is_classified_by_its_actions(
+        self, statement: Any, rule: str, level: str
+    ) -> None:
         assert told("IAM::Policy", [], [statement]) == (rule, level)
 
-    def test_an_inline_policy_that_came_up_on_a_role(self) -> None:
+    def test_added_inline_admin_policy_is_critical(self) -> None:
         inline = [{"PolicyName": "x", "PolicyDocument": {"Statement": [allow("*")]}}]
         change = Change(path=("Policies",), state=ABSENT, aws=inline)
         assert judge(change, "AWS::IAM::Role").level is Level.CRITICAL
 
-    def test_a_document_as_text_is_read(self) -> None:
+    def test_json_string_policy_is_parsed(self) -> None:
         text = json.dumps({"Version": "2012-10-17", "Statement": allow("*")})
         change = Change(path=("PolicyDocument",), state="{}", aws=text)
         assert judge(change, "AWS::IAM::ManagedPolicy").rule == "A-ADMIN"
 
-    def test_less_of_the_same_is_low_whatever_the_spelling(self) -> None:
+    def test_narrower_actions_are_low(self) -> None:
         wide = allow(["S3:Get*", "s3:PutObject"])
         assert told("IAM::Policy", [wide], [allow("s3:GetObject")]) == ("A-NARROW", "low")
         assert told("IAM::Policy", [allow("s3:GetObject")], [wide])[1] == "high"
 
-    def test_a_condition_more_is_narrower_and_a_condition_less_is_wider(self) -> None:
+    def test_added_condition_is_low_and_removed_condition_is_high(self) -> None:
         free = allow("sqs:SendMessage")
         tied = {**free, "Condition": {"StringEquals": {"aws:SourceVpc": "vpc-1"}}}
         assert told("IAM::Policy", [free], [tied]) == ("A-NARROW", "low")
         assert told("IAM::Policy", [tied], [free])[1] == "high"
 
-    def test_a_lost_deny_is_a_lost_guard(self) -> None:
+    def test_removed_deny_is_high(self) -> None:
         deny = {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "*"}
         assert told("IAM::Policy", [deny], []) == ("A-DENY", "high")
         assert told("IAM::Policy", [], [deny])[1] == "low"
 
-    def test_a_set_that_was_there_before_is_no_news(self) -> None:
+    def test_existing_escalation_path_is_not_reported(self) -> None:
         had = allow(["iam:PassRole", "lambda:*"])
         assert told("IAM::Policy", [had], [had, allow("sqs:ListQueues")]) == ("A-WIDE", "high")
 
-    def test_an_unconditional_deny_takes_a_right_away(self) -> None:
+    def test_unconditional_deny_blocks_escalation(self) -> None:
         deny = {"Effect": "Deny", "Action": "iam:*", "Resource": "*"}
         assert told("IAM::Policy", [deny], [deny, allow("iam:PutRolePolicy")])[0] != "A-ESC"
 
@@ -142,7 +144,7 @@ class TestWhatAnIdentityMayDo:
             ("arn:aws:iam::111122223333:policy/mine", "A-WIDE", "high"),
         ],
     )
-    def test_an_attached_policy(self, arn: str, rule: str, level: str) -> None:
+    def test_managed_policy_is_classified_by_name(self, arn: str, rule: str, level: str) -> None:
         change = Change(path=("ManagedPolicyArns",), state=[], aws=[arn])
         found = judge(change, "AWS::IAM::Role")
         assert (found.rule, found.level.value) == (rule, level)
@@ -163,17 +165,17 @@ class TestWhoMayBecomeARole:
             ({"Federated": "token.actions.githubusercontent.com"}, "A-TRUST-OIDC", "critical"),
         ],
     )
-    def test_somebody_new(self, principal: Any, rule: str, level: str) -> None:
+    def test_added_principal_is_classified_by_kind(self, principal: Any, rule: str, level: str) -> None:
         new = {**BASE, "Principal": principal}
         found = told("IAM::Role", [BASE], [BASE, new], "AssumeRolePolicyDocument")
         assert found == (rule, level)
 
-    def test_a_lost_external_id(self) -> None:
+    def test_removed_external_id_is_high(self) -> None:
         tied = {**BASE, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
         found = told("IAM::Role", [tied], [BASE], "AssumeRolePolicyDocument")
         assert found == ("A-TRUST-COND", "high")
 
-    def test_other_repositories(self) -> None:
+    def test_wider_oidc_subject_is_critical(self) -> None:
         def federated(sub: str) -> dict[str, Any]:
             return {
                 **BASE,

@@ -1,4 +1,4 @@
-"""Whole reports: every finding has its judgement, and a team's own rules have the last word."""
+"""Severities in stack reports, user overrides and exit codes."""
 
 from __future__ import annotations
 
@@ -49,17 +49,17 @@ def report(*findings: Finding, rules: str = "", records: Any = None, today: date
     return judged(found, records or {}, parse_rules(rules), today)
 
 
-def test_the_worst_comes_first_whatever_declared_it() -> None:
+def test_text_report_is_ordered_by_severity() -> None:
     lines = [line.text for line in report_lines(report(TIMEOUT, ADMIN))]
     assert lines.index("  CRITICAL") < lines.index(
         "  + Zrole (AWS::IAM::Role): values that the template never declared"
     )
     assert lines.index("  MEDIUM") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
     assert lines.index("  CRITICAL") < lines.index("  MEDIUM")
-    assert "        critical: full control [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15]" in lines
+    assert "        critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15]" in lines
 
 
-def test_json_lists_the_judgements_worst_first_beside_the_groups() -> None:
+def test_json_severities_are_ordered_by_level() -> None:
     shown = stack_object(report(TIMEOUT, ADMIN, GONE, UNREAD))
     assert [(e["logicalId"], e.get("level"), e.get("mayHide")) for e in shown["severities"]] == [
         ("Zrole", "critical", None),
@@ -70,9 +70,9 @@ def test_json_lists_the_judgements_worst_first_beside_the_groups() -> None:
     assert shown["drifted"][0]["changes"] == [{"path": "VisibilityTimeout", "stateValue": 30, "awsValue": 60}]
 
 
-def test_what_could_not_be_looked_at_never_looks_fine() -> None:
+def test_uncompared_resource_shows_potential_severity() -> None:
     lines = [line.text for line in report_lines(report(UNREAD))]
-    assert "        a change nobody looked for could be up to critical" in lines
+    assert "        potential severity of undetected drift: critical" in lines
 
 
 @pytest.mark.parametrize(
@@ -85,12 +85,12 @@ def test_what_could_not_be_looked_at_never_looks_fine() -> None:
         ("S3::BucketPolicy", "high"),
     ],
 )
-def test_a_deleted_resource_is_as_bad_as_losing_what_it_guarded(kind: str, level: str) -> None:
+def test_deletion_severity_depends_on_type(kind: str, level: str) -> None:
     (found,) = report(finding(Outcome.DELETED, "X", kind)).findings
     assert found.level == level
 
 
-def test_a_tag_that_a_policy_of_the_stack_decides_on() -> None:
+def test_tag_used_in_policy_condition_is_high() -> None:
     statement = {
         "Effect": "Allow",
         "Action": "ec2:StopInstances",
@@ -124,32 +124,32 @@ reason = "orders are processed twice"
         assert severity is not None
         assert severity.reason == "behaviour may differ; critical because: orders are processed twice"
 
-    def test_a_rule_of_ours_is_lowered_by_its_id(self) -> None:
+    def test_builtin_rule_is_overridden_by_id(self) -> None:
         lower = '[[severity]]\nrule = "l-trail"\nlevel = "low"\nreason = "a sandbox"\n'
         (found,) = report(TRAIL, rules=lower).findings
         assert found.level is Level.LOW
 
-    def test_an_expired_rule_changes_nothing_and_says_so(self) -> None:
+    def test_expired_override_only_warns(self) -> None:
         old = f"{self.RAISE}expires = 2026-02-01\nowner = 'team-shop'\n"
         found = report(TIMEOUT, rules=old)
         assert found.findings[0].level is Level.MEDIUM
-        assert "expired on 2026-02-01 and changes nothing any more; ask team-shop" in found.warnings[0]
+        assert "expired on 2026-02-01 and no longer applies; ask team-shop" in found.warnings[0]
 
     @pytest.mark.parametrize(
         ("text", "complaint"),
         [
             ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level must be one of critical, high"),
-            ('[[severity]]\nlevel = "low"\nreason = "r"', "say what it means"),
-            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason must be a text"),
+            ('[[severity]]\nlevel = "low"\nreason = "r"', "path or rule is required"),
+            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason must be a non-empty string"),
             ('[[severity]]\ntype = "x"\nlevle = "low"', "unknown key 'levle'"),
             ("severity = 3", r"under \[\[severity\]\]"),
         ],
     )
-    def test_a_wrong_rule_names_its_line(self, text: str, complaint: str) -> None:
+    def test_invalid_override_is_rejected(self, text: str, complaint: str) -> None:
         with pytest.raises(ConfigurationError, match=complaint):
             parse_rules(text)
 
-    def test_both_kinds_stand_in_one_file(self) -> None:
+    def test_ignore_and_severity_rules_share_a_file(self) -> None:
         ignore = '[[ignore]]\ntype = "x"\npath = "y"\nreason = "tuned by hand"\n'
         rules = parse_rules(f"{self.RAISE}{ignore}{self.RAISE}")
         assert [(type(rule).__name__, rule.number, rule.line) for rule in rules] == [
@@ -177,6 +177,6 @@ class TestTheGate:
     def test_fails_by_level(self, findings: tuple[Finding, ...], fail_on: Level | None, status: int) -> None:
         assert detection_status([report(*findings)], fail_on) == status
 
-    def test_what_nobody_judged_does_not_pass(self) -> None:
+    def test_unclassified_drift_fails(self) -> None:
         unjudged = StackReport(ref=StackRef("Shop", "eu-west-1"), findings=(TIMEOUT,))
         assert detection_status([unjudged], Level.CRITICAL) == 1

@@ -1,4 +1,4 @@
-"""The table of severity rules: what a change amounts to, by its direction."""
+"""Built-in severity rules for property changes."""
 
 from __future__ import annotations
 
@@ -67,39 +67,37 @@ SWITCHES = [
 
 
 @pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), SWITCHES, ids=str)
-def test_a_step_towards_less_protection_has_its_level(
+def test_weakened_setting_has_expected_severity(
     kind: str, path: str, state: Any, aws: Any, rule: str, level: str
 ) -> None:
     assert told(kind, tuple(path.split(".")), state, aws) == (rule, level)
 
 
-# Of the others the way back is a row of its own: another code, key, setting or number.
+# Reversing these changes matches a rule too, so the result is not "stricter than the template".
 BOTH_WAYS = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
 CLOSING = [row for row in SWITCHES if row[4] not in BOTH_WAYS]
 
 
 @pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), CLOSING, ids=str)
-def test_the_same_step_back_is_never_worse_than_low(
-    kind: str, path: str, state: Any, aws: Any, rule: str, level: str
-) -> None:
+def test_reverse_change_is_low(kind: str, path: str, state: Any, aws: Any, rule: str, level: str) -> None:
     found = verdict(kind, tuple(path.split(".")), aws, state)
     assert (found.level, found.reason) == (Level.LOW, STRICTER)
 
 
-def test_a_whole_block_that_is_gone_is_judged_by_what_stood_in_it() -> None:
+def test_removed_object_is_classified_by_its_fields() -> None:
     block = {"BlockPublicAcls": True, "IgnorePublicAcls": False}
     assert told("S3::Bucket", ("PublicAccessBlockConfiguration",), block, ABSENT) == ("P-PAB", "high")
     assert told("S3::Bucket", ("ObjectLockConfiguration",), {"Mode": "X"}, ABSENT) == ("D-LOCK", "critical")
 
 
-def test_a_block_with_parts_of_several_levels_has_the_worst() -> None:
+def test_object_gets_highest_severity_of_its_fields() -> None:
     before = {"Origins": [{"Id": "a", "DomainName": "shop.example"}], "Comment": "old"}
     after = {"Origins": [{"Id": "a", "DomainName": "evil.example"}], "Comment": "new"}
     found = told("CloudFront::Distribution", ("DistributionConfig",), before, after)
     assert found == ("P-CF-ORIGIN", "high")
 
 
-def test_a_secret_that_differs_is_judged_though_neither_value_is_known() -> None:
+def test_masked_change_is_classified_by_path() -> None:
     path = ("Environment", "Variables", "API_TOKEN")
     assert told("Lambda::Function", path, "***", "***") == ("B-ENV", "high")
 
@@ -117,16 +115,18 @@ class TestSecurityGroups:
             ((9999, 9999), "P-SG-OTHER", "high"),
         ],
     )
-    def test_a_rule_for_any_address(self, ports: tuple[int, int], rule: str, level: str) -> None:
+    def test_public_ingress_is_classified_by_port(
+        self, ports: tuple[int, int], rule: str, level: str
+    ) -> None:
         opened = [{**ANY, "FromPort": ports[0], "ToPort": ports[1]}]
         assert told("EC2::SecurityGroup", ("SecurityGroupIngress",), [], opened) == (rule, level)
 
-    def test_every_protocol_over_ipv6(self) -> None:
+    def test_all_protocols_over_ipv6_is_critical(self) -> None:
         opened = [{"IpProtocol": "-1", "CidrIpv6": "::/0"}]
         found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), ABSENT, opened)
         assert found == ("P-SG-ADMIN", "critical")
 
-    def test_the_web_is_no_news_to_a_group_that_anybody_reaches(self) -> None:
+    def test_web_port_on_already_public_group_is_medium(self) -> None:
         had = [{**ANY, "FromPort": 80, "ToPort": 80}]
         more = [*had, {**ANY, "FromPort": 443, "ToPort": 443}]
         found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), had, more)
@@ -141,12 +141,12 @@ class TestSecurityGroups:
         assert told("EC2::SecurityGroup", path, narrow, wide) == ("P-SG-WIDE", "high")
         assert told("EC2::SecurityGroup", path, wide, narrow) == ("P-SG-WIDE", "low")
 
-    def test_a_description_is_wording(self) -> None:
+    def test_description_change_is_low(self) -> None:
         ours, theirs = ([{**ANY, "FromPort": 22, "ToPort": 22, "Description": d}] for d in "ab")
         found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), ours, theirs)
         assert found == ("C-TEXT", "low")
 
-    def test_a_rule_of_its_own_is_judged_with_its_recorded_ports(self) -> None:
+    def test_standalone_rule_uses_recorded_ports(self) -> None:
         declared = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "10.0.0.0/8"}
         found = verdict(
             "EC2::SecurityGroupIngress", ("CidrIp",), "10.0.0.0/8", "0.0.0.0/0", declared=declared
@@ -154,14 +154,14 @@ class TestSecurityGroups:
         assert (found.rule, found.level) == ("P-SG-ADMIN", Level.CRITICAL)
         assert "EC2.13" in found.controls
 
-    def test_more_places_to_send_data_to(self) -> None:
+    def test_wider_egress_is_medium(self) -> None:
         found = told(
             "EC2::SecurityGroup", ("SecurityGroupEgress",), [], [{**ANY, "FromPort": 1, "ToPort": 2}]
         )
         assert found == ("P-SG-OUT", "medium")
 
 
-def test_a_tag_that_decides_on_access_is_no_wording() -> None:
+def test_access_control_tag_is_high() -> None:
     def tag(value: str) -> list[dict[str, str]]:
         return [{"Key": "team", "Value": value}]
 
@@ -171,12 +171,12 @@ def test_a_tag_that_decides_on_access_is_no_wording() -> None:
     assert (found.rule, found.level) == ("C-TAGABAC", Level.HIGH)
 
 
-def test_what_nobody_compared_could_be_as_bad_as_the_worst_rule_of_its_type() -> None:
+def test_potential_severity_is_highest_rule_of_type() -> None:
     assert worst_possible("AWS::CloudTrail::Trail") is Level.CRITICAL
     assert worst_possible("AWS::KMS::Alias").reaches(Level.HIGH)
 
 
-def test_values_of_any_shape_have_a_judgement() -> None:
+def test_malformed_values_are_classified() -> None:
     deep: Any = "x"
     for _ in range(500):
         deep = {"a": [deep]}
@@ -187,7 +187,7 @@ def test_values_of_any_shape_have_a_judgement() -> None:
                 assert verdict(kind, path, value, ABSENT).level in Level
 
 
-def test_ids_are_stable_names_and_controls_look_like_ids() -> None:
+def test_rule_and_control_ids_are_well_formed() -> None:
     assert all(rule.id == rule.id.upper() and rule.reason for rule in RULES)
     for rule in RULES:
         assert all("." in control for control in rule.severity.controls)
@@ -208,7 +208,7 @@ def test_ids_are_stable_names_and_controls_look_like_ids() -> None:
         ("RDS::DBInstance", ("PubliclyAccessible",), False, True, ("RDS.2", "CIS AWS v5.0.0 2.2.3")),
     ],
 )
-def test_a_control_is_named_only_for_the_service_that_it_asks(
+def test_controls_are_filtered_by_service(
     kind: str, path: tuple[Any, ...], state: Any, aws: Any, controls: tuple[str, ...]
 ) -> None:
     assert verdict(kind, path, state, aws).controls == controls

@@ -1,4 +1,4 @@
-"""An S3 in memory, records to put into it, and faults to make it answer with."""
+"""Fixtures for a mocked state bucket and S3 fault injection."""
 
 from __future__ import annotations
 
@@ -48,14 +48,14 @@ def clients(aws: None) -> Clients:
 
 @pytest.fixture
 def s3(aws: None) -> Any:
-    """A plain client, for what the tests do themselves; the state bucket exists."""
+    """Create the state bucket and return a client for test setup."""
     client = boto3.client("s3", region_name="us-east-1")
     client.create_bucket(Bucket=BUCKET)
     return client
 
 
 class Clock:
-    """Unix seconds that pass only when a test says so."""
+    """A manually advanced clock, in Unix seconds."""
 
     def __init__(self) -> None:
         self.now = NOW
@@ -91,12 +91,12 @@ def put(s3: Any) -> Put:
 
 
 class Faults:
-    """Answers of S3 that a healthy bucket does not give, put on the wire where the client would hear them."""
+    """Injects S3 failures through botocore's HTTP event hooks."""
 
     def __init__(self, clients: Clients) -> None:
         self._clients = clients
 
-    def answer(
+    def return_error(
         self,
         operation: str,
         status: int,
@@ -120,8 +120,8 @@ class Faults:
 
         self._hook(operation, fail)
 
-    def after(self, operation: str, error: Exception) -> None:
-        """The operation takes effect, but its answer gets lost: once."""
+    def lose_response(self, operation: str, error: Exception) -> None:
+        """Let the next call take effect, then lose its response."""
         pending = [error]
 
         def lose(**_: Any) -> None:
@@ -132,7 +132,7 @@ class Faults:
             client.meta.events.register(f"needs-retry.s3.{operation}", lose)
 
     def run_before(self, operation: str, action: Callable[[], Any]) -> None:
-        """Somebody else acts just before our next call of `operation` reaches S3: once."""
+        """Run `action` once, just before the next `operation` request is sent."""
         pending = [action]
 
         def act(**_: Any) -> None:

@@ -1,4 +1,4 @@
-"""A state bucket in memory, as strict as S3 about conditions, that stops or fails at each request."""
+"""An in-memory state bucket with S3's conditional writes, which can pause or fail at each request."""
 
 from __future__ import annotations
 
@@ -11,62 +11,61 @@ from driftwarden.state.bucket import Stored, Written
 
 
 class Memory:
-    """The objects of a bucket. `tick` is called before each request, and may raise or wait."""
+    """An in-memory bucket. The `before_request` and `after_request` hooks may raise or block."""
 
     name = "state"
 
     def __init__(self) -> None:
         self.objects: dict[str, tuple[bytes, str]] = {}
-        self.tick: Callable[[str], None] = lambda operation: None
-        self.tock: Callable[[str], None] = lambda operation: None
+        self.before_request: Callable[[str], None] = lambda operation: None
+        self.after_request: Callable[[str], None] = lambda operation: None
         self._etags = count()
 
     def get(self, key: str) -> Stored | None:
-        self.tick("get")
+        self.before_request("get")
         found = self.objects.get(key)
-        self.tock("get")
+        self.after_request("get")
         if found is None:
             return None
         return Stored(key=key, body=found[0], etag=found[1], version_id=None, last_modified=None)
 
     def create(self, key: str, body: bytes) -> Written:
-        self.tick("create")
+        self.before_request("create")
         if key in self.objects:
             raise StateConflict(f"{key} is there")
         return self._write("create", key, body)
 
     def replace(self, key: str, body: bytes, *, etag: str) -> Written:
-        self.tick("replace")
+        self.before_request("replace")
         if key not in self.objects or self.objects[key][1] != etag:
             raise StateConflict(f"{key} is another one")
         return self._write("replace", key, body)
 
     def delete(self, key: str, *, etag: str) -> None:
-        self.tick("delete")
+        self.before_request("delete")
         found = self.objects.get(key)
         if found and found[1] != etag:
             raise StateConflict(f"{key} is another one")
         self.objects.pop(key, None)
-        self.tock("delete")
+        self.after_request("delete")
 
     def _write(self, operation: str, key: str, body: bytes) -> Written:
         etag = f'"{next(self._etags)}"'
         self.objects[key] = body, etag
-        self.tock(operation)
+        self.after_request(operation)
         return Written(etag=etag, version_id=None)
 
 
 def lost(operation: str) -> None:
-    """No answer came."""
-    raise StateError(f"{operation} got no answer")
+    raise StateError(f"{operation} got no response")
 
 
 class Killed(BaseException):
-    """The process is gone, and nothing of it runs any more."""
+    """Unwinds the thread of a killed process."""
 
 
 class Process:
-    """A program that stops before each of its requests until it is let go on."""
+    """A thread that pauses before each request until `step` is called."""
 
     def __init__(self, program: Callable[[], None]) -> None:
         self.ended, self._killed = False, False
@@ -77,17 +76,17 @@ class Process:
         self._stopped.acquire()
 
     def step(self) -> None:
-        """Let it make its next request, and run up to the one after it."""
+        """Send the pending request and run until the next one."""
         if not self.ended:
             self._go.release()
             self._stopped.acquire()
 
     def kill(self) -> None:
-        """Let it die where it stands: no request of it is made any more."""
+        """Prevent any further requests."""
         self._killed = True
 
     def pause(self) -> None:
-        """Called in the process: wait for the next step."""
+        """Block the process's own thread until the next step."""
         if self._killed:
             raise Killed
         self._stopped.release()

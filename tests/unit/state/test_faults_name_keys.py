@@ -1,4 +1,4 @@
-"""Whatever is wrong with a state record: the message says which key, and never what stands there."""
+"""Tests that messages about malformed state never contain its values."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ OF_A_ROW = (
 
 
 def said(store: StateStore, region: str) -> list[str]:
-    """Every text that loading the stack gives to people."""
+    """Return all errors and warnings from loading the stack."""
     try:
         state = store.load(StackRef("Shop", region))
     except StateError as error:
@@ -33,7 +33,7 @@ def said(store: StateStore, region: str) -> list[str]:
 
 
 @pytest.mark.parametrize("key", OF_THE_STACK)
-def test_no_value_of_the_stack_is_repeated(store: StateStore, put: Any, key: str) -> None:
+def test_stack_field_is_not_echoed(store: StateStore, put: Any, key: str) -> None:
     for value in FORMS:
         body = {"version": 8, "region": "us-east-1", "resources": {}, "parentStack": "Root", key: value}
         for place in ("Shop/us-east-1/state.json", "Shop/state.json"):
@@ -43,7 +43,7 @@ def test_no_value_of_the_stack_is_repeated(store: StateStore, put: Any, key: str
 
 
 @pytest.mark.parametrize("key", OF_A_ROW)
-def test_no_value_of_a_row_is_repeated(store: StateStore, put: Any, key: str) -> None:
+def test_resource_field_is_not_echoed(store: StateStore, put: Any, key: str) -> None:
     for value in FORMS:
         row = {"physicalId": "q", "resourceType": "AWS::SQS::Queue", "properties": {}, key: value}
         put("Shop/us-east-1/state.json", resources={"Q": row})
@@ -51,7 +51,7 @@ def test_no_value_of_a_row_is_repeated(store: StateStore, put: Any, key: str) ->
 
 
 @pytest.mark.parametrize("row", FORMS)
-def test_a_row_that_is_no_record_is_not_repeated(store: StateStore, put: Any, row: Any) -> None:
+def test_malformed_resource_is_not_echoed(store: StateStore, put: Any, row: Any) -> None:
     put("Shop/us-east-1/state.json", resources={"Q": row})
     (text,) = said(store, "us-east-1")
     assert text
@@ -59,7 +59,7 @@ def test_a_row_that_is_no_record_is_not_repeated(store: StateStore, put: Any, ro
 
 
 @pytest.mark.parametrize("body", [f'{{"version": {PLANTED}', f'"{PLANTED}"', f'{{"a": "{PLANTED}\n"}}'])
-def test_a_body_that_is_no_json_is_not_repeated(store: StateStore, put: Any, body: str) -> None:
+def test_invalid_json_is_not_echoed(store: StateStore, put: Any, body: str) -> None:
     put("Shop/us-east-1/state.json", body.encode())
     (text,) = said(store, "us-east-1")
     assert PLANTED not in text

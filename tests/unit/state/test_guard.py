@@ -1,4 +1,4 @@
-"""No write brings a secret into a state record: by place, by value and by look, whatever code made it."""
+"""Tests that saving state rejects secrets by path, known value and pattern."""
 
 from __future__ import annotations
 
@@ -114,7 +114,7 @@ def redactor() -> Redactor:
 
 @pytest.fixture
 def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
-    """Write a record, then the same with another row; the error's text, or "" when it was written."""
+    """Return a function that saves a changed resource and returns the error message, if any."""
 
     def saved(row: dict[str, Any], after: dict[str, Any], **other: Any) -> str:
         put("Shop/us-east-1/state.json", resources={"Q": row}, version=11)
@@ -132,17 +132,17 @@ def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
 
 
 @pytest.mark.parametrize(("row", "path", "value"), PLACES.values(), ids=PLACES.keys())
-def test_nothing_is_written_where_the_record_hides_something(
+def test_protected_path_cannot_be_overwritten(
     save: Any, row: dict[str, Any], path: list[str], value: Any
 ) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, **row}
     said = save(row, changed(row, path, value))
     assert "Q." in said
-    assert "the record holds a secret reference or a mask there" in said
+    assert "the state has a secret reference or a mask at this path" in said
     assert "live" not in said
 
 
-def test_a_place_that_hides_something_is_not_emptied_either(save: Any) -> None:
+def test_protected_path_cannot_be_removed(save: Any) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, "properties": variables(KEY=REFERENCE, MODE="a")}
     assert save(row, {**row, "properties": variables(MODE="a")})
     assert save(row, {**row, "properties": {}})
@@ -150,7 +150,7 @@ def test_a_place_that_hides_something_is_not_emptied_either(save: Any) -> None:
 
 @pytest.mark.parametrize("value", VALUES.values(), ids=VALUES.keys())
 @pytest.mark.parametrize("bag", ["properties", "observedProperties"])
-def test_no_secret_is_written_anywhere_in_a_row(save: Any, bag: str, value: Any) -> None:
+def test_secret_in_properties_is_rejected(save: Any, bag: str, value: Any) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, "properties": {}, "observedProperties": {}}
     said = save(row, {**row, bag: {"Description": value}})
     assert "Description" in said
@@ -158,13 +158,13 @@ def test_no_secret_is_written_anywhere_in_a_row(save: Any, bag: str, value: Any)
 
 
 @pytest.mark.parametrize("value", VALUES.values(), ids=VALUES.keys())
-def test_no_secret_is_written_anywhere_else_in_a_record(save: Any, value: Any) -> None:
+def test_secret_in_outputs_or_attributes_is_rejected(save: Any, value: Any) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, "properties": {}}
     assert save(row, row, outputs={"Url": value})
     assert save(row, {**row, "attributes": {"Url": value}})
 
 
-def test_what_hides_nothing_is_written_beside_what_does(save: Any) -> None:
+def test_unprotected_sibling_can_be_written(save: Any) -> None:
     row = {
         "physicalId": "q",
         "resourceType": FUNCTION,
@@ -174,7 +174,7 @@ def test_what_hides_nothing_is_written_beside_what_does(save: Any) -> None:
     assert save(row, after) == ""
 
 
-def test_every_name_of_a_hidden_property_is_hidden() -> None:
+def test_aliases_of_protected_property_are_protected() -> None:
     record = Record(
         logical_id="M",
         resource_type=MACHINE,
@@ -192,7 +192,7 @@ def test_every_name_of_a_hidden_property_is_hidden() -> None:
 
 
 def test_only_the_store_and_the_lock_write_into_the_state_bucket() -> None:
-    """A new way to write into the state has to pass the guard: the list of ways is closed."""
+    """Any new write path must go through the secret guard."""
     writing = re.compile(r"bucket\.(?:create|replace)\(|\.put_object\(")
     users = {
         str(module.relative_to(DRIVER))

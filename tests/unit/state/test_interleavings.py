@@ -1,4 +1,4 @@
-"""Two writers of one stack, in every order of their requests, and each of them killed at every request."""
+"""Tests of the lock under every interleaving of two writers, and a crash at every request."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from tests.unit.state.memory import Memory, Process, lost
 REF = StackRef("Shop", "eu-west-1")
 LOCK, STATE = "lock.json", "state.json"
 REQUESTS = 8
-"""So many choices of who goes next are tried; what is left then ends one process after the other."""
+"""Number of scheduling choices to enumerate. The processes then finish sequentially."""
 
 DEAD = b'{"owner": "dead", "expiresAt": 1}'
 LIVE = b'{"owner": "deploy", "expiresAt": 99999999999999}'
 
 
 class World:
-    """A bucket with a counter as its state, and writers that count it up under the lock."""
+    """Writers that increment a counter in the state while holding the lock."""
 
     def __init__(self, lock: bytes | None = None) -> None:
         self.bucket: Any = Memory()
@@ -38,7 +38,7 @@ class World:
         if lock:
             self.bucket.create(LOCK, lock)
         self.processes: dict[int, Process] = {}
-        self.bucket.tick = self._stop
+        self.bucket.before_request = self._stop
 
     def start(self) -> Process:
         process = Process(self._count_up)
@@ -80,7 +80,7 @@ def finish(*processes: Process) -> None:
 
 
 @pytest.mark.parametrize("found", [None, DEAD], ids=["free", "expired"])
-def test_in_every_order_of_requests_each_write_counts_and_the_lock_is_given_back(found: bytes | None) -> None:
+def test_no_interleaving_loses_a_write_or_leaks_the_lock(found: bytes | None) -> None:
     for order in product((0, 1), repeat=REQUESTS):
         world = World(found)
         pair = world.start(), world.start()
@@ -91,7 +91,7 @@ def test_in_every_order_of_requests_each_write_counts_and_the_lock_is_given_back
         assert LOCK not in world.bucket.objects
 
 
-def test_a_lock_that_somebody_holds_lets_nobody_write_in_any_order() -> None:
+def test_active_lock_blocks_all_writers() -> None:
     for order in product((0, 1), repeat=4):
         world = World(LIVE)
         pair = world.start(), world.start()
@@ -103,7 +103,7 @@ def test_a_lock_that_somebody_holds_lets_nobody_write_in_any_order() -> None:
 
 
 @pytest.mark.parametrize("found", [None, DEAD], ids=["free", "expired"])
-def test_whoever_is_killed_at_any_request_leaves_a_whole_state_and_a_lock_that_expires(
+def test_crash_leaves_valid_state_and_expiring_lock(
     found: bytes | None,
 ) -> None:
     for steps in range(10):
@@ -122,9 +122,9 @@ def test_whoever_is_killed_at_any_request_leaves_a_whole_state_and_a_lock_that_e
 
 
 class Locks(RuleBasedStateMachine):
-    """Three processes, a clock, and a connection that loses requests or their answers."""
+    """Three processes, a clock, and a connection that loses requests or responses."""
 
-    who = st.integers(0, 2)
+    index = st.integers(0, 2)
 
     def __init__(self) -> None:
         super().__init__()
@@ -132,70 +132,70 @@ class Locks(RuleBasedStateMachine):
         self.locks = [self.world.lock() for _ in range(3)]
         self.read: list[Any] = [None] * 3
 
-    def _tried(self, who: int, call: str) -> bool:
+    def _tried(self, index: int, call: str) -> bool:
         try:
-            getattr(self.locks[who], call)()
+            getattr(self.locks[index], call)()
         except StateError:
             return False
         return True
 
-    def _holds(self, who: int) -> bool:
+    def _holds(self, index: int) -> bool:
         try:
-            self.locks[who].check(REF)
+            self.locks[index].check(REF)
         except LockHeld:
             return False
         return True
 
-    @rule(who=who)
-    def acquire(self, who: int) -> None:
-        if not self._holds(who):
-            self.locks[who] = self.world.lock()
-            if not self._tried(who, "acquire"):
-                self.locks[who].release()
+    @rule(index=index)
+    def acquire(self, index: int) -> None:
+        if not self._holds(index):
+            self.locks[index] = self.world.lock()
+            if not self._tried(index, "acquire"):
+                self.locks[index].release()
 
-    @rule(who=who)
-    def renew(self, who: int) -> None:
-        self._tried(who, "renew")
+    @rule(index=index)
+    def renew(self, index: int) -> None:
+        self._tried(index, "renew")
 
-    @rule(who=who)
-    def release(self, who: int) -> None:
-        self.locks[who].release()
+    @rule(index=index)
+    def release(self, index: int) -> None:
+        self.locks[index].release()
 
-    @rule(who=who)
-    def dies(self, who: int) -> None:
-        self.locks[who] = self.world.lock()
+    @rule(index=index)
+    def dies(self, index: int) -> None:
+        self.locks[index] = self.world.lock()
 
     @rule(seconds=st.sampled_from([1, 600, 1200, 1801]))
     def time_passes(self, seconds: int) -> None:
         self.world.now += seconds
 
-    @rule(who=who)
-    def reads(self, who: int) -> None:
-        self.read[who] = self.world.bucket.get(STATE)
+    @rule(index=index)
+    def reads(self, index: int) -> None:
+        self.read[index] = self.world.bucket.get(STATE)
 
-    @rule(who=who)
-    def writes(self, who: int) -> None:
-        stored = self.read[who]
-        if stored and self._holds(who):
+    @rule(index=index)
+    def writes(self, index: int) -> None:
+        stored = self.read[index]
+        if stored and self._holds(index):
             more = {"count": json.loads(stored.body)["count"] + 1}
             with suppress(StateConflict):
                 self.world.bucket.replace(STATE, json.dumps(more).encode(), etag=stored.etag)
                 self.world.counted += 1
 
-    @rule(who=who, call=st.sampled_from(["acquire", "renew", "release"]), after=st.booleans())
-    def a_request_is_lost(self, who: int, call: str, after: bool) -> None:
-        name = "tock" if after else "tick"
+    @rule(index=index, call=st.sampled_from(["acquire", "renew", "release"]), after=st.booleans())
+    def a_request_is_lost(self, index: int, call: str, after: bool) -> None:
+        name = "after_request" if after else "before_request"
         whole = getattr(self.world.bucket, name)
         setattr(self.world.bucket, name, lost)
         try:
-            if call != "acquire" or not self._holds(who):
-                self._tried(who, call)
+            if call != "acquire" or not self._holds(index):
+                self._tried(index, call)
         finally:
             setattr(self.world.bucket, name, whole)
 
     @invariant()
     def one_holder_at_the_most(self) -> None:
-        assert sum(self._holds(who) for who in range(3)) <= 1
+        assert sum(self._holds(index) for index in range(3)) <= 1
 
     @invariant()
     def no_write_is_lost(self) -> None:

@@ -1,4 +1,4 @@
-"""Only one process works on a stack, and nobody removes a lock that is not theirs."""
+"""Tests for acquiring, renewing and releasing the stack lock."""
 
 from __future__ import annotations
 
@@ -43,9 +43,7 @@ def somebodys(clock: Any, *, age: float, **changes: Any) -> dict[str, Any]:
     return {**fields, "operation": "deploy", **changes}
 
 
-def test_a_held_lock_is_the_object_that_the_deploy_tool_looks_for(
-    lock: StackLock, s3: Any, clock: Any
-) -> None:
+def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any, clock: Any) -> None:
     with lock:
         assert lock_in(s3) == {
             "owner": lock.owner,
@@ -56,11 +54,11 @@ def test_a_held_lock_is_the_object_that_the_deploy_tool_looks_for(
     assert lock_in(s3) is None
 
 
-def test_operations_have_the_names_of_the_format() -> None:
+def test_operation_names_match_cdkd_format() -> None:
     assert [operation.value for operation in LockOperation] == ["drift-accept", "drift-revert"]
 
 
-def test_a_second_holder_is_refused_and_told_who_holds_it(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: Any) -> None:
     put_lock(s3, somebodys(clock, age=5 * MINUTE))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
@@ -96,7 +94,7 @@ def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: Any) -> 
         assert held["owner"] == lock.owner
 
 
-def test_an_expired_lock_that_its_owner_renews_just_now_is_left_alone(
+def test_concurrently_renewed_lock_is_not_taken_over(
     lock: StackLock, s3: Any, clock: Any, faults: Any
 ) -> None:
     put_lock(s3, somebodys(clock, age=31 * MINUTE))
@@ -107,7 +105,7 @@ def test_an_expired_lock_that_its_owner_renews_just_now_is_left_alone(
     assert lock_in(s3) == renewed
 
 
-def test_who_is_slower_at_taking_over_is_refused(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
+def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
     put_lock(s3, somebodys(clock, age=31 * MINUTE))
     faults.run_before("DeleteObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     winner = somebodys(clock, age=0, owner="bob@ci:1")
@@ -121,9 +119,7 @@ def test_who_is_slower_at_taking_over_is_refused(lock: StackLock, s3: Any, clock
     assert lock_in(s3) == winner
 
 
-def test_a_lock_that_is_released_while_we_look_is_simply_taken(
-    lock: StackLock, s3: Any, clock: Any, faults: Any
-) -> None:
+def test_concurrently_released_lock_is_acquired(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
     put_lock(s3, somebodys(clock, age=MINUTE))
     faults.run_before("GetObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     with lock:
@@ -134,9 +130,7 @@ def test_a_lock_that_is_released_while_we_look_is_simply_taken(
     "body",
     [b"", b"{", b"[]", b'"text"', b"7", b"null", b"{}", b'{"expiresAt": "soon"}', b'{"expiresAt": true}'],
 )
-def test_a_lock_that_is_not_readable_blocks_and_the_message_says_how_to_remove_it(
-    lock: StackLock, s3: Any, body: bytes
-) -> None:
+def test_malformed_lock_blocks_with_removal_hint(lock: StackLock, s3: Any, body: bytes) -> None:
     put_lock(s3, body)
     with pytest.raises(LockHeld, match=f"not readable.*aws s3 rm s3://{BUCKET}/{KEY}"):
         lock.acquire()
@@ -151,7 +145,7 @@ def test_a_lock_that_is_not_readable_blocks_and_the_message_says_how_to_remove_i
         {"timestamp": 9e99, "expiresAt": 9e99},
     ],
 )
-def test_odd_values_in_a_lock_still_give_a_plain_message(
+def test_invalid_lock_fields_give_printable_message(
     lock: StackLock, s3: Any, clock: Any, changes: dict[str, Any]
 ) -> None:
     put_lock(s3, somebodys(clock, age=0, **changes))
@@ -166,7 +160,7 @@ def test_the_command_that_removes_a_lock_is_safe_to_paste(store: StateStore, s3:
         store.lock(StackRef("a;reboot $(x)", "us-east-1"), LockOperation.ACCEPT).acquire()
 
 
-def test_renewing_pushes_the_expiry_out(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: Any) -> None:
     with lock:
         clock.now += 20 * MINUTE
         lock.renew()
@@ -177,16 +171,14 @@ def test_renewing_pushes_the_expiry_out(lock: StackLock, s3: Any, clock: Any) ->
         assert held["expiresAt"] == int((clock.now + 10 * MINUTE) * 1000)
 
 
-def test_without_renewal_the_lock_stops_covering_writes_when_it_expires(lock: StackLock, clock: Any) -> None:
+def test_check_fails_after_expiry(lock: StackLock, clock: Any) -> None:
     with lock:
         clock.now += 30 * MINUTE
         with pytest.raises(LockHeld, match="not held any more"):
             lock.check(SHOP)
 
 
-def test_a_lock_that_somebody_took_cannot_be_renewed_checked_or_released(
-    lock: StackLock, s3: Any, clock: Any
-) -> None:
+def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any, clock: Any) -> None:
     others = somebodys(clock, age=0)
     with lock:
         put_lock(s3, others)
@@ -199,7 +191,7 @@ def test_a_lock_that_somebody_took_cannot_be_renewed_checked_or_released(
     assert lock_in(s3) == others
 
 
-def test_a_lock_that_somebody_removed_is_lost(lock: StackLock, s3: Any) -> None:
+def test_deleted_lock_cannot_be_renewed(lock: StackLock, s3: Any) -> None:
     with lock:
         s3.delete_object(Bucket=BUCKET, Key=KEY)
         with pytest.raises(LockHeld):
@@ -214,13 +206,11 @@ def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: An
     assert lock_in(s3) == others
 
 
-def test_a_failed_renewal_keeps_the_old_expiry_and_may_be_repeated(
-    lock: StackLock, clock: Any, faults: Any
-) -> None:
+def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, clock: Any, faults: Any) -> None:
     with lock:
         clock.now += 20 * MINUTE
         faults.run_before("PutObject", _raise(LOST))
-        with pytest.raises(StateError, match="no answer"):
+        with pytest.raises(StateError, match="no response"):
             lock.renew()
         lock.check(SHOP)
         clock.now += 11 * MINUTE
@@ -230,12 +220,10 @@ def test_a_failed_renewal_keeps_the_old_expiry_and_may_be_repeated(
         lock.check(SHOP)
 
 
-def test_a_renewal_whose_answer_got_lost_does_not_lose_the_lock(
-    lock: StackLock, s3: Any, clock: Any, faults: Any
-) -> None:
+def test_lock_survives_lost_renewal_response(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
     with lock:
-        faults.after("PutObject", LOST)
-        with pytest.raises(StateError, match="no answer"):
+        faults.lose_response("PutObject", LOST)
+        with pytest.raises(StateError, match="no response"):
             lock.renew()
         clock.now += 20 * MINUTE
         lock.renew()
@@ -244,12 +232,10 @@ def test_a_renewal_whose_answer_got_lost_does_not_lose_the_lock(
     assert lock_in(s3) is None
 
 
-def test_a_lost_answer_to_a_renewal_does_not_leave_the_lock_behind(
-    lock: StackLock, s3: Any, faults: Any, clock: Any
-) -> None:
+def test_release_works_after_lost_renewal_response(lock: StackLock, s3: Any, faults: Any, clock: Any) -> None:
     with lock:
         clock.now += MINUTE
-        faults.after("PutObject", LOST)
+        faults.lose_response("PutObject", LOST)
         with pytest.raises(StateError):
             lock.renew()
     assert lock_in(s3) is None
@@ -259,7 +245,7 @@ def test_a_lost_answer_to_a_renewal_does_not_leave_the_lock_behind(
 def test_an_interrupted_acquire_leaves_no_lock_behind(
     lock: StackLock, s3: Any, faults: Any, error: BaseException
 ) -> None:
-    faults.after("PutObject", error)
+    faults.lose_response("PutObject", error)
     with pytest.raises((StateError, KeyboardInterrupt)), lock:
         pass
     assert lock_in(s3) is None
@@ -273,23 +259,23 @@ def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: A
 
 
 @pytest.mark.parametrize("error", [ValueError("x"), KeyboardInterrupt(), SystemExit(3)])
-def test_every_way_out_releases_the_lock(lock: StackLock, s3: Any, error: BaseException) -> None:
+def test_any_exception_releases_lock(lock: StackLock, s3: Any, error: BaseException) -> None:
     with pytest.raises(type(error)), lock:
         raise error
     assert lock_in(s3) is None
 
 
-def test_a_release_that_fails_warns_and_hides_no_other_error(
+def test_failed_release_warns_without_masking_error(
     lock: StackLock, faults: Any, caplog: pytest.LogCaptureFixture
 ) -> None:
     with pytest.raises(ValueError, match="the real problem"), lock:
-        faults.answer("DeleteObject", 403, "AccessDenied")
+        faults.return_error("DeleteObject", 403, "AccessDenied")
         raise ValueError("the real problem")
     assert "could not be released; it expires at 2023-11-14T22:43:20Z" in caplog.text
 
 
-def test_denied_is_not_taken_for_a_held_lock(lock: StackLock, faults: Any) -> None:
-    faults.answer("PutObject", 403, "AccessDenied")
+def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: Any) -> None:
+    faults.return_error("PutObject", 403, "AccessDenied")
     with pytest.raises(StateBucketError, match="s3:PutObject"):
         lock.acquire()
 

@@ -1,4 +1,4 @@
-"""What a state record says, and what becomes of one that says it badly."""
+"""Tests for parsing valid and malformed state."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_a_record_without_a_version_is_version_1_with_its_defaults() -> None:
 
 
 @pytest.mark.parametrize("version", [12, 0, -1, 999])
-def test_any_other_version_is_refused_by_name_and_as_too_new_for_this_scanner(version: int) -> None:
+def test_unsupported_version_is_rejected(version: int) -> None:
     with pytest.raises(StateUnreadable) as caught:
         parse({"version": version, "resources": {}})
     assert f"version {version}," in str(caught.value)
@@ -73,8 +73,8 @@ def test_any_other_version_is_refused_by_name_and_as_too_new_for_this_scanner(ve
 @pytest.mark.parametrize(
     "version", ["8", "hunter22", None, True, 8.5, [8], {"hunter22": 1}, 123456789012, -123456789012]
 )
-def test_what_is_no_version_is_refused_without_being_repeated(version: Any) -> None:
-    with pytest.raises(StateUnreadable, match="no version number under version") as caught:
+def test_invalid_version_is_not_echoed(version: Any) -> None:
+    with pytest.raises(StateUnreadable, match="invalid version field") as caught:
         parse({"version": version, "resources": {}})
     for text in ("hunter22", "true", "8.5", "123456789012"):
         assert text not in str(caught.value)
@@ -96,25 +96,25 @@ def test_what_is_no_version_is_refused_without_being_repeated(version: Any) -> N
         b"7",
     ],
 )
-def test_a_body_that_is_no_json_object_is_an_error_that_names_the_object(body: bytes) -> None:
+def test_invalid_body_error_includes_s3_uri(body: bytes) -> None:
     with pytest.raises(StateUnreadable, match=r"Shop.*eu-west-1.*s3://states/cdkd/Shop/eu-west-1/state.json"):
         parse(body)
 
 
-def test_an_empty_stack_has_no_records_and_nothing_to_complain_about() -> None:
+def test_empty_stack_has_no_records_or_warnings() -> None:
     state = parse({"version": 8, "resources": {}})
     assert (state.records, state.unreadable, state.warnings) == ({}, (), ())
 
 
 @pytest.mark.parametrize("resources", [[], "text", 3, True, None])
-def test_resources_that_are_no_object_are_one_unreadable_row(resources: Any) -> None:
+def test_non_object_resources_are_unreadable(resources: Any) -> None:
     state = parse({"version": 8, "resources": resources})
     (bad,) = state.unreadable
     assert (bad.logical_id, bad.cause) == ("(resources map)", Cause.UNREADABLE_MAP)
     assert state.records == {}
 
 
-def test_a_record_without_resources_is_not_taken_for_an_empty_stack() -> None:
+def test_missing_resources_field_is_unreadable() -> None:
     (bad,) = parse({"version": 8}).unreadable
     assert bad.cause is Cause.UNREADABLE_MAP
 
@@ -135,9 +135,7 @@ def test_a_record_without_resources_is_not_taken_for_an_empty_stack() -> None:
         (row(physicalId=5), "AWS::SQS::Queue", "physicalId is not text"),
     ],
 )
-def test_a_row_that_is_no_resource_record_is_named_and_the_others_go_on(
-    bad: Any, resource_type: str, reason: str
-) -> None:
+def test_malformed_row_does_not_affect_others(bad: Any, resource_type: str, reason: str) -> None:
     state = parse({"version": 8, "resources": {"Good": row(), "Bad": bad, "AlsoGood": row()}})
     (unreadable,) = state.unreadable
 
@@ -172,14 +170,14 @@ def test_only_true_refuses_a_baseline(value: Any) -> None:
     assert not parse({"resources": {"Q": row(observedBaselineRefused=value)}}).records["Q"].baseline_refused
 
 
-def test_unknown_fields_hinder_nothing() -> None:
+def test_unknown_fields_are_ignored() -> None:
     state = parse(
         {"version": 8, "resources": {"Q": row(physical_id="other", future={"a": 1})}, "orphans": [1]}
     )
     assert state.records["Q"].physical_id == "q"
 
 
-def test_a_region_in_the_body_that_disagrees_with_the_key_warns_without_naming_a_value() -> None:
+def test_region_mismatch_warns_without_values() -> None:
     state = parse({"version": 8, "region": "ap-south-1", "resources": {}})
     (warning,) = state.warnings
     assert "region" in warning
@@ -188,11 +186,11 @@ def test_a_region_in_the_body_that_disagrees_with_the_key_warns_without_naming_a
     assert state.ref.region == "eu-west-1"
 
 
-def test_a_region_in_the_body_that_agrees_is_no_news() -> None:
+def test_matching_region_does_not_warn() -> None:
     assert parse({"version": 8, "region": "eu-west-1", "resources": {}}).warnings == ()
 
 
-def test_regions_that_outputs_or_exports_were_read_from_are_foreign_unless_they_are_the_own() -> None:
+def test_cross_region_reads_set_foreign_regions() -> None:
     state = parse(
         {
             "version": 8,
@@ -207,13 +205,13 @@ def test_regions_that_outputs_or_exports_were_read_from_are_foreign_unless_they_
     assert state.foreign_regions == {"us-east-1", "us-west-2"}
 
 
-def test_a_read_without_a_region_is_one_in_the_own_region() -> None:
+def test_read_without_region_is_local() -> None:
     state = parse({"version": 8, "resources": {}, "imports": [{"sourceStack": "A"}], "outputReads": None})
     assert state.foreign_regions == frozenset()
 
 
 @pytest.mark.parametrize("imports", ["text", {"a": 1}, ["text"], [{"sourceRegion": 7}]])
-def test_a_damaged_list_of_reads_makes_references_ambiguous_rather_than_safe(imports: Any) -> None:
+def test_malformed_reads_add_unknown_region(imports: Any) -> None:
     assert parse({"version": 8, "resources": {}, "imports": imports}).foreign_regions == {UNKNOWN_REGION}
 
 

@@ -1,4 +1,4 @@
-"""Which stacks a command line means."""
+"""Tests for selecting stacks by name, pattern and region."""
 
 from __future__ import annotations
 
@@ -35,22 +35,22 @@ def test_all_in_one_region() -> None:
         select_stacks(ALL, every=True, region="ap-south-1")
 
 
-def test_named_stacks_come_once_each_in_the_order_asked() -> None:
+def test_names_are_deduplicated_in_order() -> None:
     assert select_stacks([SHOP, WEB_EAST], names=["Web", "Shop", "Web"]) == (WEB_EAST, SHOP)
 
 
-def test_a_pattern_stands_for_every_record_of_the_stacks_that_match() -> None:
+def test_pattern_matches_in_all_regions() -> None:
     assert select_stacks(ALL, names=["W?b"]) == (WEB_WEST, WEB_EAST)
     assert select_stacks(ALL, names=["W*", "*"]) == (WEB_WEST, WEB_EAST, SHOP)
     assert select_stacks(ALL, names=["[SX]hop"], region="us-east-1") == (SHOP,)
 
 
-def test_a_pattern_minds_letter_case_as_names_do() -> None:
+def test_pattern_is_case_sensitive() -> None:
     with pytest.raises(StateNotFound, match=r"matches shop\*\. Did you mean: Shop\?"):
         select_stacks(ALL, names=["shop*"])
 
 
-def test_a_pattern_that_matches_nothing_in_a_region_says_where_there_is_state() -> None:
+def test_pattern_in_wrong_region_lists_regions() -> None:
     with pytest.raises(StateNotFound, match=r"No stack has state in ap-south-1.*eu-west-1, us-east-1"):
         select_stacks(ALL, names=["Web*"], region="ap-south-1")
 
@@ -70,22 +70,22 @@ def test_a_stack_in_two_regions_needs_stack_region() -> None:
     assert select_stacks(ALL, names=["Web"], region="eu-west-1") == (WEB_WEST,)
 
 
-def test_a_region_that_the_stack_is_not_in_names_those_it_is_in() -> None:
+def test_name_in_wrong_region_lists_regions() -> None:
     with pytest.raises(StateNotFound, match=r"no state in ap-south-1.*eu-west-1, us-east-1"):
         select_stacks(ALL, names=["Web"], region="ap-south-1")
 
 
-def test_an_unknown_stack_is_answered_with_close_names() -> None:
+def test_unknown_stack_suggests_similar_names() -> None:
     with pytest.raises(StateNotFound, match=r"no state for stack shpo\. Did you mean: Shop\?"):
         select_stacks(ALL, names=["shpo"])
 
 
-def test_an_unknown_stack_with_no_close_name_is_answered_with_what_there_is() -> None:
+def test_unknown_stack_without_similar_name_lists_stacks() -> None:
     with pytest.raises(StateNotFound, match=r"There is state for: Shop, Web\."):
         select_stacks(ALL, names=["Zzzzzzzzz"])
 
 
-def test_a_long_listing_is_cut() -> None:
+def test_long_listing_is_truncated() -> None:
     many = [StackRef(f"S{number:03}", "us-east-1") for number in range(300)]
     with pytest.raises(UsageError, match="and 280 more"):
         select_stacks(many)
@@ -97,7 +97,7 @@ def test_an_empty_bucket_holds_no_stack(request_: dict[str, Any]) -> None:
         select_stacks([], **request_)
 
 
-def test_names_with_control_characters_are_made_plain_in_every_message() -> None:
+def test_control_characters_are_escaped() -> None:
     hostile = StackRef("We\x1b[31mb\n", "eu\u202e")
     for names in ([], ["We\x1b[31mb"], ["\x07"]):
         with pytest.raises((UsageError, StateNotFound)) as caught:
@@ -114,7 +114,7 @@ class TestInTheStore:
         assert store.select(["Shop"]) == (SHOP,)
         assert [params["Prefix"] for name, params in calls if name == "ListObjectsV2"] == ["cdkd/Shop/"]
 
-    def test_an_unknown_name_is_looked_for_in_the_whole_bucket(self, store: StateStore, put: Any) -> None:
+    def test_unknown_name_lists_whole_bucket(self, store: StateStore, put: Any) -> None:
         put("Shop/us-east-1/state.json")
         with pytest.raises(StateNotFound, match="Did you mean: Shop"):
             store.select(["Shop", "Shops"])
@@ -130,7 +130,7 @@ class TestInTheStore:
         assert store.select() == store.select(every=True) == (SHOP,)
 
     @pytest.mark.parametrize("region", [None, "us-east-1"])
-    def test_a_legacy_record_without_region_is_chosen_and_then_says_what_to_do(
+    def test_legacy_state_without_region_is_selected(
         self, store: StateStore, put: Any, region: str | None
     ) -> None:
         put("Shop/state.json")

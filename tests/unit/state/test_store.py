@@ -59,9 +59,7 @@ class TestListing:
             "other/Shop/us-east-1/state.json",
         ],
     )
-    def test_other_files_of_the_deploy_tool_are_never_stacks(
-        self, store: StateStore, s3: Any, key: str
-    ) -> None:
+    def test_other_cdkd_files_are_ignored(self, store: StateStore, s3: Any, key: str) -> None:
         s3.put_object(Bucket=BUCKET, Key=key, Body=b"{}")
         assert store.list_stacks() == ()
 
@@ -70,7 +68,7 @@ class TestListing:
         assert StateStore(clients, prefix="/team/a/").list_stacks() == (SHOP,)
         assert StateStore(clients, prefix="team").list_stacks() == ()
 
-    def test_more_records_than_one_page_holds_are_all_listed(
+    def test_listing_is_paginated(
         self,
         store: StateStore,
         put: Any,
@@ -88,9 +86,7 @@ class TestListing:
         put(LEGACY, region="us-east-1")
         assert store.list_stacks() == (SHOP,)
 
-    def test_a_legacy_record_without_region_hides_behind_the_one_it_migrated_to(
-        self, store: StateStore, put: Any
-    ) -> None:
+    def test_migrated_state_hides_legacy_state_without_region(self, store: StateStore, put: Any) -> None:
         put(HERE)
         put(LEGACY)
         assert store.list_stacks() == (SHOP,)
@@ -98,9 +94,7 @@ class TestListing:
     @pytest.mark.parametrize(
         "body", [b"{", b'{"version": 12, "region": "us-east-1"}', b"{}", b'{"region": 5}']
     )
-    def test_a_legacy_record_that_does_not_tell_its_region_is_still_listed(
-        self, store: StateStore, put: Any, body: bytes
-    ) -> None:
+    def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Any, body: bytes) -> None:
         put(LEGACY, body)
         assert store.list_stacks() == (StackRef("Shop", ""),)
 
@@ -112,9 +106,7 @@ class TestListing:
 
 
 class TestLoading:
-    def test_the_origin_names_the_very_object_that_was_read(
-        self, store: StateStore, s3: Any, put: Any
-    ) -> None:
+    def test_origin_identifies_object_version(self, store: StateStore, s3: Any, put: Any) -> None:
         s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
         put(HERE)
         head = s3.head_object(Bucket=BUCKET, Key=f"cdkd/{HERE}")
@@ -123,7 +115,7 @@ class TestLoading:
         assert origin.version_id == head["VersionId"]
         assert origin.last_modified == head["LastModified"].isoformat().replace("+00:00", "Z")
 
-    def test_no_state_says_which_object_is_missing(self, store: StateStore) -> None:
+    def test_missing_state_error_includes_s3_uri(self, store: StateStore) -> None:
         with pytest.raises(
             StateNotFound, match=r"Shop \(us-east-1\) \(s3://.*/cdkd/Shop/us-east-1/state.json\)"
         ):
@@ -162,14 +154,14 @@ class TestLoading:
             with pytest.raises(StateUnreadable):
                 store.load(ref)
 
-    def test_the_document_keeps_what_the_models_do_not_know(self, store: StateStore, put: Any) -> None:
+    def test_unknown_fields_are_preserved(self, store: StateStore, put: Any) -> None:
         document = {"version": 8, "resources": {"Q": 5}, "future": {"deep": [1, None]}}
         put(HERE, document)
         read = store.load_document(SHOP)
         assert read.document == document
         assert read.state == store.load(SHOP)
 
-    def test_many_stacks_may_be_loaded_at_once(self, clients: Clients, s3: Any, put: Any) -> None:
+    def test_stacks_load_concurrently(self, clients: Clients, s3: Any, put: Any) -> None:
         names = [f"Stack{number}" for number in range(40)]
         for name in names:
             put(f"{name}/us-east-1/state.json", stackName=name)
@@ -187,26 +179,22 @@ class TestAncestors:
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="us-east-1")
         put(HERE, **root)
 
-    def test_what_any_ancestor_read_elsewhere_is_foreign_to_the_nested_stack(
-        self, store: StateStore, put: Any
-    ) -> None:
+    def test_foreign_regions_are_inherited(self, store: StateStore, put: Any) -> None:
         self.put_family(put, imports=[{"sourceStack": "Net", "sourceRegion": "eu-west-1", "exportName": "v"}])
         state = store.load(self.CHILD)
         assert state.foreign_regions == {"eu-west-1"}
         assert (state.parent, state.warnings) == (StackRef("Shop~A", "us-east-1"), ())
 
-    def test_a_nested_stack_of_a_local_family_has_no_foreign_region(
-        self, store: StateStore, put: Any
-    ) -> None:
+    def test_local_ancestors_add_no_foreign_region(self, store: StateStore, put: Any) -> None:
         self.put_family(put, imports=[{"sourceStack": "Net", "sourceRegion": "us-east-1", "exportName": "v"}])
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
-    def test_the_region_of_a_parent_elsewhere_is_foreign_itself(self, store: StateStore, put: Any) -> None:
+    def test_parent_region_is_inherited(self, store: StateStore, put: Any) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="eu-west-1")
         put("Shop/eu-west-1/state.json")
         assert store.load(StackRef("Shop~A", "us-east-1")).foreign_regions == {"eu-west-1"}
 
-    def test_a_circle_of_parents_ends(self, store: StateStore, put: Any) -> None:
+    def test_parent_cycle_terminates(self, store: StateStore, put: Any) -> None:
         self.put_family(put, parentStack="Shop~A~B")
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
@@ -250,7 +238,7 @@ class TestSaving:
         self.save(store, outputs={"Url": "u"})
         assert body_of(s3, HERE) == {**before, "outputs": {"Url": "u"}, "lastModified": int(clock.now * 1000)}
 
-    def test_the_new_origin_serves_for_the_next_write(self, store: StateStore, s3: Any, put: Any) -> None:
+    def test_save_returns_new_etag(self, store: StateStore, s3: Any, put: Any) -> None:
         put(HERE)
         origin = self.save(store)
         assert origin.etag == s3.head_object(Bucket=BUCKET, Key=origin.key)["ETag"]
@@ -273,9 +261,7 @@ class TestSaving:
         self.save(store, resources={"Q": {"noEchoLeaves": [["Name"]]}})
         assert body_of(s3, HERE)["version"] == 11
 
-    def test_a_record_that_changed_meanwhile_is_left_alone(
-        self, store: StateStore, s3: Any, put: Any
-    ) -> None:
+    def test_concurrent_modification_is_not_overwritten(self, store: StateStore, s3: Any, put: Any) -> None:
         put(HERE)
         read = store.load_document(SHOP)
         put(HERE, outputs={"by": "somebody else"})
@@ -328,7 +314,7 @@ class TestSaving:
         put(LEGACY, region="us-east-1")
         read = store.load_document(SHOP)
         with store.lock(SHOP, LockOperation.ACCEPT) as lock:
-            faults.answer("DeleteObject", 403, "AccessDenied")
+            faults.return_error("DeleteObject", 403, "AccessDenied")
             store.save(read, read.document, lock=lock, redactor=Redactor())
         assert store.load(SHOP).origin.key == f"cdkd/{HERE}"
 
@@ -344,9 +330,7 @@ class TestSaving:
         assert f"cdkd/{LEGACY}" in keys_in(s3)
 
     @pytest.mark.parametrize("value", [2**70, "\ud800", object()])
-    def test_a_value_that_json_cannot_hold_is_refused_before_anything_is_written(
-        self, store: StateStore, s3: Any, put: Any, value: Any
-    ) -> None:
+    def test_unserializable_value_is_rejected(self, store: StateStore, s3: Any, put: Any, value: Any) -> None:
         put(HERE)
         with pytest.raises(StateError, match="nothing was written"):
             self.save(store, outputs={"x": value})

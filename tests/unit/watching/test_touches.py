@@ -1,4 +1,4 @@
-"""From an event to what somebody wrote to: by name, by what it is a part of, by nothing else."""
+"""Matching CloudTrail write events to indexed resources."""
 
 from __future__ import annotations
 
@@ -97,14 +97,14 @@ def found(names: Names, event: dict[str, Any], principals: Principals | None = N
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_a_write_touches_what_it_names_and_the_parts_of_that(
+def test_write_matches_resource_and_children(
     names: Names, source: str, parameters: Any, expected: set[str]
 ) -> None:
     region = "us-east-1" if source == "iam" else "eu-central-1"
     assert found(names, record(source, parameters, awsRegion=region)) == expected
 
 
-def test_a_resource_may_stand_in_the_list_of_resources_alone(names: Names) -> None:
+def test_matches_resources_field(names: Names) -> None:
     event = record("sns", None, resources=[{"ARN": TOPIC, "accountId": ACCOUNT}])
     assert found(names, event) == {"News"}
 
@@ -132,18 +132,18 @@ def test_a_resource_may_stand_in_the_list_of_resources_alone(names: Names) -> No
         "no time",
     ],
 )
-def test_nothing_else_is_touched_by(names: Names, more: dict[str, Any]) -> None:
+def test_unrelated_event_matches_nothing(names: Names, more: dict[str, Any]) -> None:
     assert found(names, record("sqs", {"queueUrl": QUEUE}) | more) == set()
 
 
-def test_our_own_revert_touches_nothing(names: Names) -> None:
+def test_own_revert_is_ignored(names: Names) -> None:
     own = Principals(own=frozenset({WRITER}))
     assert found(names, record("sqs", {"queueUrl": QUEUE}, userIdentity=session(WRITER)), own) == set()
     assert found(names, record("sqs", {"queueUrl": QUEUE}, userIdentity=session(PIPELINE)), own) != set()
 
 
 @pytest.mark.parametrize("pattern", [PIPELINE, f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"])
-def test_what_a_deployer_wrote_is_marked(names: Names, pattern: str) -> None:
+def test_deployer_write_is_marked(names: Names, pattern: str) -> None:
     event = record("sns", {"topicArn": TOPIC}, userIdentity=session(PIPELINE))
     ((_, touch),) = touched(event, [names], Principals(deployers=[pattern]))
     assert touch.deployer
@@ -153,12 +153,12 @@ def test_what_a_deployer_wrote_is_marked(names: Names, pattern: str) -> None:
 
 
 @pytest.mark.parametrize("odd", [None, "x", 3, [], {"sessionContext": "x"}, {"arn": 5}])
-def test_an_odd_identity_is_nobody(names: Names, odd: Any) -> None:
+def test_malformed_identity_is_tolerated(names: Names, odd: Any) -> None:
     event = record("sns", {"topicArn": TOPIC}, userIdentity=odd)
     assert found(names, event, Principals(deployers=["*x"], own=frozenset({WRITER}))) == {"News"}
 
 
-def test_names_hold_neither_ids_nor_attributes(names: Names) -> None:
+def test_index_contains_no_ids_or_attributes(names: Names) -> None:
     text = names.json_bytes().decode()
     for secret in ("orders", "sg-1", "correct-horse-battery", "worker"):
         assert secret not in text.replace("arn:aws:lambda:...", "")

@@ -1,4 +1,4 @@
-"""Of two lists only what one side alone holds is worth a line."""
+"""Order-insensitive list diffs."""
 
 from __future__ import annotations
 
@@ -21,16 +21,14 @@ from driftwarden.wording.lists import one_sided
         ([], [], [], []),
     ],
 )
-def test_elements_of_one_side_alone(
+def test_returns_removed_and_added_elements(
     state: list[Any], aws: list[Any], removed: list[Any], added: list[Any]
 ) -> None:
     assert one_sided(state, aws) == (removed, added)
 
 
 @given(st.lists(st.integers(0, 5)), st.lists(st.integers(0, 5)))
-def test_taking_away_what_was_removed_and_adding_the_rest_gives_the_other_list(
-    state: list[int], aws: list[int]
-) -> None:
+def test_applying_diff_yields_live_list(state: list[int], aws: list[int]) -> None:
     removed, added = one_sided(state, aws)
     for element in removed:
         state = [*state]

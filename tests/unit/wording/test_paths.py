@@ -1,4 +1,4 @@
-"""Paths are dotted for people, and only for them."""
+"""Display format of property paths."""
 
 from __future__ import annotations
 
@@ -20,5 +20,5 @@ from driftwarden.wording.paths import dotted
         ((0,), "[0]"),
     ],
 )
-def test_map_keys_are_joined_by_dots_and_positions_stand_in_brackets(path: Path, text: str) -> None:
+def test_keys_use_dots_and_indexes_use_brackets(path: Path, text: str) -> None:
     assert dotted(path) == text

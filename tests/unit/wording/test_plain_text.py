@@ -1,4 +1,4 @@
-"""Hostile text can forge nothing."""
+"""Escaping of control and invisible characters."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_escapes_are_those_of_json() -> None:
 
 
 @given(st.text())
-def test_nothing_unprintable_is_left_and_a_second_call_changes_nothing(text: str) -> None:
+def test_escaping_is_printable_and_idempotent(text: str) -> None:
     escaped = escape_controls(text)
     assert all(char.isprintable() or unicodedata.category(char) == "Zs" for char in escaped)
     assert escape_controls(escaped) == escaped
@@ -84,10 +84,10 @@ def test_a_json_document_keeps_its_meaning_and_its_lines(document: object, inden
 @pytest.mark.parametrize(
     "text", ["", "  ", "...", "-", "\u200b\u2060", "\u2800\u2800", "\u3164\u3164\u115f", "?!", "x"]
 )
-def test_a_text_without_words_says_nothing(text: str) -> None:
+def test_text_without_words_is_not_readable(text: str) -> None:
     assert not says_something(text)
 
 
 @pytest.mark.parametrize("text", ["no", "CR-1", "\u4fee\u6b63", "\u043d\u0435\u0442", "... 42"])
-def test_a_short_text_with_words_says_something(text: str) -> None:
+def test_short_words_are_readable(text: str) -> None:
     assert says_something(text)

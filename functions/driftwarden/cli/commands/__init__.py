@@ -1,4 +1,4 @@
-"""What the commands of the command line do, apart from parsing their arguments.
+"""Command implementations, separate from argument parsing.
 
-Each is imported when it runs: whoever types one waits for what all others need.
+Each module is imported only when its command runs, to keep startup fast.
 """

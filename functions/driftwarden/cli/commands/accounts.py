@@ -1,4 +1,4 @@
-"""The stacks of several accounts as one list: every state bucket of a fleet is looked into, side by side."""
+"""Commands that list and scan stacks across all state buckets of a fleet."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _AT_ONCE: Final = 16
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fleet:
-    """Places to look into, with what credentials. `session`: where output goes."""
+    """A fleet's state sources, the session used for output, and a factory for per-source sessions."""
 
     places: Sequence[Place]
     session: Session
@@ -36,9 +36,12 @@ class Fleet:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Opened:
-    """A state bucket with those of its stacks that are meant, in order of name; or why it cannot be read.
+    """The result of listing one state bucket.
 
-    `names`: those of all its stacks.
+    Attributes:
+        names: Names of all stacks in the bucket.
+        refs: Stacks that match the source's filters, sorted by name.
+        error: Why the bucket could not be listed; empty on success.
     """
 
     place: Place
@@ -48,12 +51,12 @@ class Opened:
     problem: str = ""
 
     def id_of(self, ref: StackRef) -> StackId:
-        """What tells one of the stacks from those of all other accounts."""
+        """Return the account-qualified id of a stack in this bucket."""
         return StackId.of(ref, self.session.clients.account_id)
 
     @property
     def records(self) -> str:
-        """Where the records lie."""
+        """S3 URI of the state prefix."""
         return s3_uri(self.session.store.bucket.name, self.place.state_prefix)
 
 
@@ -65,10 +68,10 @@ def drift_fleet(
     ignore_file: Path | None = None,
     presentation: Presentation | None = None,
 ) -> int:
-    """Scan the stacks of every place, in the order of the places; see `tell` for the rest.
+    """Scan the stacks of every state source in order and return the exit code.
 
-    What cannot be read fails the run, in a line of its own; the other places are scanned. Without a file each
-    place has the ignore rules of its own bucket.
+    An unreadable source prints a warning and fails the run; the others are still scanned. Without
+    `ignore_file`, each source uses the ignore rules in its own bucket.
     """
     found = open_places(fleet)
     faults = list(problems(found))
@@ -85,13 +88,13 @@ def drift_fleet(
         if one.refs
     ]
     if not accounts:
-        raise StateNotFound("The fleet has no stack that could be looked at. Check its file.")
+        raise StateNotFound("The fleet has no stacks to scan. Check the fleet file.")
     status = tell(fleet.session, accounts, presentation or Presentation())
     return FAILED if faults else status
 
 
 def list_fleet(fleet: Fleet, names: Sequence[str]) -> int:
-    """Print the stacks of every place: a line each, or an array of {stack, region, account, owner}."""
+    """Print the fleet's stacks, one per line or as a JSON array of {stack, region, account, owner}."""
     found = open_places(fleet)
     faults = list(problems(found))
     for fault in faults:
@@ -111,7 +114,7 @@ def list_fleet(fleet: Fleet, names: Sequence[str]) -> int:
 
 
 def open_places(fleet: Fleet) -> list[Opened]:
-    """What is in each place. One that cannot be read keeps nobody from the others."""
+    """List all state buckets concurrently, recording failures in the results instead of raising."""
 
     def opened(place: Place) -> Opened:
         session = fleet.session_of(place)
@@ -127,10 +130,10 @@ def open_places(fleet: Fleet) -> list[Opened]:
 
 
 def problems(found: Sequence[Opened]) -> Iterator[str]:
-    """A line for every place that cannot be read, and for every name that stands for nothing anywhere."""
+    """Yield a message for each unreadable source, unmatched stack pattern and duplicate stack."""
     for one in found:
         if one.problem:
-            yield f"{one.place}: none of its stacks was looked at. {one.problem}"
+            yield f"{one.place}: none of its stacks was scanned. {one.problem}"
     readable = [one for one in found if not one.problem]
     for name in unmatched([(one.place, one.refs) for one in readable]):
         yield _no_such(name, found)
@@ -138,7 +141,6 @@ def problems(found: Sequence[Opened]) -> Iterator[str]:
 
 
 def _recorded_twice(found: Sequence[Opened]) -> Iterator[str]:
-    """A stack is known by account, region and name: of two such records nobody can tell which is right."""
     first: dict[StackId, Opened] = {}
     for one in found:
         for stack in map(one.id_of, one.refs):
@@ -146,15 +148,18 @@ def _recorded_twice(found: Sequence[Opened]) -> Iterator[str]:
             if other.records != one.records:
                 yield (
                     f"Stack {shown(stack.name)} ({stack.region}, account {stack.account}) is recorded in "
-                    f"{other.records} and in {one.records}: only the first is looked at. Leave the wrong one "
-                    "out with `exclude`."
+                    f"{other.records} and in {one.records}: only the first is scanned. Omit the wrong one "
+                    "with `exclude`."
                 )
 
 
 def chosen_stacks(found: Sequence[Opened], names: Sequence[str]) -> list[Opened]:
-    """Every stack once, by the first place that has it; only those that match `names`, where there are any.
+    """Filter listings by the glob patterns in `names` (empty means all) and remove duplicate stacks.
 
-    Places of one account ask it at one common pace. Raises StateNotFound for a name that stands for nothing.
+    The first source that contains a stack wins. Sources in the same account share rate limits.
+
+    Raises:
+        StateNotFound: A pattern matches no stack.
     """
     seen: set[StackId] = set()
     limits: dict[str, Limits] = {}

@@ -1,4 +1,4 @@
-"""Detection: scan and report."""
+"""The default mode of `driftwarden drift`: scan stacks and print their reports."""
 
 from __future__ import annotations
 
@@ -28,9 +28,13 @@ from driftwarden.scan import ScanSettings
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Presentation:
-    """How the result is told: in which format (`text` or `json` without one), into which file, what is kept.
+    """Output options for drift detection.
 
-    `fail_on`: drift below that level does not fail the run.
+    Attributes:
+        format: Output format name. Empty selects text, or JSON with `--json`.
+        file: Output file, or None for stdout.
+        fail_on: Minimum severity that fails the run.
+        checkpoint: Where to save reports and which stacks to skip.
     """
 
     format: str = ""
@@ -47,9 +51,9 @@ def detect(
     *,
     ignore_file: Path | None = None,
 ) -> int:
-    """Scan the selected stacks of one account; see `tell`.
+    """Scan the selected stacks of one account and return the exit code.
 
-    The ignore rules, of `ignore_file` or from beside the state, are read while the stacks are looked for.
+    Ignore rules come from `ignore_file` or the state bucket, and are loaded while the stacks are listed.
     """
     with ThreadPoolExecutor(1) as aside:
         rules = aside.submit(ignore_rules, session, ignore_file)
@@ -59,9 +63,9 @@ def detect(
 
 
 def tell(session: Session, accounts: Sequence[Stacks], wanted: Presentation) -> int:
-    """Scan stacks, print each report as soon as its turn has come, answer the exit status.
+    """Scan stacks, stream their reports in order and return the exit code.
 
-    A stack whose state cannot be used is reported as not compared and fails the run; the others are scanned.
+    A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
     """
     use = RuleUse()
     asked = sum(len(one.refs) for one in accounts)

@@ -1,4 +1,4 @@
-"""Looking at one resource, and at what a scan may do."""
+"""The `read`, `drift --why` and `permissions` commands."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ from driftwarden.wording.paths import dotted
 
 
 def read(session: Session, stack: str, logical_id: str, *, stack_region: str | None) -> int:
-    """Print the live properties of one recorded resource as JSON; what no report may show is masked."""
+    """Print the live properties of one resource as JSON, with secrets masked."""
     state = one_stack(session, stack, stack_region)
     record = readable_record(state, logical_id)
     access = Access(region=state.ref.region, clients=session.clients, limits=Limits())
     resolver = LiveResolver(session.clients, session.redactor)
-    # Before the read: whatever comes of that may show the secret of any resource of the stack.
+    # Register secrets first: the response or an error may contain a secret of any resource in the stack.
     resolver.learn(state)
     bound = bind(record, state, resolver)
     match read_record(record, access, state.records, bound.sent):
@@ -44,15 +44,13 @@ def read(session: Session, stack: str, logical_id: str, *, stack_region: str | N
             session.out.payload({str(change.path[0]): change.aws for change in shown})
             return 0
         case Gone():
-            raise ReadError(f"AWS says that {logical_id} ({record.resource_type}) of {stack} does not exist.")
+            raise ReadError(f"{logical_id} ({record.resource_type}) of {stack} does not exist in AWS.")
         case Unsupported(reason) | Unreadable(reason=reason):
             raise ReadError(f"{logical_id} of {stack} could not be read: {reason}")
 
 
 def why(session: Session, stack: str, logical_id: str, *, stack_region: str | None) -> int:
-    """Print which rule took each value of a resource that is spelled differently for the same, or for drift,
-    and the file that declares the rule. No value is printed.
-    """
+    """Print the verdict, rule and rule source for each differing path of a resource, without values."""
     state = one_stack(session, stack, stack_region)
     record = readable_record(state, logical_id)
     resolver = LiveResolver(session.clients, session.redactor)
@@ -76,7 +74,7 @@ def why(session: Session, stack: str, logical_id: str, *, stack_region: str | No
 
 
 def permissions(session: Session, stack: str, *, stack_region: str | None, revert: bool = False) -> int:
-    """Print the least IAM policy that a scan of the stack needs, as JSON; with `revert`, a revert's too."""
+    """Print the least-privilege IAM policy for scanning a stack, and with `revert` for reverting it."""
     state = one_stack(session, stack, stack_region)
     records = state.records.values()
     types = {record.resource_type for record in records if is_read(record.resource_type)}
@@ -103,29 +101,34 @@ def permissions(session: Session, stack: str, *, stack_region: str | None, rever
     if revert:
         session.out.warn(
             "reverts lock the stack: add s3:PutObject and s3:DeleteObject on its state record and lock. "
-            "Where one sets a role, add iam:PassRole on that role"
+            "If a revert sets a role, add iam:PassRole on that role"
         )
     return 0
 
 
 def _beside_the_policy(session: Session, state: StackState) -> None:
-    """What a scan needs besides, or cannot look at."""
     for secret in required_reads(state):
         session.out.warn(
-            f"a reference names {secret.name} in {secret.region} ({secret.service}): to have it compared, "
-            f"allow {', '.join(secret.actions)} on it alone"
+            f"a dynamic reference uses {secret.name} in {secret.region} ({secret.service}): to compare it, "
+            f"allow {', '.join(secret.actions)} on that resource only"
         )
     for row in state.unreadable:
-        session.out.warn(f"{row.logical_id} is left out: {row.reason}")
-    session.out.warn("optional: to be told who made a change, allow cloudtrail:LookupEvents on *")
+        session.out.warn(f"{row.logical_id} is skipped: {row.reason}")
+    session.out.warn("optional: to identify who made a change, allow cloudtrail:LookupEvents on *")
     together = batch_actions({record.resource_type for record in state.records.values()})
     if together:
-        session.out.warn(f"optional: to have many resources read at once, allow {', '.join(together)} on *")
+        session.out.warn(f"optional: to enable batch reads, allow {', '.join(together)} on *")
     session.out.warn("a scan also reads the state: add s3:ListBucket and s3:GetObject on the state bucket")
 
 
 def readable_record(state: StackState, logical_id: str) -> Record:
-    """The record to read. Raises where there is none, or nothing but its own handler could read it."""
+    """Look up a resource that can be read from AWS.
+
+    Raises:
+        StateUnreadable: Its state entry is malformed.
+        UsageError: The stack has no such logical id.
+        ReadError: Its type is never read, for example a custom resource.
+    """
     stack = state.ref.name
     record = state.records.get(logical_id)
     if record is None:
@@ -136,7 +139,7 @@ def readable_record(state: StackState, logical_id: str) -> Record:
         raise UsageError(f"{stack} records no resource {logical_id}. {known}")
     if not is_read(record.resource_type):
         raise ReadError(
-            f"{logical_id} ({record.resource_type}) of {stack} has no properties that AWS could tell: it is "
+            f"{logical_id} ({record.resource_type}) of {stack} has no readable properties in AWS: it is "
             "never read or compared."
         )
     return record
@@ -152,8 +155,8 @@ def _policy(**actions: set[str]) -> dict[str, Any]:
 
 
 def one_stack(session: Session, stack: str, stack_region: str | None) -> StackState:
-    """The state of the one stack that is meant. Raises UsageError where several are."""
+    """Load the state of the stack that matches a name. Raise UsageError if several match."""
     refs = session.store.select([stack], stack_region=stack_region)
     if len(refs) > 1:
-        raise UsageError(f"{stack} stands for {len(refs)} stacks. Name one of them.")
+        raise UsageError(f"{stack} matches {len(refs)} stacks. Specify one of them.")
     return session.store.load(refs[0])

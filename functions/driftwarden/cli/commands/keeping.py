@@ -1,4 +1,4 @@
-"""Reports that are kept as they are made, and what a run may leave out because of earlier ones."""
+"""Checkpoints for long runs: save reports as they finish, resume, and skip recently scanned stacks."""
 
 from __future__ import annotations
 
@@ -26,17 +26,19 @@ if TYPE_CHECKING:
     from driftwarden.reports_bucket.folder import ReportFolder
 
 _JOURNAL: Final = "unfinished.jsonl"
-"""A line for every stack that a run is through with; gone when the run came to its end."""
+"""Holds one line per completed stack. Deleted when the run finishes."""
 _NAMED: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Keeping:
-    """What to keep, and what not to do again.
+    """Options for saving reports and skipping stacks.
 
-    `folder`: gets every report as soon as it is made. `resume`: go on where the last run that kept reports
-    there was interrupted. `since`: leave out stacks that were deployed or scanned since; `reports` names the
-    bucket that knows of scans, beside the folder.
+    Attributes:
+        directory: Receives each report as soon as it is ready.
+        resume: Continue the interrupted run that used `directory`.
+        since: Skip stacks deployed or scanned since this time.
+        reports_bucket: Bucket to check for recent scans, in addition to `directory`.
     """
 
     folder: Path | None = None
@@ -46,7 +48,7 @@ class Keeping:
 
 
 class Run:
-    """One run over stacks. Use it in a `with` statement: what is interrupted there can go on."""
+    """Context manager that journals completed stacks so that an interrupted run can be resumed."""
 
     def __init__(self, session: Session, keeping: Keeping) -> None:
         self._session = session
@@ -74,27 +76,28 @@ class Run:
                 self._sum_up()
         elif self._done:
             self._session.out.warn(
-                f"{len(self._done):,} stacks are done; the same command with --resume goes on with the rest."
+                f"{len(self._done):,} stacks are done; rerun with --resume to scan the rest."
             )
 
     def _sum_up(self) -> None:
-        """What an interrupted run found in all: its first part is not told again."""
+        """Print totals that include the stacks scanned before the interruption."""
         found = Counter(self._done.values())
         wrong = [f"{shown(one.name)} ({one.region})" for one, status in self._before.items() if status]
         more = f" and {len(wrong) - _NAMED:,} more" if len(wrong) > _NAMED else ""
         before = f"; before the interruption: {', '.join(wrong[:_NAMED])}{more}" if wrong else ""
         self._session.out.say(
-            f"{len(self._done):,} stacks in all: {found[DRIFTED]:,} drifted or failed, {found[INCOMPLETE]:,} "
-            f"not wholly compared{before}. The reports on all are in {self._keeping.folder}."
+            f"{len(self._done):,} stacks in total: {found[DRIFTED]:,} drifted or failed, "
+            f"{found[INCOMPLETE]:,} not fully compared{before}. "
+            f"All reports are in {self._keeping.folder}."
         )
 
     @property
     def status(self) -> int:
-        """The exit status of all that was done, before an interruption too."""
+        """Combined exit code of all stacks, including those scanned before an interruption."""
         return joint_status(*self._done.values())
 
     def left(self, accounts: Sequence[Stacks]) -> list[Stacks]:
-        """The stacks that are still to be scanned. The user is told how many are not."""
+        """Return the stacks that still need scanning, and print how many are skipped."""
         rest = self._without(accounts, self._done.keys(), "were scanned before the interruption")
         if (since := self._keeping.since) is None:
             return rest
@@ -117,17 +120,17 @@ class Run:
         ]
         fewer = sum(len(one.refs) for one in accounts) - sum(len(one.refs) for one in left)
         if fewer:
-            self._session.out.say(f"{fewer:,} stacks {why}, and are left out.")
+            self._session.out.say(f"{fewer:,} stacks {why} and are skipped.")
         return left
 
     def keep(self, one: Swept, status: int) -> None:
-        """Keep a report and its exit status. Raises OSError."""
+        """Record a stack's exit code and save its report. Raise OSError if writing fails."""
         account = one.session.clients.account_id
         stack = StackId.of(one.report.ref, account)
         self._done[stack] = status
         if self._folder is None or self._journal is None:
             return
-        # Only here: most runs keep nothing.
+        # Imported lazily because most runs save no reports.
         from driftwarden.report.document import ScanId, completed, crashed
 
         scan = ScanId(scan_id=self._id, account=account, started=self._started)
@@ -158,17 +161,16 @@ def _id_of(ref: StackRef, stacks: Stacks) -> StackId:
 
 
 def _read(journal: Path | None) -> dict[StackId, int]:
-    """What the interrupted run was through with. Raises UsageError where there is none."""
     if journal is None or not journal.exists():
         raise UsageError(
-            "--resume goes on with a run that kept its reports and was interrupted: there is none. "
-            "Give the folder that the run named with --keep, or leave --resume out."
+            "There is no interrupted run to resume. "
+            "Pass that run's reports directory with --keep, or omit --resume."
         )
     done = {}
     for line in journal.read_text(encoding="utf-8").splitlines():
         try:
             account, region, name, status = json.loads(line)
         except ValueError:
-            continue  # cut off in the middle: that stack is scanned again
+            continue  # Truncated line: that stack is scanned again.
         done[StackId(account=account, region=region, name=name)] = status
     return done

@@ -1,4 +1,4 @@
-"""What there is to scan."""
+"""The `stacks` command for a single state bucket."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from driftwarden.wording.names import stack_name
 
 
 def stacks(session: Session, selection: Selection) -> int:
-    """Print the stacks that have state: a line each with the region, or an array of {stack, region}."""
+    """Print the stacks that have state, one per line or as a JSON array of {stack, region}."""
     refs = selected(session, replace(selection, every=not selection.names))
     if session.out.json:
         session.out.payload([{"stack": ref.name, "region": ref.region} for ref in refs])

@@ -1,4 +1,4 @@
-"""The fleet report: how all stacks do, what could not be read, and what nobody watches."""
+"""The `index` command: status of all stacks, unreadable state sources and coverage gaps."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from driftwarden.reports_bucket.bucket import Reports
 def index(
     session: Session, reports: Reports, *, fleet: Fleet | None, as_page: bool, file: Path | None
 ) -> int:
-    """Write the fleet report, as a page or as JSON. Without a fleet nobody can tell what is not watched."""
+    """Write the fleet report as HTML or JSON. Unwatched stacks are listed only if `fleet` is given."""
     now = datetime.now(UTC)
     found = open_places(fleet) if fleet else []
     owners = {
@@ -51,7 +51,6 @@ def _unread(session: Session, found: Sequence[Opened]) -> Iterator[Unread]:
 
 
 def _unwatched(session: Session, found: Sequence[Opened]) -> Iterator[Unread | Unwatched]:
-    """Asks each account once."""
     readable = {one.session.clients.account_id: one.session.clients for one in found if not one.problem}
     buckets = {one.session.store.bucket.name for one in found if not one.problem}
     for clients in readable.values():

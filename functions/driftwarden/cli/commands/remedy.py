@@ -1,4 +1,4 @@
-"""What undoes drift: `--accept` takes AWS's values into the state, `--revert` pushes recorded ones to AWS."""
+"""Remediation: `--accept` writes live values to the state, `--revert` writes recorded values to AWS."""
 
 from __future__ import annotations
 
@@ -22,27 +22,27 @@ Direction: TypeAlias = Literal["accept", "revert"]
 
 DONE: Final = 0
 PARTIAL: Final = 2
-"""The run came to its end, and something that drifted was not undone."""
+"""Exit code of a run that finished with some drift unresolved."""
 
 _HARMLESS: Final = frozenset({Refusal.NOT_COMPARED, Refusal.LEFT_ALONE})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Remedy:
-    """What the user wants done. `yes`: without being asked. `concurrency`: updates at the same time."""
+    """Options for `--accept` and `--revert`. `concurrency` limits parallel resource updates."""
 
     direction: Direction
     dry_run: bool = False
     yes: bool = False
     concurrency: int = CONCURRENCY
     remove_undeclared: bool = False
-    """With a revert: what came up undeclared is removed as well."""
+    """Also remove undeclared values when reverting."""
 
 
 def remedy(session: Session, selection: Selection, settings: ScanSettings, wanted: Remedy) -> int:
-    """Scan the selected stacks and remedy what drifted, stack by stack; answer the exit status.
+    """Scan the selected stacks, accept or revert their drift and return the exit code.
 
-    A stack that cannot be worked on fails the run; the others are worked on.
+    An error in one stack fails the run; the other stacks are still processed.
     """
     refs = selected(session, selection)
     loaded = chosen(settings.only, load(session, refs, alone=len(refs) == 1))
@@ -62,7 +62,7 @@ def remedy(session: Session, selection: Selection, settings: ScanSettings, wante
 def _print_reports(
     session: Session, loaded: Sequence[StackState | StackReport], examined: Iterable[StackExamination]
 ) -> None:
-    """Under --json the report of the scan; else only why a stack cannot be used."""
+    """Print errors for stacks with unreadable state and, with --json, the scan reports."""
     scanned = iter(examined)
     reports = [next(scanned).report if isinstance(one, StackState) else one for one in loaded]
     if session.out.json:
@@ -104,12 +104,12 @@ def _accept(session: Session, examined: StackExamination, wanted: Remedy) -> int
     ):
         return DONE if wanted.dry_run else _accept_status(plan.deleted)
     accept(session.store, plan, session.redactor)
-    session.out.say(f"✓ State updated: {text.stack(plan.ref)}, {plan.edits} value(s) taken over")
+    session.out.say(f"✓ State updated: {text.stack(plan.ref)}, {plan.edits} value(s) accepted")
     return _accept_status(plan.deleted)
 
 
 def _accept_status(deleted: Sequence[object]) -> int:
-    """A deleted resource stays recorded, so its drift is not undone."""
+    """Return PARTIAL if a resource was deleted, because it stays in the state and still drifts."""
     return PARTIAL if deleted else DONE
 
 
@@ -138,7 +138,6 @@ def _revert(
 
 
 def _carried_out(session: Session, reverter: Reverter, plan: PlanContent, wanted: Remedy) -> list[Result]:
-    """The results, each told as it comes, under a bar that counts them."""
     names = {step.logical_id for step in plan.resources}
     if wanted.remove_undeclared:
         names |= {removal.logical_id for removal in plan.removals if removal.removable}
@@ -158,10 +157,10 @@ def _carried_out(session: Session, reverter: Reverter, plan: PlanContent, wanted
 
 def _question(plan: PlanContent, number: int) -> str:
     where = text.stack(plan.ref)
-    pushed = f"Push recorded values to {len(plan.resources)} resource(s) of {where}"
+    pushed = f"Revert {len(plan.resources)} resource(s) of {where}"
     if not number:
         return f"{pushed}?"
-    removed = f"REMOVE {number} value(s) that came up undeclared ({text.removed_values(plan)})"
+    removed = f"REMOVE {number} undeclared value(s) ({text.removed_values(plan)})"
     return f"{pushed}, and {removed}?" if plan.resources else f"{removed} from {where}?"
 
 
@@ -172,7 +171,7 @@ def _revert_status(plan: PlanContent, results: Iterable[Result]) -> int:
 
 
 def _go_on(session: Session, wanted: Remedy, number: int, question: str) -> bool:
-    """Whether to change anything: there is something to change, it is no dry run, and the user agrees."""
+    """Return whether to proceed: there are changes, this is not a dry run, and the user agrees."""
     if wanted.dry_run:
         session.out.say("Dry run — nothing was locked, and nothing was changed.")
         return False

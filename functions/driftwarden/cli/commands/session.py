@@ -1,4 +1,4 @@
-"""What every command on recorded stacks works with."""
+"""Session, stack selection and state loading shared by the commands."""
 
 from __future__ import annotations
 
@@ -20,27 +20,26 @@ from driftwarden.secrets import Redactor
 from driftwarden.state.store import StateStore
 
 FAILED: Final = 1
-"""Drift and a crash share an exit status, as in the deploy tool."""
+"""Exit code for both drift and errors, as in `cdkd drift`."""
 
 LOADS_AT_ONCE: Final = 16
-"""State records that are fetched at the same time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Session:
-    """The state, the clients, and where output goes."""
+    """The state store, AWS clients, redactor and output streams of one command."""
 
     store: StateStore
     clients: Clients
     redactor: Redactor
     out: Output
     limits: Limits = field(default_factory=Limits)
-    """How fast the account is asked, by however many scans."""
+    """API rate limits shared by all scans of the account."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Selection:
-    """Which stacks the user means; with neither names nor `every`, the only one there is."""
+    """Stacks given on the command line. An empty selection means the only stack in the bucket."""
 
     names: Sequence[str]
     every: bool = False
@@ -48,7 +47,7 @@ class Selection:
 
 
 def selected(session: Session, selection: Selection) -> tuple[StackRef, ...]:
-    """The stacks that the user means, after a warning of whatever is wrong with their bucket."""
+    """Resolve a selection to stack references and print any state bucket warnings."""
     refs = session.store.select(selection.names, every=selection.every, stack_region=selection.region)
     for warning in session.store.warnings:
         session.out.warn(warning)
@@ -56,9 +55,9 @@ def selected(session: Session, selection: Selection) -> tuple[StackRef, ...]:
 
 
 def load(session: Session, refs: Sequence[StackRef], *, alone: bool) -> list[StackState | StackReport]:
-    """The state of every stack, or a report that says why it cannot be used.
+    """Load stack states concurrently.
 
-    `alone`: there is no other stack to go on with, so the StateError is raised instead.
+    An unreadable state yields a not-compared report instead, or raises StateError if `raise_errors` is set.
     """
 
     def load_one(ref: StackRef) -> StackState | StackReport:
@@ -74,13 +73,14 @@ def load(session: Session, refs: Sequence[StackRef], *, alone: bool) -> list[Sta
 
 
 def chosen(only: Choice, loaded: list[StackState | StackReport]) -> list[StackState | StackReport]:
-    """The stacks that record something that was chosen, and those that cannot be used.
+    """Keep the stacks that contain a resource selected by `--only`, and those with unreadable state.
 
-    Raises UsageError for a chosen resource that no stack records: it was not looked at anywhere.
+    Raises:
+        UsageError: A selected logical id exists in none of the stacks.
     """
     names = [_names(one) if isinstance(one, StackState) else set() for one in loaded]
     if unknown := sorted(only.paths.keys() - set[str]().union(*names)):
-        raise UsageError(f"--only names what no selected stack records: {', '.join(unknown)}.")
+        raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}.")
     return [
         one
         for one, mine in zip(loaded, names, strict=True)
@@ -93,24 +93,27 @@ def _names(state: StackState) -> set[str]:
 
 
 def tell_missed(session: Session, only: Choice, reports: Iterable[StackReport]) -> None:
-    """Warn of chosen paths at which nothing differs."""
+    """Warn about `--only` paths that match no difference."""
     for report in reports:
         for text in only.missed(report.findings):
             session.out.warn(f"--only: {text}")
 
 
 def ignore_rules(session: Session, file: Path | None) -> tuple[FileRule, ...]:
-    """The ignore rules of `file`, else those in the state bucket.
+    """Load ignore rules from `file`, or from the state bucket if it is None.
 
-    Rules in the bucket that the caller may not read are a warning: what they would hide is reported. Raises
-    ConfigurationError for a bad rule, StateError where there is no bucket to look in.
+    If the rules in the bucket cannot be read, a warning is printed and nothing is ignored.
+
+    Raises:
+        ConfigurationError: The file is unreadable or a rule is invalid.
+        StateError: The state bucket does not exist.
     """
     if file is not None:
         try:
             return parse_rules(file.read_text(encoding="utf-8"), str(file))
         except (OSError, UnicodeDecodeError) as error:
             raise ConfigurationError(f"{file} cannot be read as text ({type(error).__name__}).") from error
-    _ = session.store.bucket  # Where there is none, that is the error, and no matter of rules.
+    _ = session.store.bucket  # A missing bucket must raise here, not become the warning below.
     try:
         return session.store.ignore_rules()
     except StateBucketError as error:

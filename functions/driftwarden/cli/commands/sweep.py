@@ -1,4 +1,4 @@
-"""Scans any number of stacks without holding them all: part by part, several accounts at once."""
+"""Scan many stacks with bounded memory: in batches, and several accounts concurrently."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from driftwarden.scan import Progress, ScanSettings, scan
 from driftwarden.state.settled import settled
 
 PART: Final = 2_000
-"""Resources that are scanned together: enough to keep every service busy, few enough to hold."""
+"""Large enough to keep every service busy, small enough to fit in memory."""
 
 _ACCOUNTS_AT_ONCE: Final = 4
-"""Every account has quotas of its own; more at once would only share this machine's CPU."""
+"""Quotas are per account, so the limit is local CPU."""
 
 _AHEAD: Final = 500
-"""Reports of one account that may wait for those of the accounts before it."""
+"""Reports buffered per account while earlier accounts are still being printed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stacks:
-    """Stacks of one account in the order asked, and how to scan them. `account`: see StackReport."""
+    """The stacks to scan in one account, in order. `account` is copied to each report."""
 
     session: Session
     refs: Sequence[StackRef]
@@ -37,7 +37,7 @@ class Stacks:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Swept:
-    """One stack's report. `usable`: its state could be read at all."""
+    """One stack's report, with the session that produced it."""
 
     session: Session
     report: StackReport
@@ -45,17 +45,21 @@ class Swept:
 
 
 def sweep(accounts: Sequence[Stacks], progress: Progress | None = None, *, of: int = 0) -> Iterator[Swept]:
-    """The reports on all stacks, in order, each as soon as those before it are done.
+    """Scan all accounts and yield one result per stack, in input order.
 
-    `progress` hears of resources; how many there are is an estimate until the last state is loaded. `of`: how
-    many stacks the user means, those that are left out included. Where that is one alone, and its state
-    cannot be used, the StateError is raised.
+    Args:
+        accounts: Stacks to scan, grouped by account.
+        progress: Called with (resources read, total). The total is an estimate until all states are loaded.
+        selected_count: Number of stacks the user selected, including skipped ones.
+
+    Raises:
+        StateError: Exactly one stack was selected and its state is unreadable.
     """
     stacks = sum(len(one.refs) for one in accounts)
     count = _Count(stacks, of or stacks, progress)
     lanes = [_scanned(stacks, count) for stacks in accounts]
     if len(lanes) == 1:
-        # On the caller's own thread, where Ctrl-C arrives.
+        # Stay on the calling thread, which receives Ctrl-C.
         yield from lanes[0]
         return
     yield from side_by_side(lanes, at_once=_ACCOUNTS_AT_ONCE, ahead=_AHEAD, over=count.over)
@@ -65,7 +69,7 @@ def _scanned(stacks: Stacks, count: _Count) -> Iterator[Swept]:
     session = stacks.session
     for loaded in _parts(stacks, alone=count.of == 1):
         part = chosen(stacks.settings.only, loaded)
-        # Of a run in one part each report can tell which ignore rules are of no use.
+        # With a single batch, the scan itself can report unused ignore rules.
         settings = stacks.settings
         if len(loaded) == count.of:
             settings = replace(settings, rule_use=None)
@@ -83,18 +87,17 @@ def _scanned(stacks: Stacks, count: _Count) -> Iterator[Swept]:
 def _settled(
     state: StackState, report: StackReport, session: Session, look: Callable[..., list[StackReport]]
 ) -> StackReport:
-    """The report as it stands once deploys that ended during the scan are taken into account."""
     _, report = settled(state, report, session.store, lambda newer: look([newer])[0])
     if not report.during_deployment:
         return report
-    doubt = f"what differs may be the work of a deploy: {report.during_deployment}"
+    doubt = f"the differences may be caused by a deployment: {report.during_deployment}"
     return replace(report, warnings=(*report.warnings, doubt))
 
 
 def _parts(stacks: Stacks, *, alone: bool) -> Iterator[list[StackState | StackReport]]:
-    """The loaded states in order, so many at a time that they record `PART` resources.
+    """Yield loaded states in batches of about `RESOURCES_PER_BATCH` resources.
 
-    What is chosen is looked for in all of them first: a name that nobody records is an error, not a result.
+    With `--only` there is a single batch, so that an unknown logical id fails before any scan starts.
     """
     part: list[StackState | StackReport] = []
     for start in range(0, len(stacks.refs), LOADS_AT_ONCE):
@@ -108,7 +111,7 @@ def _parts(stacks: Stacks, *, alone: bool) -> Iterator[list[StackState | StackRe
 
 
 class _Count:
-    """How many resources are read, over all parts and accounts. Safe to share between threads."""
+    """Thread-safe count of the resources read across all batches and accounts."""
 
     def __init__(self, stacks: int, of: int, progress: Progress | None) -> None:
         self.of = of
@@ -119,13 +122,13 @@ class _Count:
         self._loaded = self._known = self._done = 0
 
     def of_part(self, stacks: int) -> Progress:
-        """What hears of the resources of so many stacks."""
+        """Return a progress callback for a batch with the given number of stacks."""
         before = 0
 
         def tell(done: int, total: int) -> None:
             nonlocal before
             if self.over.is_set():
-                raise InterruptedError("nobody waits for this scan any more")
+                raise InterruptedError("the scan was cancelled")
             with self._lock:
                 if not before:
                     self._loaded += stacks

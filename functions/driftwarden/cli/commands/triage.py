@@ -1,4 +1,4 @@
-"""What is known of findings over time, and everything about one of them."""
+"""Implementation of the `history` and `explain` commands."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from driftwarden.wording.lines import Line
 
 
 def history(session: Session, stack: str, *, stack_region: str | None, reports: str) -> int:
-    """Print the findings of a stack with their life."""
+    """Print the finding history of a stack."""
     ref = one_stack(session, stack, stack_region).ref
     kept = _history(session, ref, reports)
     if session.out.json:
@@ -40,9 +40,9 @@ def explain(
     reports: str | None,
     who: bool = False,
 ) -> int:
-    """Print everything about one resource on one screen, with the next step.
+    """Scan one resource and print its drift, history and suggested next steps.
 
-    `who`: ask CloudTrail who made the difference.
+    With `who`, also search CloudTrail for the caller who made the change.
     """
     state = one_stack(session, stack, stack_region)
     record = readable_record(state, logical_id)
@@ -65,12 +65,10 @@ def explain(
 
 
 def _history(session: Session, ref: StackRef, reports: str) -> History:
-    """Of a stack in the account whose state the session reads."""
     return load(ReportBucket(session.clients, reports), StackId.of(ref, session.clients.account_id)).history
 
 
 def _deployed(last_modified: str | None) -> datetime | None:
-    """When the state was written last; None where nobody can tell."""
     try:
         moment = datetime.fromisoformat(last_modified or "")
     except ValueError:
@@ -82,14 +80,15 @@ def _culprit(answer: Answer) -> Iterator[Line]:
     yield Line("  WHO")
     if answer.suspect is None:
         nobody = (
-            "nobody found in CloudTrail yet: events come after minutes, and none of data or before 90 days"
+            "no matching CloudTrail event (events take minutes to appear; "
+            "data events and events older than 90 days are not available)"
         )
         yield Line(f"    {answer.problem or nobody}", "warn")
         return
     deed = answer.suspect.deed
     role = f" as {deed.role}" if deed.role else ""
     yield Line(f"    {deed.person}{role}, {deed.name} at {deed.time}, by {deed.tool}")
-    yield Line(f"    how sure: {answer.suspect.certainty}; {deed.url}", "dim")
+    yield Line(f"    confidence: {answer.suspect.certainty}; {deed.url}", "dim")
 
 
 def _explained(
@@ -102,7 +101,7 @@ def _explained(
     yield Line(f"  physical id: {record.physical_id}", "dim")
     yield from told[1:]
     if not told:
-        yield Line("  as recorded: every property that can be compared is the same", "good")
+        yield Line("  no drift: all comparable properties match the state", "good")
     if who is not None:
         yield from _culprit(who)
     if lives is not None:
@@ -110,7 +109,7 @@ def _explained(
         yield Line("  HISTORY")
         yield from (Line(f"    {life.path or '(the resource)'}: {life_line(life)}", "dim") for life in mine)
         if not mine:
-            yield Line("    no scan that kept a history found anything here", "dim")
+            yield Line("    no earlier findings for this resource", "dim")
     yield Line("  NEXT STEP")
     yield from (Line(f"    - {step}") for step in _steps(report, finding, record, asked=who is not None))
 
@@ -120,18 +119,18 @@ def _steps(report: StackReport, finding: Finding, record: Record, *, asked: bool
         f"driftwarden drift {shlex.quote(report.ref.name)} --stack-region {shlex.quote(report.ref.region)}"
     )
     if finding.outcome is Outcome.DELETED:
-        yield "Deploy the stack again, which creates the resource anew."
+        yield "Deploy the stack again to recreate the resource."
     if not asked and (finding.changes or finding.appeared or finding.outcome is Outcome.DELETED):
         place = f"{shlex.quote(report.ref.name)} {shlex.quote(record.logical_id)}"
-        yield f"Find out who did it: driftwarden explain {place} --who"
+        yield f"Find out who made the change: driftwarden explain {place} --who"
     if finding.changes:
-        yield f"It is wanted: put it into the template and deploy, or record it: {command} --accept"
-        yield f"It is not wanted: {command} --revert --dry-run shows what undoing it takes"
+        yield f"To keep the change, add it to the template and deploy, or run: {command} --accept"
+        yield f"To undo the change, preview the revert: {command} --revert --dry-run"
     elif finding.appeared:
-        yield "It is wanted: declare it in the template. It is not: remove it; no revert does that by itself."
+        yield "Declare the value in the template, or remove it. Reverts keep undeclared values by default."
     if finding.cause is not None:
-        yield f"It was not wholly compared ({finding.cause.value}): {finding.reason or 'scan again'}"
+        yield f"Not fully compared ({finding.cause.value}): {finding.reason or 'scan again'}"
     if finding.outcome is Outcome.NOT_SUPPORTED:
-        yield "Nothing reads this type back: look at it in the console."
+        yield "This resource type is not supported. Check it in the AWS console."
     if finding.outcome is Outcome.CLEAN and not finding.appeared:
-        yield "Nothing has to be done."
+        yield "No action is needed."

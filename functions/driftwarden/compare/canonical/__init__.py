@@ -1,3 +1,1 @@
-"""Canonical forms: what may be written in several ways and means the same. One form a module, no type's own
-facts.
-"""
+"""Canonical forms of values with several equivalent representations, independent of resource type."""

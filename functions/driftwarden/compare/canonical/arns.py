@@ -1,4 +1,4 @@
-"""ARNs against the names and ids they end in, in the account and region of the stack only."""
+"""Match ARNs with equivalent names and ids in the stack's account and region."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ ARN = regex(
 LOG_GROUP = regex(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
 SECRET = regex(r"secret:(.+)-[A-Za-z0-9]{6}")
 SUFFIX = regex(r"-[A-Za-z0-9]{6}$")
-"""What Secrets Manager puts behind a secret's name; a partial ARN leaves it out."""
+"""Random suffix that Secrets Manager appends to a secret's name. A partial ARN omits it."""
 NAMED = regex(r".+:\w+Name/(.+)")
 TASK_DEFINITION = regex(r"task-definition/(.+):\d+")
 ACCOUNT_ROOT = regex(r"arn:aws[\w-]*:iam::(\d{12}):root")
@@ -20,35 +20,35 @@ HOSTED_ZONE = regex(r"/?hostedzone/(Z[A-Z0-9]+)")
 
 
 def log_group(text: str) -> str:
-    """A log group's ARN without the `:*` that stands for its streams (CloudWatch Logs, "ARN format")."""
+    """Strip the trailing `:*` from a log group ARN (CloudWatch Logs, "ARN format")."""
     match = LOG_GROUP.fullmatch(text)
     return match.group(1) if match else text
 
 
 def hosted_zone(text: str) -> str:
-    """A hosted zone's id without the path that Route 53's API puts before it."""
+    """Strip the `/hostedzone/` prefix that the Route 53 API adds to a zone id."""
     match = HOSTED_ZONE.fullmatch(text)
     return match.group(1) if match else text
 
 
 def plain(text: str) -> str:
-    """A log group's ARN without the `:*` for its streams, a hosted zone's id without its path."""
+    """Normalize a log group ARN or a hosted zone id. Other strings are unchanged."""
     return hosted_zone(log_group(text))
 
 
 def account(text: str) -> str:
-    """An account's root user as a principal, which is the account itself."""
+    """Convert an account root ARN to the equivalent account id. Other strings are unchanged."""
     match = ACCOUNT_ROOT.fullmatch(text)
     return match.group(1) if match else text
 
 
 def names(arn: str, region: str, account: str | None) -> frozenset[str]:
-    """The short forms an ARN may be written as inside its own account and region; none for a foreign one.
+    """Return the short forms of an ARN, or none if it belongs to another account or region.
 
     `arn:aws:lambda:eu-west-1:111122223333:function:f:3` -> `function:f:3`, `f:3`,
     `111122223333:function:f:3`; `arn:aws:iam::111122223333:role/team/r` -> `role/team/r`, `team/r`, `r`. A
-    secret may be named without its random suffix, a task definition without its revision: both then mean
-    the one in use. An Auto Scaling group's ARN ends in `autoScalingGroupName/NAME`.
+    secret may omit its random suffix and a task definition its revision. An Auto Scaling group's ARN ends in
+    `autoScalingGroupName/NAME`.
     """
     match = ARN.fullmatch(arn)
     if match is None:
@@ -74,7 +74,7 @@ def _split(resource: str) -> tuple[str, str, str]:
 
 
 def same_resource(state: str, aws: str, region: str, account: str | None) -> bool:
-    """One side an ARN and the other a short form of that very ARN."""
+    """Return whether one value is an ARN and the other is a short form of it."""
     if state.startswith("arn:") == aws.startswith("arn:"):
         return ":secretsmanager:" in state and SUFFIX.sub("", aws) == state
     arn, short = (state, aws) if state.startswith("arn:") else (aws, state)

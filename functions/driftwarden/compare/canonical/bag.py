@@ -1,4 +1,4 @@
-"""Lists without an order: equality by matching, so that an unknown element can stand for any other."""
+"""Compare unordered lists by pairing their elements."""
 
 from __future__ import annotations
 
@@ -9,10 +9,18 @@ Same = Callable[[Any, Any], bool]
 
 
 def leftovers(state: Sequence[Any], aws: Sequence[Any], same: Same) -> tuple[list[Any], list[Any]]:
-    """Pair off as many elements as possible; answer what stays unpaired on either side.
+    """Pair equivalent elements of two lists and return the unpaired ones.
 
-    Elements that are equal as they stand are paired first; the rest by augmenting paths (a maximum bipartite
-    matching), so that an element that would do for two is never spent on the wrong one.
+    Identical elements are paired first. The rest use maximum bipartite matching, because an element such as
+    UNKNOWN can match several others.
+
+    Args:
+        state: Baseline elements.
+        aws: Live elements.
+        is_equal: Called with a baseline element and a live element.
+
+    Returns:
+        The unpaired baseline elements and the unpaired live elements.
     """
     left, right = _drop_equal(list(state), list(aws))
     owner: dict[int, int] = {}

@@ -1,6 +1,4 @@
-"""DNS names: no case, no trailing dot, and Route 53's octal escapes (Route 53 API, "DNS domain name
-format").
-"""
+"""Normalize case, trailing dots and octal escapes in DNS names (Route 53 API, "DNS domain name format")."""
 
 from __future__ import annotations
 
@@ -10,5 +8,5 @@ OCTAL = regex(r"\\([0-3][0-7]{2})")
 
 
 def dns_name(text: str) -> str:
-    r"""`\052.Example.org.` -> `*.example.org`."""
+    r"""Normalize a DNS name: `\052.Example.org.` -> `*.example.org`."""
     return OCTAL.sub(lambda match: chr(int(match.group(1), 8)), text).rstrip(".").lower()

@@ -1,4 +1,4 @@
-"""JSON documents, as objects or as text."""
+"""Parse JSON and YAML documents stored as strings."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from driftwarden.model import SecretText
 
 
 def parsed(value: Any) -> Any:
-    """The object or list that a text holds as JSON; anything else as it is."""
+    """Parse a string that contains a JSON object or array. Return other values, and secrets, unchanged."""
     if not isinstance(value, str) or isinstance(value, SecretText) or value.lstrip()[:1] not in ("{", "["):
         return value
     try:
@@ -22,30 +22,28 @@ def parsed(value: Any) -> Any:
 
 
 def is_json(value: Any) -> bool:
-    """Whether a text holds an object or list as JSON."""
+    """Return whether the value is a string that contains a JSON object or array."""
     return isinstance(value, str) and not isinstance(parsed(value), str)
 
 
 def parsed_yaml(text: str) -> Any:
-    """The object or list that a text holds as YAML; the text itself where it holds none.
+    """Parse a YAML mapping or sequence. Return any other string unchanged.
 
-    Every scalar stays the text that it is written as. Anchors are not followed: a small text can stand for
-    billions of elements with them, and whoever may write into a document must not stop a scan.
+    Scalars remain strings. Documents with aliases are not parsed, because alias expansion ("billion laughs")
+    would let anyone who can edit the document stall a scan.
     """
     import yaml
 
     try:
         anchored = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.BaseLoader))
-        found = text if anchored else yaml.load(text, yaml.BaseLoader)  # noqa: S506 - makes texts only
+        found = text if anchored else yaml.load(text, yaml.BaseLoader)  # noqa: S506 - builds only strings
     except (yaml.YAMLError, RecursionError):
         return text
     return found if isinstance(found, Mapping | list) else text
 
 
 def substituted(value: Any, names: Mapping[str, Any]) -> Any:
-    """A document with every `${name}` of `names` replaced, as Step Functions does before it stores a
-    definition.
-    """
+    """Return a copy with each `${name}` replaced, as `DefinitionSubstitutions` does in Step Functions."""
     if isinstance(value, str) and not isinstance(value, SecretText):
         for name, text in names.items():
             value = value.replace(

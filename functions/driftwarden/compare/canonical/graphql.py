@@ -1,8 +1,8 @@
-"""GraphQL schemas by what they define, not by how they are written down.
+"""Canonical form of GraphQL schemas.
 
-Definitions, fields, arguments and directives have no order, comments and layout say nothing, `extend type`
-adds to the type, and operations whose types are named as usual need no `schema` block (GraphQL specification,
-"Type System").
+Comments, layout and the order of definitions, fields, arguments and directives are ignored. `extend type` is
+merged into its type, and default root type names need no `schema` block (GraphQL specification, "Type
+System").
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ import json
 from typing import Any, Final
 
 LITERAL: Final = "list_value"
-"""A list that is a value, whose order is its own."""
+"""AST node kind of list literals, whose order is significant."""
 
 USUAL: Final = {"query": "Query", "mutation": "Mutation", "subscription": "Subscription"}
 
 
 def schema(text: str) -> str:
-    """One spelling for all of a schema; a text that is none as it is."""
+    """Return the canonical form of a schema, or the input if it does not parse."""
     return _canonical(text, frozenset())
 
 
 def undescribed(text: str) -> str:
-    """The same without descriptions: a service may answer those as comments, or not at all."""
+    """Normalize a schema and drop its descriptions, which a service may omit or return as comments."""
     return _canonical(text, frozenset({"description"}))
 
 
@@ -47,7 +47,6 @@ def _canonical(text: str, without: frozenset[str]) -> str:
 
 
 def _operations(declared: dict[str, Any], found: dict[str, Any]) -> dict[str, str]:
-    """The type behind each operation."""
     named = {one["operation"]: _name(one["type"]) for one in declared.get("operation_types", ())}
     usual = {one: name for one, name in USUAL.items() if f"object_type_definition {name}" in found}
     return named or usual

@@ -1,9 +1,8 @@
-"""IAM policy documents by meaning (IAM User Guide, "Grammar of the IAM JSON policy language").
+"""Canonical form of IAM policies (IAM User Guide, "Grammar of the IAM JSON policy language").
 
-One element or a list of one; statements, actions, principals, resources and condition values as sets;
-action names without case; an account id is that account's root; `"*"` and `{"AWS": "*"}` are the same
-principal. Statement ids without a text and a missing Effect's spelling stay as they are: only what the
-grammar calls equal is equal.
+A single value equals a one-element list. Statements, actions, principals, resources and condition values are
+sets. Action names are case-insensitive. An account id equals that account's root ARN, and the principal `"*"`
+equals `{"AWS": "*"}`.
 """
 
 from __future__ import annotations
@@ -22,26 +21,25 @@ from driftwarden.regex import regex
 SETS = ("Action", "NotAction", "Resource", "NotResource")
 PRINCIPALS = ("Principal", "NotPrincipal")
 FIRST_VERSION = "2008-10-17"
-"""The version of a document that names none."""
+"""The version that IAM assumes when a policy omits `Version`."""
 NUMBERED = regex(r"\d+")
-"""Ids that services give to statements which have none."""
+"""Sids that services assign to statements without one."""
 
 RELATIVE = "execute-api:/"
-"""How the policy of an API names the API itself; API Gateway writes its ARN out."""
+"""Shorthand for a REST API in its own resource policy. API Gateway expands it to the ARN."""
 
 
 class Unordered(list[Any]):
-    """A list of a policy whose order has no meaning. Compared by `driftwarden.compare.canonical.bag`."""
+    """A list in a canonical policy that is compared without regard to order."""
 
 
 class ConditionKeys(dict[str, Any]):
     """The keys of one condition operator."""
 
     def lost_in(self, aws: Any) -> bool:
-        """Whether the other side has the operator but none of its keys, all of them `aws:` ones.
+        """Return whether all keys start with `aws:` and the live operator is empty.
 
-        IAM holds no operator without keys: such a read-back went through a filter that was meant for `aws:`
-        tags.
+        IAM never stores an empty operator, so a filter meant for `aws:` tags removed the keys.
         """
         return (
             aws == {}
@@ -52,7 +50,7 @@ class ConditionKeys(dict[str, Any]):
 
 
 def is_policy(value: Any) -> bool:
-    """An object with statements, each of which has an effect."""
+    """Return whether the value is a mapping with a `Statement` whose entries all have an `Effect`."""
     if not isinstance(value, Mapping) or "Statement" not in value:
         return False
     statements = value["Statement"]
@@ -62,12 +60,14 @@ def is_policy(value: Any) -> bool:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Light:
-    """In what light a policy is read.
+    """Resource-specific information used to normalize a policy.
 
-    aliases   the ARN of a principal that AWS may also write as a unique or canonical user id
-    itself    the beginning of the ARNs of which a relative resource is the short form
-    owner     the ARN of the resource that the policy hangs on, of which a statement without any speaks
-    unnumber  whether a number as a statement's id is the service's doing
+    Attributes:
+        aliases: Principal ARNs by IAM unique id or S3 canonical user id.
+        api_arn_prefix: Matches the ARN prefix that `execute-api:/` abbreviates.
+        resource_arn: Matches the ARN of the resource that the policy is attached to. A statement without
+            `Resource` implies it.
+        ignore_numeric_sids: Whether to treat numeric Sids as assigned by the service.
     """
 
     aliases: Mapping[str, str] = field(default_factory=dict)
@@ -80,7 +80,7 @@ PLAIN: Final = Light()
 
 
 def policy(value: Mapping[str, Any], light: Light = PLAIN) -> dict[str, Any]:
-    """The canonical form of a policy document; the same again for a canonical one."""
+    """Return the canonical form of a policy document. The function is idempotent."""
     out = {key: item for key, item in value.items() if key != "Statement" and item is not None}
     out["Statement"] = Unordered(_statement(item, light) for item in statements(value))
     if out.get("Id") in ("", None):
@@ -90,13 +90,13 @@ def policy(value: Mapping[str, Any], light: Light = PLAIN) -> dict[str, Any]:
 
 
 def statements(value: Mapping[str, Any]) -> list[Any]:
-    """The statements of a policy, which may hold a single one without a list."""
+    """Return a policy's statements as a list, even if `Statement` is a single object."""
     found = value["Statement"]
     return found if isinstance(found, list) else [found]
 
 
 def names_nothing(statement: Mapping[str, Any]) -> bool:
-    """Whether a statement does not say of which resources it speaks."""
+    """Return whether a statement has neither `Resource` nor `NotResource`."""
     return "Resource" not in statement and "NotResource" not in statement
 
 
@@ -110,7 +110,7 @@ def _statement(statement: Mapping[str, Any], light: Light) -> dict[str, Any]:
         if key in PRINCIPALS:
             out[key] = _principal(value, light.aliases)
         elif key in SETS:
-            form = _action if key.endswith("Action") else partial(_resource, itself=light.itself)
+            form = _action if key.endswith("Action") else partial(_resource, api_arn_prefix=light.itself)
             out[key] = Unordered(form(item) for item in _listed(value))
         elif key == "Condition" and isinstance(value, Mapping):
             out[key] = {operator: _condition(keys) for operator, keys in value.items()}
@@ -130,8 +130,12 @@ def _is_owner(value: Any, owner: re.Pattern[str] | None) -> bool:
     return owner.fullmatch(named[0]) is not None
 
 
-def _resource(item: Any, itself: re.Pattern[str] | None) -> Any:
-    return item if itself is None or not isinstance(item, str) else itself.sub(RELATIVE, item, count=1)
+def _resource(item: Any, api_arn_prefix: re.Pattern[str] | None) -> Any:
+    return (
+        item
+        if api_arn_prefix is None or not isinstance(item, str)
+        else api_arn_prefix.sub(RELATIVE, item, count=1)
+    )
 
 
 def _listed(value: Any) -> list[Any]:
@@ -176,7 +180,7 @@ def _condition(keys: Any) -> Any:
 
 
 def _text(item: Any) -> Any:
-    """Condition values are texts: `true` and `"true"`, 5 and `"5"` are the same."""
+    """Convert booleans and numbers to strings, as IAM does for condition values."""
     if isinstance(item, bool):
         return "true" if item else "false"
     return str(item) if isinstance(item, int | float) else item

@@ -1,4 +1,4 @@
-"""Numbers and booleans written as texts: 5 is "5" and true is "true", but "007" is not 7."""
+"""Compare numbers and booleans with their string forms: 5 equals "5", but 7 does not equal "007"."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ NUMBERS = frozenset({"number", "integer"})
 
 
 def as_text(value: Any) -> Any:
-    """The text that a number or boolean becomes where only texts are kept; anything else as it is."""
+    """Convert a number or boolean to the string that AWS stores. Return other values unchanged."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, int):
@@ -24,14 +24,14 @@ def as_text(value: Any) -> Any:
 
 
 def is_written_out(state: Any, aws: Any) -> bool:
-    """A fraction and its text: a version that a template holds as the number 5.0 is `5.0`, and not `5`."""
+    """Return whether one value is a float and the other its repr, as with the versions 5.0 and "5.0"."""
     return (isinstance(state, float) and repr(state) == aws) or (
         isinstance(aws, float) and repr(aws) == state
     )
 
 
 def same_by_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
-    """Equal as what the schema says: `60.0` and `60` as numbers, `True` and `true` as booleans."""
+    """Compare two strings as the schema's type: `60.0` equals `60`, and `True` equals `true`."""
     if "string" not in kinds and NUMBERS & set(kinds):
         left, right = _number(state), _number(aws)
         return left is not None and right is not None and (left == right or _single(left) == _single(right))
@@ -42,12 +42,12 @@ def same_by_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
 
 
 def word(text: str) -> str:
-    """A word of an enumeration without case and hyphens: `lowest-price` and `lowestPrice` are one."""
+    """Lowercase an enum value and drop separators, so that `lowest-price` equals `lowestPrice`."""
     return SEPARATOR.sub("", text).lower()
 
 
 def _single(number: Decimal) -> bytes | Decimal:
-    """A fraction as the services keep it that have four bytes for one: 0.1 is 0.10000000149011612 there."""
+    """Round a fraction to single precision. Some services return 0.1 as 0.10000000149011612."""
     if number == number.to_integral_value():
         return number
     try:

@@ -1,6 +1,4 @@
-"""Tags: lists of Key/Value in three spellings, or maps; no order; what AWS itself writes into them is left
-out.
-"""
+"""Canonical form of tag lists and tag maps, without AWS-generated tags."""
 
 from __future__ import annotations
 
@@ -13,12 +11,13 @@ from driftwarden.resources.tagging import authored_by_aws
 SPELLINGS = (("Key", "Value"), ("key", "value"), ("TagKey", "TagValue"))
 
 Tags = dict[str, tuple[Any, Any]]
-"""Per tag key its value, and the rest of the entry (`PropagateAtLaunch`)."""
+"""Maps a tag key to its value and any extra fields, such as `PropagateAtLaunch`."""
 
 
 def tags(value: Any) -> Tags | None:
-    """The user's tags by key, or None when the value is not a set of tags: a document may call a condition on
-    them `Tags` as well.
+    """Return the user-defined tags by key, or None if the value is not a tag list or tag map.
+
+    A property named `Tags` can also contain conditions on tags.
     """
     if isinstance(value, Mapping):
         if any(isinstance(text, Mapping | list) for text in value.values()):

@@ -1,4 +1,4 @@
-"""Small spellings of single texts: versions, schedules, units, moments, characters lost on the way."""
+"""Canonical forms of strings such as versions, schedules, task sizes and timestamps."""
 
 from __future__ import annotations
 
@@ -17,16 +17,19 @@ MINUTES = {"minute": 1, "hour": 60, "day": 1440}
 
 
 def version_covers(declared: str, live: str) -> bool:
-    """A declared `8.0` covers `8.0.45`, and `6.x` covers `6.2`; prefixes end at dots, so `1` does not cover
-    `15.6`.
+    """Return whether the live version extends the declared one by whole components.
+
+    `8.0` matches `8.0.45` and `6.x` matches `6.2`, but `1` does not match `15.6`.
     """
     stem = declared.removesuffix(".x")
     return bool(stem) and live.startswith(stem + ".")
 
 
 def is_later_minor(before: str, after: str) -> bool:
-    """`16.3` -> `16.4` and `8.0.35` -> `8.0.40`: only the last part of a full version has risen. One of two
-    parts is full from 10 on, as PostgreSQL counts; `8.0` -> `8.4` is another major version.
+    """Return whether `after` is a minor upgrade of `before`, such as `8.0.35` -> `8.0.40`.
+
+    Two-part versions qualify from 10 onwards, as in PostgreSQL: `16.3` -> `16.4` is minor, but `8.0` -> `8.4`
+    is major.
     """
     old, new = before.split("."), after.split(".")
     if old[:-1] != new[:-1] or not all(part.isdecimal() for part in (*old, *new)):
@@ -36,15 +39,13 @@ def is_later_minor(before: str, after: str) -> bool:
 
 
 def schedule(text: str) -> str:
-    """`rate(60 minutes)` -> `rate(60)`, and `rate(1 hour)` the same; anything else as it is."""
+    """Convert a rate expression to minutes: `rate(1 hour)` -> `rate(60)`. Other strings are unchanged."""
     match = RATE.fullmatch(text.strip())
     return f"rate({int(match[1]) * MINUTES[match[2]]})" if match else text
 
 
 def instant(text: str) -> str:
-    """`2030-01-01T00:00:00Z`, the same with milliseconds or another offset, the plain day, and whole seconds
-    since 1970: one spelling each.
-    """
+    """Convert an ISO 8601 date or time, or an epoch time, to ISO 8601 in UTC."""
     if EPOCH.fullmatch(text) is not None:
         return datetime.fromtimestamp(int(text[:10]), UTC).isoformat()
     if ISO.fullmatch(text) is None:
@@ -57,48 +58,48 @@ def instant(text: str) -> str:
 
 
 def units(text: str) -> str:
-    """`1 vCPU` -> `1024`, `.5 vCPU` -> `512`, `2GB` -> `2048`; plain numbers as they are (Amazon ECS,
-    "Task size").
-    """
+    """Convert to CPU units or MiB: `.5 vCPU` -> `512`, `2GB` -> `2048` (Amazon ECS, "Task size")."""
     match = UNITS.fullmatch(text.strip())
     return f"{float(match[1]) * 1024:.0f}" if match else text
 
 
 def url(text: str) -> str:
-    """`https://token.example.com` -> `token.example.com`, as IAM keeps the URL of an identity provider."""
+    """Strip `https://`, as IAM does when it stores an identity provider's URL."""
     return text.removeprefix("https://")
 
 
 def assignments(text: str) -> str:
-    """`b=2;a=1;` -> `a=1;b=2`."""
+    """Sort semicolon-separated assignments: `b=2;a=1;` -> `a=1;b=2`."""
     return ";".join(sorted(part for part in map(str.strip, text.split(";")) if part))
 
 
 def custom_name(text: str) -> str:
-    """`custom:team` -> `team` (Amazon Cognito, "Custom attributes")."""
+    """Strip the `dev:` and `custom:` prefixes (Amazon Cognito, "Custom attributes")."""
     return text.removeprefix("dev:").removeprefix("custom:")
 
 
 def pem(text: str) -> str:
-    """A key or certificate without the white space around its lines; anything else as it is."""
+    """Strip whitespace around the lines of a PEM block. Other strings are unchanged."""
     if not text.lstrip().startswith("-----BEGIN "):
         return text
     return "\n".join(line.strip() for line in text.split("\n") if line.strip())
 
 
 def bucket_path(text: str) -> str:
-    """`s3://bucket/path` -> `bucket/path`."""
+    """Strip the scheme from an S3 URI: `s3://bucket/path` -> `bucket/path`."""
     return text.removeprefix("s3://")
 
 
 def masked(text: str) -> bool:
-    """Whether a service shows asterisks instead of a value that it keeps to itself."""
+    """Return whether the string is four or more asterisks, which services return for sensitive values."""
     return MASK.fullmatch(text) is not None
 
 
 def is_lost(declared: str, live: str) -> bool:
-    """Whether the template tells nothing but a length: CloudFormation hands one back with `?` for every
-    character outside ASCII. Where any other character stands beside them, a `?` may be meant.
+    """Return whether `declared` is `live` with every character replaced by `?`.
+
+    CloudFormation returns templates with `?` for each non-ASCII character. Strings that also contain other
+    characters do not match, because their `?` may be literal.
     """
     return (
         len(declared) == len(live)

@@ -1,6 +1,4 @@
-"""The registry's own property transforms: JSONata that gives the form in which a service stores a declared
-value.
-"""
+"""Evaluate the registry schema's `propertyTransform` JSONata, which gives a declared value's stored form."""
 
 from __future__ import annotations
 
@@ -12,14 +10,13 @@ from typing import Any, Final
 from driftwarden.model import ABSENT
 
 _ONE_AT_A_TIME: Final = Lock()
-"""An evaluation binds its input inside of the compiled expression, which all threads share."""
+"""Evaluation stores its input on the compiled expression, which all threads share."""
 
 
 def reproduces(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
-    """Whether a transform of the declared value is exactly what AWS holds.
+    """Return whether any expression, evaluated on `scope`, equals the live value.
 
-    `scope` is the object that the transforms start from. Expressions that only describe a pattern never
-    match, and none explains an absence.
+    Results are not treated as regular expressions, and a missing live value never matches.
     """
     if aws is ABSENT or aws is None:
         return False
@@ -35,7 +32,7 @@ def _compiled(expression: str) -> Any:
 
 
 def _evaluate(expression: str, scope: Any) -> Any:
-    """The result; None, which no live value is, where the transform fails on this input."""
+    """Evaluate an expression, or return None if it fails on this input."""
     from jsonata.jexception import JException
 
     try:
@@ -46,7 +43,7 @@ def _evaluate(expression: str, scope: Any) -> Any:
 
 
 def _plain(value: Any) -> Any:
-    """A copy of JSON data only: what cannot be known or shown is left out."""
+    """Copy a value without its markers and secrets."""
     if isinstance(value, Mapping):
         return {key: _plain(item) for key, item in value.items() if _is_json(item)}
     if isinstance(value, list):

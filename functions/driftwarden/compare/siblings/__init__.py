@@ -1,4 +1,4 @@
-"""What other resources of the same stack explain: parts of a list that they own, numbers that they move."""
+"""Recognize values that are set by other resources of the same stack (siblings)."""
 
 from __future__ import annotations
 

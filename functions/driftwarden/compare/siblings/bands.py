@@ -1,4 +1,4 @@
-"""Numbers that scaling moves: inside the declared band they are no drift, outside of it they are."""
+"""Autoscaled properties, which drift only when they leave their declared range."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from driftwarden.schema import SchemaPath
 
 
 def in_band(record: Record, context: Context, pattern: SchemaPath, aws: Any) -> bool:
-    """Whether a live number lies where a scaling resource of the stack may have moved it."""
+    """Return whether a live number is within the range of a scaling resource in the stack."""
     bands = rules_of(record.resource_type).moved_by.get(pattern)
     if bands is None or (value := _number(aws)) is None:
         return False
@@ -23,7 +23,7 @@ def in_band(record: Record, context: Context, pattern: SchemaPath, aws: Any) -> 
 
 
 def moved(record: Record, context: Context) -> tuple[SchemaPath, ...]:
-    """The numbers of this record that a scaling resource of the stack moves, wherever they are now."""
+    """Return the paths of the resource's properties that a scaling resource in the stack controls."""
     return tuple(
         pattern
         for pattern, bands in rules_of(record.resource_type).moved_by.items()

@@ -1,4 +1,4 @@
-"""Elements of a resource's list that another resource of the stack put there."""
+"""Filter out live values that another resource of the stack manages."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ Same = Callable[[Place, Any, Any], bool]
 
 
 def unexplained(record: Record, context: Context, place: Place, state: Any, aws: Any, covers: Same) -> Any:
-    """The live list without the elements that siblings own and the baseline does not hold, the live object
-    without such elements inside of it; else the value itself. A single value or object that a sibling owns is
-    as good as the baseline's.
+    """Return the live value without the parts that sibling resources manage.
 
-    `covers` tells whether a live element is what a sibling's template asks for.
+    List elements that the baseline also contains are kept. A sibling-managed scalar or object is replaced by
+    the baseline's value. If nothing is removed, the `aws` object itself is returned. `matches` checks a live
+    value against a template value.
     """
     owner = place.rules.owned_by.get(place.pattern)
     if owner is None:
@@ -55,13 +55,12 @@ def _pruned(
 
 
 def _owned_below(place: Place) -> set[str]:
-    """The members in which siblings own something."""
     depth = len(place.pattern)
     return {path[depth] for path in place.rules.owned_by if path[:depth] == place.pattern != path}
 
 
 def has_policy_of_its_own(record: Record, context: Context) -> bool:
-    """Whether a policy resource of the stack names this record, and so owns the resource policy on it."""
+    """Return whether a policy resource in the stack, such as a BucketPolicy, refers to this resource."""
     policies = (name for name in context.by_type if name.endswith("Policy"))
     return any(
         _mentions(value, record)

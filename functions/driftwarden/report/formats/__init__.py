@@ -1,4 +1,4 @@
-"""Reports in the formats of other tools. Every one is made of redacted reports and calls nobody."""
+"""Renders redacted reports in the formats of other tools, without calling AWS."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ Format: TypeAlias = Callable[[Sequence[Scan]], bytes]
 
 
 def _of(module: str, function: str = "written") -> Format:
-    """What writes a format. Its module is imported when something is to be written."""
 
     def write(scans: Sequence[Scan]) -> bytes:
         written: Format = getattr(import_module(f"{__name__}.{module}"), function)
@@ -32,11 +31,11 @@ FORMATS: Final[Mapping[str, Format]] = {
     "ocsf-compliance": _of("ocsf", "compliance"),
     "asff": _of("asff"),
 }
-"""By the name that `--format` knows; `text` and `json` are the command line's own."""
+"""Renderers by `--format` name. The CLI implements `text` and `json` itself."""
 
 
 def pieces(name: str, scans: Iterable[Scan]) -> Iterator[bytes]:
-    """The document of a format: JSON Lines stack by stack; the others say things of the whole first."""
+    """Yield the output in the named format: one chunk per stack for JSON Lines, otherwise one in total."""
     if name == "jsonl":
         yield from (FORMATS[name]([scan]) for scan in scans)
     else:

@@ -1,4 +1,4 @@
-"""AWS Security Finding Format, as Security Hub's BatchImportFindings takes it."""
+"""AWS Security Finding Format (ASFF) output for Security Hub."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.wording.moments import timestamp
 from driftwarden.wording.plain_json import dumps
 
 BATCH: Final = 100
-"""Findings that one call takes."""
+"""Maximum number of findings in a BatchImportFindings request."""
 
 _NORMALISED: Final[Mapping[Level, int]] = {
     Level.CRITICAL: 90,
@@ -29,18 +29,21 @@ _TYPES: Final = ["Software and Configuration Checks/AWS Security Best Practices/
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """`{"Findings": [...]}`, the argument of `aws securityhub batch-import-findings --cli-input-json`.
+    """Render `{"Findings": [...]}` for `aws securityhub batch-import-findings --cli-input-json`.
 
-    More findings than one call takes have to be split by the caller.
+    The caller must split more than `MAX_BATCH_SIZE` findings into several requests.
     """
     found = [finding(row, scan.account, timestamp(scan.finished)) for scan in scans for row in scan.rows]
     return dumps({"Findings": found}, indent=True) + b"\n"
 
 
 def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
-    """One finding as a scan saw it at `moment` (ISO 8601); what is over is archived.
+    """Build an ASFF finding with a stable `Id`. Closed findings are marked `ARCHIVED`.
 
-    Its Id is the same in every scan; UpdatedAt grows, or Security Hub ignores the update.
+    Args:
+        row: The finding.
+        account: Id of the stack's AWS account.
+        observed_at: Scan time (ISO 8601). Security Hub ignores an update unless this increases.
     """
     partition = partition_of(row.region)
     product = f"arn:{partition}:securityhub:{row.region}:{account}:product/{account}/default"
@@ -62,8 +65,7 @@ def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
         "Description": shorten(_description(row), _LONGEST_TEXT - 30),
         "Remediation": {
             "Recommendation": {
-                "Text": "Put a change that is wanted into the template and deploy; ask for a revert of one "
-                "that is not."
+                "Text": "To keep the change, add it to the template and deploy. Otherwise request a revert."
             }
         },
         "ProductFields": {

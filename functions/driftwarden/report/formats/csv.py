@@ -1,4 +1,4 @@
-"""CSV (RFC 4180) for spreadsheets, in which no cell can become a formula."""
+"""CSV (RFC 4180) output, protected against formula injection."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ COLUMNS: Final = (
     "key",
     "scannedAt",
 )
-# What a spreadsheet takes for the start of a formula (OWASP, "CSV Injection"), full-width forms included.
+# Characters that start a spreadsheet formula, including full-width forms (OWASP, "CSV Injection").
 _FORMULA: Final = frozenset("=+-@\t\r\n\0\uff1d\uff0b\uff0d\uff20")
 _LONGEST: Final = 32_000
-"""Excel takes 32,767 characters a cell."""
+"""Excel allows 32,767 characters per cell."""
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """UTF-8 with a byte-order mark, by which Excel knows it; one finding a line."""
+    """Render one row per finding, with the byte-order mark that Excel needs to detect UTF-8."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
     writer.writerow(COLUMNS)

@@ -1,4 +1,4 @@
-"""The report as one page that works without a network, without JavaScript and by keyboard."""
+"""A self-contained, keyboard-accessible HTML report that works offline and without JavaScript."""
 
 from __future__ import annotations
 
@@ -13,17 +13,16 @@ from driftwarden.wording.plain_json import dumps
 from driftwarden.wording.plain_text import escape_controls
 
 _MOST_LINES: Final = 400
-"""Lines of one value; the JSON report has the whole of it."""
 _KINDS: Final = {
     "drifted": "differs from the recorded state",
-    "undeclared": "came up, the template declares nothing",
-    "recalled": "recorded nowhere, not what it was",
+    "undeclared": "added outside the template",
+    "recalled": "changed since the snapshot",
     "deleted": "deleted in AWS, still recorded in state",
 }
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """One HTML page over all stacks."""
+    """Render all stacks as one HTML page."""
     from driftwarden.report.page import rendered
 
     rows = [row for scan in scans for row in scan.rows]
@@ -55,23 +54,23 @@ def _stack(scan: Scan) -> dict[str, Any]:
         "name": escape_controls(scan.name),
         "region": escape_controls(scan.region),
         "verdict": told,
-        "mood": mood,
+        "css_class": mood,
         "rows": [_row(row) for row in scan.rows],
         "groups": groups,
     }
 
 
 def _verdict(scan: Scan) -> tuple[str, str]:
-    """A good word only where everything was compared and nothing differs."""
+    """Return the summary and its CSS class, which is `good` only for a complete, clean scan."""
     stack = scan.stack
     checked = len(stack["clean"])
     if scan.rows:
-        return f"{len(scan.rows):,} findings, the worst first; {checked:,} resources are as recorded.", ""
+        return f"{len(scan.rows):,} findings, most severe first; {checked:,} resources are in sync.", ""
     if stack["notCompared"] or stack["notSupported"]:
-        return f"Nothing was found to differ, but not everything was compared ({checked:,} were).", "medium"
+        return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
     if not checked:
         return "Nothing was compared.", "medium"
-    return f"All {checked:,} resources are as recorded.", "good"
+    return f"All {checked:,} resources are in sync.", "good"
 
 
 def _row(row: Row) -> dict[str, Any]:
@@ -79,20 +78,20 @@ def _row(row: Row) -> dict[str, Any]:
         "key": row.key,
         "level": row.severity.value,
         "age": row.age,
-        "who": row.by,
+        "actor": row.by,
         "logical_id": escape_controls(row.logical_id),
         "type": escape_controls(row.resource_type),
         "path": escape_controls(row.path),
         "kind": _KINDS[row.kind],
         "reason": escape_controls(row.reason),
-        "by": ", ".join((row.rule, *row.controls)) if row.rule else "",
+        "rule_ids": ", ".join((row.rule, *row.controls)) if row.rule else "",
         "sides": list(_sides(row)) if row.kind != "deleted" else [],
     }
 
 
 def _sides(row: Row) -> Iterator[dict[str, Any]]:
-    """Both sides as lines, each with a sign where the other side has it not."""
-    # Only here: the page of a clean stack shows no sides.
+    """Yield the recorded and live values as `(diff marker, line)` pairs."""
+    # Imported lazily: a clean stack has no diffs.
     from difflib import SequenceMatcher
 
     before, after = (_lines(row.sides, name) for name in ("stateValue", "awsValue"))
@@ -112,7 +111,7 @@ def _lines(sides: Mapping[str, Any], name: str) -> list[str]:
     lines = dumps(sides[name], indent=True).decode().split("\n")
     if len(lines) > _MOST_LINES:
         left_out = len(lines) - _MOST_LINES
-        return [*lines[:_MOST_LINES], f"... ({left_out:,} more lines; the JSON report has them)"]
+        return [*lines[:_MOST_LINES], f"... ({left_out:,} more lines; see the JSON report)"]
     return lines
 
 
@@ -125,7 +124,7 @@ def _groups(stack: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         named(
             entry,
             f": {entry['cause']}"
-            + (f"; a change could be up to {hidden[name]}" if (name := entry["logicalId"]) in hidden else ""),
+            + (f"; potential severity: {hidden[name]}" if (name := entry["logicalId"]) in hidden else ""),
         )
         for entry in stack["notCompared"]
     ]
@@ -141,14 +140,14 @@ def _groups(stack: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         for each in entry["paths"]
     ]
     groups: tuple[tuple[str, list[str], bool], ...] = (
-        ("Not, or not wholly, compared", uncompared, True),
-        ("Declared, and answered by no read", partly, False),
+        ("Not fully compared", uncompared, True),
+        ("Declared properties that AWS does not return", partly, False),
         ("Warnings", list(map(escape_controls, stack.get("warnings", []))), True),
         ("Accepted by ignore rules", ignored, False),
-        ("NoEcho values, which nobody can compare", masked, False),
-        ("Drift unknown: nothing reads the type back", list(map(named, stack["notSupported"])), False),
-        ("Without properties to compare", list(map(named, stack["skipped"])), False),
-        ("As recorded", list(map(named, stack["clean"])), False),
+        ("NoEcho values, which cannot be compared", masked, False),
+        ("Drift unknown: unsupported resource type", list(map(named, stack["notSupported"])), False),
+        ("No properties to compare", list(map(named, stack["skipped"])), False),
+        ("In sync", list(map(named, stack["clean"])), False),
     )
     for title, entries, is_open in groups:
         if entries:

@@ -1,4 +1,4 @@
-"""JSON Lines: one finding, or one resource that was not compared, a line; stable names for Athena and jq."""
+"""JSON Lines output with stable field names for Athena and jq."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from driftwarden.wording.plain_json import dumps
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """UTF-8 text, each line ended."""
+    """Render one UTF-8 line per finding or uncompared resource."""
     return b"".join(dumps(entry) + b"\n" for scan in scans for entry in entries(scan))
 
 
 def entries(scan: Scan) -> Iterator[dict[str, Any]]:
-    """The objects of one stack, the worst finding first."""
+    """Yield a stack's findings, most severe first, then its uncompared resources."""
     head = {"stack": scan.name, "region": scan.region, "account": scan.account}
     moment = timestamp(scan.finished)
     for row in scan.rows:

@@ -1,6 +1,6 @@
-"""JUnit XML: a suite for each stack, a case for each resource.
+"""JUnit XML output with one test suite per stack and one test case per resource.
 
-Drift fails a case; what was not compared is an error, never a pass.
+Drift is a failure, and an uncompared resource is an error.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from driftwarden.wording.moments import timestamp
 from driftwarden.wording.plain_text import escape_controls
 
 _SKIPPED: Final = {
-    "notSupported": "nothing reads this type back",
+    "notSupported": "unsupported resource type",
     "skipped": "this type has no properties to compare",
 }
-# A later one has the last word on a resource.
+# If a resource is in several groups, the last one wins.
 _GROUPS: Final = (
     *("clean", "skipped", "notSupported", "ignored", "drifted", "deleted", "appeared", "notCompared"),
 )
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """An XML document. What is ignored or of unknown drift is skipped, never passed."""
+    """Render the XML document. Ignored and unsupported resources are marked as skipped."""
     root = ET.Element("testsuites", name="driftwarden")
     for scan in scans:
         _suite(root, scan)
@@ -74,18 +74,9 @@ def _lines(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _outcomes(stack: Mapping[str, Any]) -> dict[tuple[str, str], str]:
-    """What became of each resource; a finding of a resource is told by its rows."""
+    """Map each `(logical id, type)` to its report group."""
     found: dict[tuple[str, str], str] = {}
-    for group in (
-        "clean",
-        "skipped",
-        "notSupported",
-        "ignored",
-        "drifted",
-        "deleted",
-        "appeared",
-        "notCompared",
-    ):
+    for group in _GROUPS:
         for entry in stack.get(group, []):
             told = f"{group}:{entry['cause']}" if group == "notCompared" else group
             found[entry["logicalId"], entry["type"]] = told
@@ -93,5 +84,5 @@ def _outcomes(stack: Mapping[str, Any]) -> dict[tuple[str, str], str]:
 
 
 def _text(text: str) -> str:
-    """XML 1.0 has no way to write a control character."""
+    """Escape control characters, which XML 1.0 cannot represent."""
     return escape_controls(text)

@@ -1,4 +1,4 @@
-"""Markdown for a comment on a pull request: one table of all findings, the worst first."""
+"""Markdown output for pull request comments."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.wording.plain_text import escape_controls
 
 MOST_OF_TABLE: Final = 50_000
 MOST_OF_NOTES: Final = 10_000
-"""Characters; GitHub takes 65,536 in a comment."""
+"""Limits in characters. GitHub allows 65,536 per comment."""
 
 _LONGEST: Final = 300
 _HEAD: Final = ("| level | stack | resource | what | why |", "| --- | --- | --- | --- | --- |")
@@ -23,14 +23,19 @@ _TICKS: Final = regex("`+")
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """A heading, the findings of all stacks, and what was not compared, which is never called clean."""
+    """Render a table of findings, most severe first, followed by uncompared resources and warnings."""
     found = sorted((row for scan in scans for row in scan.rows), key=lambda row: row.severity.rank)
     notes = [note for scan in scans for note in _notes(scan)]
     lines = [f"### Driftwarden: {_sum(scans, len(found))}"]
     if found:
         lines += ["", *_HEAD, *_fitting([_line(row) for row in found], MOST_OF_TABLE)]
     if notes:
-        lines += ["", "Not, or not wholly, compared, and warnings:", "", *_fitting(notes, MOST_OF_NOTES)]
+        lines += [
+            "",
+            "Warnings and resources that were not fully compared:",
+            "",
+            *_fitting(notes, MOST_OF_NOTES),
+        ]
     return "\n".join((*lines, "")).encode()
 
 
@@ -39,7 +44,7 @@ def _sum(scans: Sequence[Scan], found: int) -> str:
     if found:
         return f"{found:,} finding{'' if found == 1 else 's'} in {stacks}"
     partly = any(scan.stack["notCompared"] for scan in scans)
-    return f"no drift in {'what could be compared of ' if partly else ''}{stacks}"
+    return f"no drift in {'the compared resources of ' if partly else ''}{stacks}"
 
 
 def _line(row: Row) -> str:
@@ -64,19 +69,17 @@ def _stack(name: str, region: str) -> str:
 
 
 def _fitting(lines: Sequence[str], room: int) -> list[str]:
-    """As many as there is room for, and how many are left out."""
     fit = sum(size <= room for size in accumulate(len(line) + 1 for line in lines))
-    left = [f"\n{len(lines) - fit:,} more are left out."] if fit < len(lines) else []
+    left = [f"\n{len(lines) - fit:,} more are omitted."] if fit < len(lines) else []
     return [*lines[:fit], *left]
 
 
 def _text(text: str) -> str:
-    """Plain words as they are; what could be markup, a link or a mention of somebody, as code."""
+    """Wrap text in a code span if it could be interpreted as markup, a link or a mention."""
     return text if _PROSE.fullmatch(text) else _code(text)
 
 
 def _code(text: str) -> str:
-    """A code span, in which nothing but its own end means anything."""
     if not text:
         return ""
     shown = escape_controls(text)

@@ -25,12 +25,12 @@ _SEVERITIES: Final[Mapping[Level, tuple[int, str]]] = {
 
 
 def detections(scans: Sequence[Scan]) -> bytes:
-    """A JSON array of Detection Findings, which is what most pipelines take."""
+    """Render a JSON array of Detection Findings, the class that most pipelines accept."""
     return dumps([_detection(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
 
 
 def compliance(scans: Sequence[Scan]) -> bytes:
-    """A JSON array of Compliance Findings, measured by the recorded state."""
+    """Render a JSON array of Compliance Findings, with the recorded state as the default standard."""
     return dumps([_compliance(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
 
 

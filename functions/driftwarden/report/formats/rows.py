@@ -1,4 +1,4 @@
-"""A report as a flat list of findings, the worst first: what every other format is made of."""
+"""Flattens a report into one row per finding, the input to every output format."""
 
 from __future__ import annotations
 
@@ -20,28 +20,31 @@ if TYPE_CHECKING:
 
 Difference: TypeAlias = Literal["drifted", "undeclared", "recalled", "deleted"]
 Told: TypeAlias = Literal[Difference, "over", "failed", "incomplete", "recovered"]
-"""Other systems are also told of what no report holds: what is over, and of the scan itself."""
+"""Adds the kinds that only sinks receive: closed findings and scan health."""
 
 _SIDES: Final = {"stateValue": "from", "awsValue": "to"}
 _MOST_ELEMENTS: Final = 3
 _KINDS: Mapping[Told, str] = {
     "drifted": "differs from the recorded state",
-    "undeclared": "came up where the template declares nothing",
-    "recalled": "is recorded nowhere, and is not what it was",
-    "deleted": "is gone in AWS and still recorded",
-    "over": "does not differ any more",
-    "failed": "failed: nothing is known of the stack",
-    "incomplete": "is not everything that can be",
-    "recovered": "is as it should be again",
+    "undeclared": "was added outside the template",
+    "recalled": "changed since the snapshot",
+    "deleted": "was deleted in AWS but is still in state",
+    "over": "is back in sync",
+    "failed": "failed: the stack's drift status is unknown",
+    "incomplete": "is incomplete",
+    "recovered": "has recovered",
 }
 
 
 @dataclass(frozen=True)
 class Row:
-    """One finding. `path` is empty for a resource that is gone; a side that holds nothing is not in `sides`.
+    """One finding, flattened for output.
 
-    `life`: since when it is there and who made it, where that is known. `since`: of what only memory shows,
-    when it was remembered.
+    Attributes:
+        path: Dotted property path; empty for a deleted resource.
+        sides: `stateValue` and `awsValue`, each omitted if the property is absent on that side.
+        history_entry: Lifecycle state and attribution, if known.
+        since: Time of the snapshot, for a change detected by snapshot comparison.
     """
 
     account: str
@@ -61,18 +64,18 @@ class Row:
 
     @cached_property
     def key(self) -> str:
-        """The same for the same finding in every scan: 32 hexadecimal digits."""
+        """The finding's id, which is stable across scans (32 hexadecimal digits)."""
         stack = StackId(account=self.account, region=self.region, name=self.stack)
         return finding_key(stack, self.logical_id, self.path)
 
     @property
     def severity(self) -> Level:
-        """The level; medium where nobody judged."""
+        """The severity level; medium if unclassified."""
         return self.level or Level.MEDIUM
 
     @property
     def age(self) -> str:
-        """`persisting since ..., first seen ..., seen 6 times`; empty where nothing is known of it."""
+        """A status such as `persisting since ..., first seen ..., seen 6 times`; empty without history."""
         if self.life is None or self.life.state == "new":
             return self.life.state if self.life else ""
         times = f", seen {self.life.count:,} times" if self.life.count > 1 else ""
@@ -80,24 +83,25 @@ class Row:
 
     @property
     def by(self) -> str:
-        """Who made it, where CloudTrail told."""
+        """The CloudTrail attribution on one line, or an empty string."""
         return escape_controls(self.life.who.sentence) if self.life and self.life.who else ""
 
     @property
     def verdict(self) -> str:
-        """`differs from the recorded state`"""
+        """A phrase for the kind of finding, such as `differs from the recorded state`."""
         return _KINDS[self.kind]
 
     @property
     def title(self) -> str:
-        """`Orders: VisibilityTimeout differs from the recorded state`, on one line."""
+        """A one-line title such as `Orders: VisibilityTimeout differs from the recorded state`."""
         place = f"{self.logical_id}: {self.path}" if self.path else self.logical_id
         return escape_controls(f"{place} {self.verdict}")
 
     @property
     def difference(self) -> str:
-        """Both sides as short JSON text; of long lists, what one of them alone holds. Empty where there are
-        none: for what is gone, and for what is over.
+        """The recorded and live values as truncated JSON.
+
+        Long lists show only added and removed elements. Empty for deleted resources and closed findings.
         """
         if not self.sides:
             return ""
@@ -109,7 +113,7 @@ class Row:
 
 @dataclass(frozen=True)
 class Scan:
-    """One stack's report without secrets, and when and where it was made. `finished` is in UTC."""
+    """A stack's redacted results and scan metadata, prepared for rendering. `finished` is in UTC."""
 
     stack: Mapping[str, Any]
     account: str
@@ -119,7 +123,7 @@ class Scan:
 
     @classmethod
     def of_document(cls, document: Document) -> Scan | None:
-        """The same from a stored report; None for a scan that failed."""
+        """Create a view of a stored report, or return None if the scan failed."""
         if document.report is None:
             return None
         return cls(
@@ -132,7 +136,7 @@ class Scan:
 
     @classmethod
     def of(cls, report: StackReport, account: str, finished: datetime) -> Scan:
-        """`report` has to be redacted already."""
+        """Create a view of comparison results, which must already be redacted."""
         key = report.origin.key if report.origin else ""
         return cls(stack_object(report), account, finished, key)
 
@@ -146,7 +150,7 @@ class Scan:
 
     @cached_property
     def rows(self) -> list[Row]:
-        """All findings, the worst first, then by resource."""
+        """All findings, most severe first."""
         found = (
             replace(row, life=self.lives.get((row.logical_id, row.path)))
             for row in rows_of(self.stack, self.account)
@@ -155,18 +159,18 @@ class Scan:
 
     @property
     def reasons(self) -> list[str]:
-        """What the report warns of, and why resources were not compared."""
+        """The report's warnings, including why resources were not compared."""
         return [str(text) for text in self.stack.get("warnings", [])]
 
 
 def finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
-    """Identifies a finding, or a whole stack, over time and over systems."""
+    """Return a stable 32-digit hexadecimal id for a finding, or for the stack if `logical_id` is empty."""
     parts = "\0".join((stack.account, stack.region, stack.name, logical_id, path))
     return hashlib.sha256(parts.encode("utf-8", "replace")).hexdigest()[:32]
 
 
 def rows_of(stack: Mapping[str, Any], account: str) -> Iterator[Row]:
-    """The findings in the object of one stack, in its order."""
+    """Yield a row for each change and deletion in a stack's `--json` object, in report order."""
     judged = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
     remembered = {
         (e["logicalId"], one["path"]): one["since"] for e in stack.get("recalled", []) for one in e["paths"]

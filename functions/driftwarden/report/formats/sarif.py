@@ -1,4 +1,4 @@
-"""SARIF 2.1.0, as code hosts take it for annotations (OASIS; GitHub's limits)."""
+"""OASIS SARIF 2.1.0 output, within the limits of GitHub code scanning."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.wording.plain_json import dumps
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MOST_RESULTS: Final = 25_000
-"""GitHub takes no more in one run."""
+"""GitHub's limit per run."""
 
 _UNJUDGED: Final = "unjudged"
 _LEVELS: Final[Mapping[Level, str]] = {
@@ -32,14 +32,14 @@ _SCORES: Final[Mapping[Level, str]] = {
 
 
 def written(scans: Sequence[Scan]) -> bytes:
-    """One run over all stacks. What was not compared is a notification of the run, never a pass."""
+    """Render all stacks as one SARIF run. Uncompared resources become tool notifications."""
     found = sorted(
         ((scan, row) for scan in scans for row in scan.rows), key=lambda pair: pair[1].severity.rank
     )
     shown = found[:MOST_RESULTS]
     notes = [note for scan in scans for note in _notes(scan)]
     if len(found) > len(shown):
-        notes.insert(0, _note(f"{len(found) - len(shown):,} findings of lower level are left out"))
+        notes.insert(0, _note(f"{len(found) - len(shown):,} lower-severity findings are omitted"))
     run = {
         "tool": {
             "driver": {
@@ -57,7 +57,7 @@ def written(scans: Sequence[Scan]) -> bytes:
 
 
 def _rules(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """One for each rule that fired; `rows` come worst first, so the first one tells its worst level."""
+    """Describe each matched rule by its most severe finding. `rows` must be sorted by severity."""
     first: dict[str, Row] = {}
     for row in rows:
         first.setdefault(row.rule or _UNJUDGED, row)
@@ -112,7 +112,7 @@ def _result(scan: Scan, row: Row) -> dict[str, Any]:
 def _notes(scan: Scan) -> Iterator[dict[str, Any]]:
     for entry in scan.stack["notCompared"]:
         yield _note(
-            f"{scan.name} ({scan.region}): {entry['logicalId']} ({entry['type']}) was not, or not wholly, "
+            f"{scan.name} ({scan.region}): {entry['logicalId']} ({entry['type']}) was not fully "
             f"compared: {entry['cause']}"
         )
     yield from (_note(f"{scan.name} ({scan.region}): {text}") for text in scan.reasons)

@@ -1,4 +1,4 @@
-"""Who can call an API, and the role that logs calls."""
+"""REST APIs, authorizers, gateway responses and account settings."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ACCOUNT = ResourceType(
             write=_ACCOUNT,
             to="/cloudwatchRoleArn",
             unset=ABSENT,
-            warn="all APIs of the region, also those of other stacks, log with that role",
+            warn="the logging role changes for every API in the region, including other stacks",
         )
     },
     writes=(_ACCOUNT,),
@@ -43,14 +43,12 @@ AUTHORIZER = ResourceType(
             empty="",
             write=_AUTHORIZER,
             unset=ABSENT,
-            warn="another function than now decides who can call the API",
+            warn="a different function authorizes calls to the API",
         ),
         "IdentitySource": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
         "IdentityValidationExpression": Prop(empty="", write=_AUTHORIZER),
         "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
-        "ProviderARNs": Prop(
-            empty=[], write=_AUTHORIZER, warn="users of other pools than now can call the API"
-        ),
+        "ProviderARNs": Prop(empty=[], write=_AUTHORIZER, warn="the user pools that can call the API change"),
         "RestApiId": Prop(at="props.RestApiId"),
         "Type": Prop(),
     },

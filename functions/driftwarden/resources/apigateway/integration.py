@@ -1,4 +1,4 @@
-"""How API Gateway and templates spell what stands behind a method, and what it answers."""
+"""Conversion of method integrations and responses between API and template formats."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _METHOD: Final = renamed({"httpMethod": "integrationHttpMethod"})
 
 
 def integration(reading: Reading) -> Any:
-    """The integration as the record holds it: captures have API Gateway's names, templates have their own."""
+    """Return the integration in the baseline's format: API names if captured, else template names."""
     answer = reading.get("main.methodIntegration")
     if _captured(reading, "Integration"):
         return {} if answer is ABSENT else answer
@@ -24,7 +24,7 @@ def integration(reading: Reading) -> Any:
 
 
 def method_responses(reading: Reading) -> Any:
-    """The responses by status, or the list that a template has, likewise."""
+    """Return the method responses in the baseline's format: a map by status code, or a template list."""
     answer = reading.get("main.methodResponses")
     if _captured(reading, "MethodResponses"):
         return {} if answer is ABSENT else answer
@@ -32,7 +32,7 @@ def method_responses(reading: Reading) -> Any:
 
 
 def _captured(reading: Reading, name: str) -> bool:
-    """Whether the record holds the property as API Gateway answers it; an accepted one may be as declared."""
+    """Detect the baseline's format. After an accept, a captured value may be in template format."""
     observed = reading.record.observed
     if observed is None:
         return name not in reading.properties
@@ -56,7 +56,7 @@ def _as_declared(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def as_answered(value: Mapping[str, Any]) -> dict[str, Any]:
-    """A recorded integration in either spelling, with API Gateway's names."""
+    """Convert an integration in either format to API Gateway's format."""
     if not _is_declared(value):
         return dict(value)
     made: dict[str, Any] = _METHOD.write(_SPELLING.write(value))

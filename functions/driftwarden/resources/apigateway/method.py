@@ -1,4 +1,4 @@
-"""The methods of an API, the tree that they stand in, and its deployments."""
+"""REST API resources, methods and deployments."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ DEPLOYMENT = ResourceType(
 
 
 def _authorizer(reading: Reading) -> Any:
-    """Methods without an authorizer of their own may still answer the last one they had."""
+    """Ignore the stale authorizer id that AWS may return for a method that no longer uses one."""
     if reading.get("main.authorizationType") not in _WITH_AUTHORIZER:
         return ABSENT
     return reading.get("main.authorizerId", "")
@@ -59,15 +59,13 @@ _INTEGRATION_LISTS: Final = frozenset({"cacheKeyParameters", "requestParameters"
 
 
 def _in_place(update: Update) -> None:
-    """A patch keeps the integration's responses; putting it anew would drop them. What a patch cannot change
-    refuses the whole.
-    """
+    """Refuse changes that a patch cannot make. PutIntegration would drop the integration responses."""
     desired, live = (as_answered(bag.get("Integration") or {}) for bag in (update.desired, update.live))
     differing = {name for name in {*desired, *live} if desired.get(name) != live.get(name)}
     lost = {name for name in differing & _INTEGRATION_TEXTS if live.get(name) and not desired.get(name)}
     fixed = sorted(lost | differing - _INTEGRATION_TEXTS - _INTEGRATION_LISTS)
     if fixed:
-        raise UpdateFailed(f"AWS offers no update of {', '.join(fixed)} in place")
+        raise UpdateFailed(f"{', '.join(fixed)} cannot be updated in place")
 
 
 _PARTS: Final = {"restApiId": "{id.0}", "resourceId": "{id.1}", "httpMethod": "{id.2}"}
@@ -90,11 +88,11 @@ METHOD = ResourceType(
             evidence="PutMethod reference",
         ),
         "AuthorizationScopes": Prop(
-            write=_METHOD, unset=[], warn="tokens with other scopes than now are accepted once it is deployed"
+            write=_METHOD, unset=[], warn="the accepted token scopes change after the next deployment"
         ),
         "AuthorizationType": Prop(
             write=_AUTHORIZE,
-            warn=Caution("everybody can call the method once it is deployed", becomes("NONE")),
+            warn=Caution("anyone can call the method after the next deployment", becomes("NONE")),
         ),
         "AuthorizerId": Prop(read=_authorizer, write=_AUTHORIZE, send=as_is),
         "HttpMethod": Prop(kind=Kind.CASELESS, evidence=EXPERIENCE),
@@ -103,7 +101,7 @@ METHOD = ResourceType(
             write=_INTEGRATION,
             to="/",
             send=as_answered,
-            warn="callers see it after the next deployment of the stage",
+            warn="the change takes effect with the next deployment of the stage",
         ),
         "Integration.IntegrationResponses": Prop(
             kind=Kind.SET, evidence="Integration reference: a map by status code"

@@ -1,4 +1,4 @@
-"""What the types of a REST API have in common."""
+"""Declarations shared by the REST API types."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ REST_API: Final = "{props.RestApiId}"
 def patched(
     operation: str, params: Mapping[str, str], check: Callable[[Update], None] | None = None
 ) -> Write:
-    """API Gateway changes things by lists of patch operations."""
+    """Declare an API Gateway update that takes `patchOperations`."""
     return Write(operation, params, style="changes", under="patchOperations", check=check)

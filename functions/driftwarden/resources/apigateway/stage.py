@@ -1,4 +1,4 @@
-"""Where an API is reached."""
+"""REST API stages."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, Tags
 
 
 def _method_settings(reading: Reading) -> Any:
-    """AWS answers a full set of settings per method; the template declares some of them for some methods."""
+    """Read only the declared settings; AWS returns every setting for each method."""
     answers = reading.get("main.methodSettings", {})
     declared = reading.properties.get("MethodSettings")
     if not isinstance(declared, list) or not declared:
@@ -23,7 +23,7 @@ def _method_settings(reading: Reading) -> Any:
 
 
 def _method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
-    """How AWS names the methods that a setting is for: `~1` is the root, `*/*` are all."""
+    """Return a setting's (path, method) key. `~1` is the root and `*/*` means all methods."""
     path = declared.get("ResourcePath", "/*")
     return "~1" if path == "/" else path.removeprefix("/"), declared.get("HttpMethod", "*")
 
@@ -51,7 +51,7 @@ _SETTINGS: Final = {
 
 
 def _by_method(settings: list[Mapping[str, Any]]) -> dict[str, Any]:
-    """Settings by resource, method and kind, which is how a patch points to them."""
+    """Nest settings by resource, method and category, as patch paths do."""
     made: dict[str, Any] = {}
     for entry in settings:
         path, method = _method_key(entry)
@@ -68,7 +68,7 @@ _PLAIN_CANARY: Final = {"percentTraffic": 0, "useStageCache": False, "stageVaria
 
 
 def _arn(reading: Reading) -> str:
-    """API Gateway answers no ARNs; its ARNs hold no account."""
+    """Build the stage ARN, which the API does not return. It has no account id."""
     from botocore.session import get_session
 
     partition = get_session().get_partition_for_region(reading.region)
@@ -85,7 +85,7 @@ _TAGS = Tags(
     pairs=tag_map,
     actions=("apigateway:PUT", "apigateway:DELETE"),
 )
-# One patch: what belongs together, as a log's destination and format, is only taken together.
+# One request, because related fields such as the log destination and format must be sent together.
 _STAGE = patched("UpdateStage", {"restApiId": REST_API, "stageName": "{id}"})
 
 STAGE = ResourceType(
@@ -104,9 +104,9 @@ STAGE = ResourceType(
             unset=None,
         ),
         "CacheClusterEnabled": Prop(
-            write=_STAGE, unset=False, warn="the cache is emptied, and being changed for minutes"
+            write=_STAGE, unset=False, warn="the cache is flushed and takes minutes to update"
         ),
-        "CacheClusterSize": Prop(write=_STAGE, warn="the cache is emptied, and being changed for minutes"),
+        "CacheClusterSize": Prop(write=_STAGE, warn="the cache is flushed and takes minutes to update"),
         "CanarySetting": Prop(
             _CANARY,
             at="canarySettings",
@@ -122,8 +122,8 @@ STAGE = ResourceType(
             filled=UNKNOWN,
             write=_STAGE,
             unset=ABSENT,
-            warn="what was deployed since then is rolled back",
-            refuse=Caution("a stage cannot be without a deployment", lambda desired, _: not desired),
+            warn="later deployments are rolled back",
+            refuse=Caution("a stage requires a deployment", lambda desired, _: not desired),
             evidence="Stage reference",
         ),
         "Description": Prop(empty="", write=_STAGE),

@@ -1,4 +1,4 @@
-"""APIs and where they are reached."""
+"""HTTP and WebSocket APIs and their stages."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from driftwarden.resources.spec import By, Call, Prop, ResourceType, Tags, Write
 
 
 def _declared_deployment(reading: Reading) -> Any:
-    """With automatic deployment AWS moves the stage on to ever new deployments by itself."""
+    """Read the deployment id only if it is declared, because auto-deploy keeps changing it."""
     return reading.get("main.DeploymentId") if "DeploymentId" in reading.properties else ABSENT
 
 
 def _arn(reading: Reading, path: str) -> str:
-    """API Gateway answers no ARNs; its ARNs hold no account."""
+    """Build an API Gateway ARN, which the API does not return. It has no account id."""
     from botocore.session import get_session
 
     partition = get_session().get_partition_for_region(reading.region)
@@ -50,11 +50,11 @@ API = ResourceType(
             write=_API,
             remove=_DELETE_CORS_CONFIGURATION,
             send=as_is,
-            warn="other web origins than now can call the API",
+            warn="the web origins that can call the API change",
         ),
         "Description": Prop(empty="", write=_API),
         "DisableExecuteApiEndpoint": Prop(
-            write=_API, unset=False, warn=Caution("the default endpoint answers again", becomes(False))
+            write=_API, unset=False, warn=Caution("the default endpoint is enabled", becomes(False))
         ),
         "IpAddressType": Prop(write=_API),
         "Name": Prop(empty="", filled=UNKNOWN, write=_API, unset=ABSENT, evidence="ImportApi reference"),
@@ -70,7 +70,7 @@ API = ResourceType(
 
 
 def _reset_routes(update: Update) -> None:
-    """The settings of a route that the record does not give it are only lost with all others of the route."""
+    """Delete all settings of routes with extra settings; the API cannot remove just one."""
     desired, live = (bag.get("RouteSettings") or {} for bag in (update.desired, update.live))
     for route, settings in sorted(live.items()):
         if settings.keys() - desired.get(route, {}).keys():
@@ -103,9 +103,9 @@ STAGE = ResourceType(
             read=_declared_deployment,
             write=_STAGE,
             send=as_is,
-            warn="what was deployed since then is rolled back",
-            refuse=Caution("a stage cannot be without a deployment", lambda desired, _: not desired),
-            rewritten="a stage that deploys automatically moves on with every change",
+            warn="later deployments are rolled back",
+            refuse=Caution("a stage requires a deployment", lambda desired, _: not desired),
+            rewritten="auto-deploy creates a new deployment on every change",
             evidence="CreateStage reference: autoDeploy",
         ),
         "Description": Prop(empty="", write=_STAGE),

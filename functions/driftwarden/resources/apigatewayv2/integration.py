@@ -1,4 +1,4 @@
-"""What answers the requests of an API."""
+"""HTTP and WebSocket API integrations."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def _response_parameters(reading: Reading) -> Any:
 
 
 def _mappings(flat: Mapping[str, str], declared: Any) -> Any:
-    """AWS answers a flat map, CloudFormation has a list; the template's order and types are kept."""
+    """Convert the API's map to CloudFormation's list, keeping the template's order and value types."""
     listed = declared.get("ResponseParameters") if isinstance(declared, Mapping) else []
     if not isinstance(listed, list):
         return flat
@@ -49,7 +49,7 @@ def _same_type(answer: str, declared: Any) -> Any:
 
 
 def _integration(reading: Reading) -> Any:
-    """A service integration is only updated by requests that name its subtype."""
+    """Identify the integration. Updates of a service integration must include its subtype."""
     integration = {"ApiId": reading.fill(API_ID), "IntegrationId": reading.id}
     subtype = reading.get("main.IntegrationSubtype")
     return integration if subtype is ABSENT else {**integration, "IntegrationSubtype": subtype}

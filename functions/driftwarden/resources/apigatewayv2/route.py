@@ -1,4 +1,4 @@
-"""Which requests an API takes, and who can make them."""
+"""HTTP and WebSocket API routes and authorizers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from driftwarden.resources.spec import By, Call, Prop, ResourceType, Write, as_i
 
 
 def _if_authorized(member: str, default: Any) -> Callable[[Reading], Any]:
-    """Routes without authorization may still answer what an earlier one had."""
+    """Build a reader that ignores the stale authorizer fields of a route without authorization."""
 
     def read(reading: Reading) -> Any:
         kind = reading.get("main.AuthorizationType", "NONE")
@@ -25,10 +25,10 @@ def _if_authorized(member: str, default: Any) -> Callable[[Reading], Any]:
 
 
 def _authorized(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """What authorizes a route changes together; a route without a recorded kind is never opened."""
+    """Send the authorization fields together. Never open a route because its baseline has no type."""
     kind = update.wanted("AuthorizationType")
     if update.unset("AuthorizationType"):
-        raise UpdateFailed("the record does not say how the route is authorized")
+        raise UpdateFailed("the baseline has no authorization type for the route")
     request["AuthorizationType"] = kind
     if kind in _WITH_AUTHORIZER:
         request["AuthorizerId"] = update.desired.get("AuthorizerId", "")
@@ -38,7 +38,7 @@ def _authorized(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _forget_parameters(update: Update) -> None:
-    """A parameter that is left out stays: it has a delete call."""
+    """Delete extra parameters explicitly, because UpdateRoute keeps omitted ones."""
     desired, live = (bag.get("RequestParameters") or {} for bag in (update.desired, update.live))
     for key in sorted(live.keys() - desired.keys()):
         parameter = {**update.fill(_NAMED), "RequestParameterKey": key}
@@ -69,9 +69,9 @@ ROUTE = ResourceType(
         "AuthorizationType": Prop(
             empty="NONE",
             write=_AUTHORIZE,
-            warn=Caution("everybody can call the route", becomes("NONE")),
+            warn=Caution("anyone can call the route", becomes("NONE")),
             refuse=Caution(
-                "the record does not say how the route is authorized", lambda desired, _: not desired
+                "the baseline has no authorization type for the route", lambda desired, _: not desired
             ),
         ),
         "AuthorizerId": Prop(read=_if_authorized("AuthorizerId", ""), write=_AUTHORIZE),
@@ -116,7 +116,7 @@ AUTHORIZER = ResourceType(
             read=only_if("AuthorizerType", "REQUEST", "AuthorizerUri", ""),
             write=_AUTHORIZER,
             send=as_is,
-            warn="another function than now decides who can call the routes",
+            warn="a different function authorizes calls to the routes",
         ),
         "EnableSimpleResponses": Prop(
             read=only_if("AuthorizerType", "REQUEST", "EnableSimpleResponses"),
@@ -135,7 +135,7 @@ AUTHORIZER = ResourceType(
             read=only_if("AuthorizerType", "JWT", "JwtConfiguration", {}),
             write=_AUTHORIZER,
             send=as_is,
-            warn="tokens of other issuers or audiences than now are accepted",
+            warn="the accepted token issuer or audiences change",
         ),
         "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
     },

@@ -1,4 +1,4 @@
-"""What the types of an API have in common."""
+"""Declarations shared by the HTTP and WebSocket API types."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ API_ID: Final = "{props.ApiId}"
 
 
 def only_if(kind: str, value: str, member: str, default: Any = ABSENT) -> Callable[[Reading], Any]:
-    """AWS answers some members for every kind of API or authorizer, though only one kind can have them."""
+    """Build a reader that returns `field` only if the `discriminator` field equals `value`.
+
+    AWS also returns some fields for API and authorizer types that do not support them.
+    """
 
     def read(reading: Reading) -> Any:
         fits = reading.get(f"main.{kind}") == value
@@ -23,9 +26,7 @@ def only_if(kind: str, value: str, member: str, default: Any = ABSENT) -> Callab
 
 
 def emptied(*names: str) -> Callable[[Update, dict[str, Any]], dict[str, Any]]:
-    """Completes a request: of these maps AWS keeps the keys that are left out, so those that have to go are
-    sent empty.
-    """
+    """Build a request finalizer that sends extra keys of these maps empty, since AWS keeps omitted keys."""
 
     def complete(update: Update, request: dict[str, Any]) -> dict[str, Any]:
         live = {name: update.get(f"main.{name}", {}) for name in names if name in request}

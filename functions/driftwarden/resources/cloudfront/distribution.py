@@ -1,4 +1,4 @@
-"""Amazon CloudFront: distributions, and by what they reach their origins."""
+"""Amazon CloudFront distributions, origin access identities and origin access controls."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _SAME: Final = Converter(read=as_is, write=as_is)
 
 
 def _items(item: Converter = _SAME, *, enabled: bool = False) -> Converter:
-    """CloudFront wraps a list as `{Quantity, Items}`; a wrapper without `Items` stays as it is.
+    """Build a converter for `{Quantity, Items}` wrappers. One without `Items` is left unchanged.
 
-    `enabled`: the wrapper also says whether there is anything in it.
+    With `enabled`, requests also set the wrapper's `Enabled` flag.
     """
 
     def read(wrapper: Any) -> Any:
@@ -41,7 +41,7 @@ def _items(item: Converter = _SAME, *, enabled: bool = False) -> Converter:
 
 
 def _structure(members: _Members) -> Converter:
-    """A structure of which some members have another name or shape in CloudFormation; all others stay."""
+    """Build a converter that renames and converts the given fields and copies the rest."""
     back = {ours: (theirs, convert) for theirs, (ours, convert) in members.items()}
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
@@ -163,8 +163,10 @@ def _config(config: Mapping[str, Any]) -> Any:
 
 
 def _over_fresh_one(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """The update replaces everything, so it starts from the document that CloudFront has at this moment; its
-    ETag makes the update fail where somebody else was faster."""
+    """Merge the changes into the current configuration, because the update replaces all of it.
+
+    The ETag makes the update fail after a concurrent change.
+    """
     answer = update.ask("GetDistributionConfig", {"Id": update.id})
     fresh = answer["DistributionConfig"]
     wanted, live = (bag["DistributionConfig"] for bag in (update.desired, update.live))
@@ -177,13 +179,12 @@ def _over_fresh_one(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _goes(member: str, wanted: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
-    """Whether somebody configured a member of which the record knows nothing."""
     (ours,) = _CONFIG.read({member: {}})
     return ours in live and ours not in wanted
 
 
 def _filled_in(value: Any, fresh: Any) -> Any:
-    """A template's value with what CloudFront has where the template is silent; all members are required."""
+    """Fill fields that the template omits with current values, because the API requires all of them."""
     if isinstance(value, Mapping) and isinstance(fresh, Mapping):
         stays = {k: v for k, v in fresh.items() if k != "Items" or "Quantity" not in value}
         return {**stays, **{k: _filled_in(v, fresh.get(k)) for k, v in value.items()}}
@@ -194,12 +195,11 @@ def _filled_in(value: Any, fresh: Any) -> Any:
 
 
 def _named(item: Any) -> Any:
-    """What tells an origin or a cache behavior from the others of its list."""
     return (item.get("Id") or item.get("PathPattern")) if isinstance(item, Mapping) else ABSENT
 
 
 def _tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Tags as AWS orders them, without those of the CDK: the shape in which the deploy tool records them."""
+    """Convert tags as cdkd captures them: in API order, without `aws:cdk:` keys."""
     kept = [t for t in tags if t.get("Key") and not t["Key"].startswith("aws:cdk:")]
     return [{"Key": t["Key"], "Value": t.get("Value", "")} for t in kept]
 
@@ -226,7 +226,7 @@ DISTRIBUTION = ResourceType(
     ),
     properties={
         "DistributionConfig": Prop(_config, at="main", write=_DISTRIBUTION),
-        "DistributionConfig.Aliases": Prop(warn="viewers of the names that go are no longer served"),
+        "DistributionConfig.Aliases": Prop(warn="removed aliases are no longer served"),
         "DistributionConfig.Aliases.*": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
         "DistributionConfig.CacheBehaviors": Prop(kind=Kind.ORDERED, evidence="CacheBehavior reference"),
         "DistributionConfig.CacheBehaviors.*.FunctionAssociations": Prop(kind=Kind.SET, evidence=TERRAFORM),
@@ -234,7 +234,7 @@ DISTRIBUTION = ResourceType(
             kind=Kind.SET, evidence=TERRAFORM
         ),
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
-            refuse="a continuous deployment links it to another one"
+            refuse="a continuous deployment policy links it to another distribution"
         ),
         "DistributionConfig.CustomErrorResponses": Prop(kind=Keyed(("ErrorCode",)), evidence=TERRAFORM),
         "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": Prop(
@@ -251,13 +251,11 @@ DISTRIBUTION = ResourceType(
         ),
         "DistributionConfig.Origins": Prop(kind=Keyed(("Id",)), evidence=TERRAFORM),
         "DistributionConfig.Origins.*.OriginCustomHeaders": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "DistributionConfig.Staging": Prop(
-            refuse="whether a distribution is for staging is fixed when it is created"
-        ),
+        "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(
             users_own=True,
-            warn="other requests than now are let through",
-            refuse=Caution("it would lose its web ACL, which a firewall policy may have put there", emptied),
+            warn="a different web ACL filters requests",
+            refuse=Caution("it would lose its web ACL, which a firewall policy may manage", emptied),
             evidence=RECORDED,
         ),
         "Tags": Prop(lambda tags: non_empty()(_tags(tags)), at="tags", write=_TAGS),
@@ -267,9 +265,7 @@ DISTRIBUTION = ResourceType(
 
 
 def _over_fresh(operation: str, kind: str) -> Callable[[Update, dict[str, Any]], dict[str, Any]]:
-    """Completes an update, which replaces everything: it starts from what CloudFront has now, whose ETag
-    makes it fail where somebody else was faster.
-    """
+    """Build a finalizer that merges the request into the current configuration and adds its ETag."""
     name = f"{kind}Config"
 
     def complete(update: Update, request: dict[str, Any]) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The capacity of a table and its indexes, and the indexes themselves."""
+"""Updates of a table's billing mode, capacity and global secondary indexes."""
 
 from __future__ import annotations
 
@@ -20,9 +20,7 @@ Index = Mapping[str, Any]
 
 
 def bill(update: Update) -> None:
-    """A table with recorded units is provisioned, also where its billing mode was not recorded. One without
-    units says nothing about the mode.
-    """
+    """Revert the billing mode. Baseline capacity units imply PROVISIONED even if no mode was recorded."""
     mode = _wanted_mode(update)
     if mode == _live_mode(update):
         return
@@ -31,37 +29,37 @@ def bill(update: Update) -> None:
         return
     units = _units(update.desired)
     if not units:
-        raise UpdateFailed("the record holds no capacity that the table could be provisioned with")
+        raise UpdateFailed("the baseline has no provisioned capacity for the table")
     recorded = _by_name(update.desired)
     named = {name: _units(recorded.get(name, {})) for name in _by_name(update.live)}
     if not all(named.values()):
-        raise UpdateFailed("an index has no recorded capacity that it could be provisioned with")
+        raise UpdateFailed("the baseline has no provisioned capacity for an index")
     indexes = [{"Update": {"IndexName": name, _UNITS: capacity}} for name, capacity in named.items()]
     more = {"GlobalSecondaryIndexUpdates": indexes} if indexes else {}
     change(update, BillingMode=mode, ProvisionedThroughput=units, **more)
 
 
 def provision(update: Update) -> None:
-    """Last of all, because it stops where Application Auto Scaling governs the capacity."""
+    """Revert provisioned throughput. Runs last, because it fails if auto scaling manages the capacity."""
     if _UNITS not in update.drifted or _wanted_mode(update) != _PROVISIONED or _switches(update):
         return
     units = _units(update.desired)
     if not units:
-        raise UpdateFailed("the record holds no capacity that the table could be provisioned with")
+        raise UpdateFailed("the baseline has no provisioned capacity for the table")
     _refuse_scaled(update)
     change(update, ProvisionedThroughput=units)
 
 
 def index(update: Update) -> None:
-    """One index a call: new ones first, then the capacity of those that stay, then those that have to go."""
+    """Create, update and then delete global secondary indexes, one per UpdateTable call."""
     desired, live = _by_name(update.desired), _by_name(update.live)
     missing = [name for name in desired if name not in live]
     extra = [name for name in live if name not in desired]
     stay = [name for name in desired if name in live and desired[name] != live[name]]
     if not (missing or extra or stay):
-        raise UpdateNotSupported("attribute definitions come and go with the indexes that use them")
+        raise UpdateNotSupported("attribute definitions can only change with the indexes that use them")
     if other_keys(list(desired.values()), list(live.values())):
-        raise UpdateNotSupported("the keys and the projection of an index are chosen when it is made")
+        raise UpdateNotSupported("the keys and projection of an index can only be set at creation")
     present = list(live.values())
     for name in missing:
         present.append(desired[name])
@@ -73,13 +71,13 @@ def index(update: Update) -> None:
 
 
 def other_keys(desired: Any, live: Any) -> bool:
-    """Whether an index has other keys or another projection than recorded; only a new index can."""
+    """Return whether an index's keys or projection differ, which requires recreating it."""
     ours, theirs = (_keys(side) for side in (desired, live))
     return any(ours[name] != theirs[name] for name in ours.keys() & theirs.keys())
 
 
 def loses_index(desired: Any, live: Any) -> bool:
-    """Whether AWS has an index that the record does not list."""
+    """Return whether a live index is missing from the baseline."""
     return bool(_keys(live).keys() - _keys(desired).keys())
 
 
@@ -89,7 +87,7 @@ def _keys(indexes: Any) -> dict[str, Any]:
 
 
 def _create(update: Update, wanted: Index, present: list[Index]) -> None:
-    """DynamoDB takes the definitions of all attributes that are a key, and of no others."""
+    """Create an index. DynamoDB requires definitions for exactly the attributes used as keys."""
     keyed = [update.live, *(update.live.get("LocalSecondaryIndexes") or ()), *present]
     used = {key["AttributeName"] for holder in keyed for key in holder.get("KeySchema", ())}
     known = {
@@ -128,7 +126,7 @@ def _refuse_scaled(update: Update, index: str = "") -> None:
     )
     if answer.get("ScalableTargets"):
         raise UpdateFailed(
-            f"Application Auto Scaling governs the capacity of {resource}, so it stays as it is"
+            f"Application Auto Scaling manages the capacity of {resource}, so it is not reverted"
         )
 
 
@@ -147,7 +145,7 @@ def _switches(update: Update) -> bool:
 
 
 def _units(holder: Mapping[str, Any]) -> dict[str, Any]:
-    """The units of a table or an index; none where they are zero, as on-demand tables answer them."""
+    """Return read and write units, or {} if they are zero, as for on-demand tables."""
     found: dict[str, Any] = pick("ReadCapacityUnits", "WriteCapacityUnits")(holder.get(_UNITS) or {})
     return found if all(found.get(unit) for unit in ("ReadCapacityUnits", "WriteCapacityUnits")) else {}
 

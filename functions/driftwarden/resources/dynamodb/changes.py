@@ -1,6 +1,6 @@
-"""Changes of tables and global tables alike.
+"""Updates shared by tables and global tables.
 
-UpdateTable takes one kind of change a call, and the table has to settle before the next.
+UpdateTable accepts one kind of change per call, and the table must be ACTIVE before the next.
 """
 
 from __future__ import annotations
@@ -23,7 +23,10 @@ _NAMED: Final = {"TableName": "{id}"}
 
 
 def settled(update: Update) -> bool:
-    """Whether the table takes the next change. One with replicas has its own reader, and is asked here."""
+    """Return whether the table accepts another update.
+
+    Global tables have no main call, so this calls DescribeTable for them.
+    """
     table = update.get("main", None) or update.ask("DescribeTable", {"TableName": update.id})["Table"]
     states = [
         table.get("TableStatus"),
@@ -35,37 +38,37 @@ def settled(update: Update) -> bool:
 
 
 PROTECTION: Final = Write("UpdateTable", _NAMED, ready=settled)
-"""A call of its own, and the first, so that nothing else can fail with it."""
+"""Deletion protection is sent first and alone, so that other failures cannot affect it."""
 SETTINGS: Final = Write("UpdateTable", _NAMED, style="each", ready=settled)
 
 
 def change(update: Update, **members: Any) -> None:
-    """One UpdateTable, and the wait until the table takes the next."""
+    """Call UpdateTable with `fields` and wait until the table is ready."""
     update.call("UpdateTable", {"TableName": update.id, **members})
     update.wait(settled)
 
 
 def limits(*units: str) -> Callable[[Mapping[str, Any]], dict[str, Any]]:
-    """On-demand limits as a request has them: a limit that is left out stays, so all `units` are sent."""
+    """Build a serializer for on-demand limits that sends -1 for missing `units`; AWS keeps omitted ones."""
     return lambda wanted: {unit: wanted.get(unit, _NO_LIMIT) for unit in units}
 
 
 def encrypted(wanted: Mapping[str, Any]) -> dict[str, Any]:
-    """Without a specification a table is encrypted by a key of DynamoDB's own."""
+    """Convert SSESpecification to its request format. `Enabled: False` selects the AWS owned key."""
     if not wanted.get("SSEEnabled"):
         return {"Enabled": False}
     return {"Enabled": True, **pick("SSEType", "KMSMasterKeyId")(wanted)}
 
 
 def recoverable(wanted: Mapping[str, Any]) -> dict[str, Any]:
-    """Point-in-time recovery as a request has it; its period says nothing while it is off."""
+    """Convert point-in-time recovery settings to their request format, omitting the period if disabled."""
     if wanted.get("PointInTimeRecoveryEnabled") is not True:
         return {"PointInTimeRecoveryEnabled": False}
     return {"PointInTimeRecoveryEnabled": True, **pick("RecoveryPeriodInDays")(wanted)}
 
 
 def _stream(update: Update) -> None:
-    """What a stream shows cannot change while it is on: it is closed, and another one opened."""
+    """Disable and re-enable the stream, because an active stream's view type cannot change."""
     wanted = update.desired.get("StreamSpecification") or {}
     if update.live.get("StreamSpecification"):
         change(update, StreamSpecification={"StreamEnabled": False})
@@ -75,12 +78,10 @@ def _stream(update: Update) -> None:
 
 
 def _expiring(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """Switching the attribute takes an hour in between, in which nothing expires: it is not begun."""
+    """Build the TTL request. Refuse an attribute change, which needs TTL disabled for an hour."""
     wanted, found = (bag.get("TimeToLiveSpecification") or {} for bag in (update.desired, update.live))
     if switches_attribute(wanted.get("AttributeName"), found.get("AttributeName")):
-        raise UpdateNotSupported(
-            "the attribute that items expire by can be switched only an hour after it was put off"
-        )
+        raise UpdateNotSupported("changing the TTL attribute requires disabling TTL for an hour")
     attribute = wanted.get("AttributeName") or found.get("AttributeName")
     if not attribute:
         return {}
@@ -93,12 +94,12 @@ EXPIRY: Final = Write("UpdateTimeToLive", _NAMED, style="bare", complete=_expiri
 
 
 def switches_attribute(wanted: Any, found: Any) -> bool:
-    """Whether both sides name an attribute, and not the same."""
+    """Return whether both TTL attribute names are set and differ."""
     return wanted not in (None, ABSENT) and found not in (None, ABSENT) and wanted != found
 
 
 def expires_items(desired: Any, live: Any) -> bool:
-    """Whether the recorded setting, or a member of it, lets items expire."""
+    """Return whether the desired TTL specification, or a field of it, enables expiry."""
     if isinstance(desired, Mapping):
         return bool(desired.get("Enabled"))
     return bool(desired) and desired is not ABSENT
@@ -107,7 +108,7 @@ def expires_items(desired: Any, live: Any) -> bool:
 def send_to_kinesis(
     update: Update, wanted: Mapping[str, Any], found: Mapping[str, Any], region: str = ""
 ) -> None:
-    """The destination of a table's changes is replaced; its precision can change in place."""
+    """Replace the Kinesis streaming destination, or update its timestamp precision in place."""
     table = {"TableName": update.id}
     precision = pick("ApproximateCreationDateTimePrecision")(wanted)
     target, now = wanted.get("StreamArn"), found.get("StreamArn")
@@ -126,7 +127,7 @@ def send_to_kinesis(
 
 
 def give_insights(update: Update, wanted: Mapping[str, Any], region: str = "", index: str = "") -> None:
-    """Contributor insights take a while to come and to go. They are a table's, or an index' of it."""
+    """Enable or disable Contributor Insights for a table or index and wait for completion."""
     table = {"TableName": update.id} | ({"IndexName": index} if index else {})
     action = "ENABLE" if wanted.get("Enabled") else "DISABLE"
     mode = pick(ContributorInsightsMode="Mode")(wanted) if action == "ENABLE" else {}

@@ -1,4 +1,4 @@
-"""What a template says of a global table and captures lack: it is read where it is declared."""
+"""Readers for table settings that cdkd does not capture. They run only for declared settings."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Table = Mapping[str, Any]
 
 
 def _part(path: str, convert: Callable[[Any], Any] = lambda value: value) -> Callable[[Table], Any]:
-    """What DescribeTable answers at a path; None where it answers nothing."""
+    """Build a reader for a DescribeTable path that returns None if it is missing."""
 
     def read(table: Table) -> Any:
         found = dig(table, path)
@@ -39,7 +39,7 @@ _SAY_NOTHING: Final = {
     "PROVISIONED": "ReadOnDemandThroughputSettings",
     "PAY_PER_REQUEST": "ReadProvisionedThroughputSettings",
 }
-"""The capacity that a table may still hold from before it was billed so."""
+"""By billing mode, the capacity setting that may be left over from the other mode."""
 
 _OF_TABLE: Final[Mapping[str, Callable[[Table], Any]]] = {
     "GlobalTableWitnesses": _part("GlobalTableWitnesses", each(pick(Region="RegionName"))),
@@ -55,11 +55,11 @@ _OF_REPLICA: Final[Mapping[str, Callable[[Table], Any]]] = {
     "TableClass": lambda table: table.get("TableClassSummary", {}).get("TableClass", "STANDARD"),
 }
 _INNER: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
-"""Members of a replica's settings that captures lack."""
+"""Fields of replica settings that cdkd does not capture."""
 
 
 def insights(answer: Mapping[str, Any]) -> Any:
-    """DescribeContributorInsights' answer, for a replica or for an index of one."""
+    """Convert a DescribeContributorInsights response for a replica or index."""
     if "ContributorInsightsStatus" not in answer:
         return ABSENT
     enabled = answer["ContributorInsightsStatus"] == "ENABLED"
@@ -67,25 +67,25 @@ def insights(answer: Mapping[str, Any]) -> Any:
 
 
 def settings_of_table(table: Table, declared: Collection[str]) -> dict[str, Any]:
-    """The declared settings of the table as a whole."""
+    """Extract the declared table-level settings from a table description."""
     found = {name: read(table) for name, read in _OF_TABLE.items() if name in declared}
     return found | reads(table, table, declared)
 
 
 def reads(table: Table, holder: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
-    """The declared read capacity of a table, or of an index of it."""
+    """Extract the declared read capacity settings of a table or index."""
     idle = _SAY_NOTHING.get(dig(table, "BillingModeSummary.BillingMode"))
     return {name: read(holder) for name, read in _READS.items() if name in declared and name != idle}
 
 
 def by(member: str, elements: Any) -> dict[str, Mapping[str, Any]]:
-    """The elements of a declared list by the member that names them."""
+    """Index a list of objects by `field`, skipping elements that lack it."""
     listed = elements if isinstance(elements, list) else []
     return {one[member]: one for one in listed if isinstance(one, Mapping) and member in one}
 
 
 def complete_replica(reading: Reading, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
-    """A replica with what else is declared of it. Its own region alone describes all of that."""
+    """Add a replica's other declared settings, reading them from the replica's region."""
     region = replica["Region"]
     declared = by("Region", reading.properties.get("Replicas")).get(region, {})
     replica = _less_undeclared(replica, declared)
@@ -125,13 +125,13 @@ def _described(reading: Reading, region: str) -> Table:
 
 
 def of_stream(reading: Reading, table: Table, declared: Collection[str], region: str) -> dict[str, Any]:
-    """What is declared of a table's stream beside its view: a policy and tags of its own."""
+    """Read the resource policy and tags of a table's stream, if declared."""
     arn = table.get("LatestStreamArn", "")
     return {name: read(reading, arn, region) for name, read in _OF_STREAM.items() if name in declared}
 
 
 def policy_of(reading: Reading, arn: str, region: str) -> Any:
-    """The resource policy of a table or a stream; None where it has none."""
+    """Read a table's or stream's policy with GetResourcePolicy. Return None if it has none."""
     if not arn:
         return None
     absent = (*GONE, "PolicyNotFoundException")
@@ -141,7 +141,6 @@ def policy_of(reading: Reading, arn: str, region: str) -> Any:
 
 
 def _tags_of(reading: Reading, arn: str, region: str) -> Any:
-    """The tags of a stream; None where there is no stream."""
     if not arn:
         return None
     request = {"ResourceArn": arn}
@@ -153,7 +152,7 @@ _OF_STREAM: Final = {"ResourcePolicy": policy_of, "Tags": _tags_of}
 
 
 def insights_of_index(reading: Reading, index: str, region: str) -> dict[str, Any]:
-    """Whether DynamoDB tells which keys of an index are used most."""
+    """Read an index's ContributorInsightsSpecification with DescribeContributorInsights."""
     request = {"TableName": reading.id, "IndexName": index}
     answer = reading.call("DescribeContributorInsights", request, absent=GONE, region=region)
     found = ABSENT if answer is ABSENT else insights(answer)
@@ -167,13 +166,13 @@ def _indexes(
     declared: Mapping[str, Mapping[str, Any]],
     held: Mapping[str, Mapping[str, Any]],
 ) -> list[dict[str, Any]]:
-    """Captures list the indexes with a read capacity of their own; a template, those that it says more of."""
+    """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
     captured = reading.record.observed is not None
     there = by("IndexName", own.get("GlobalSecondaryIndexes"))
     completed = []
     for name in held if captured and held else [name for name in declared if name in there]:
         wanted = declared.get(name, {}).keys() - held.get(name, {}).keys()
-        # Those of the stack's own region are held already, where there are any.
+        # Read capacity in the stack's region has already been read.
         more = reads(own, there.get(name, {}), wanted) if region != reading.region else {}
         if INSIGHTS in wanted:
             more |= insights_of_index(reading, name, region)

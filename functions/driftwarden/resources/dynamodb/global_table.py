@@ -1,4 +1,4 @@
-"""Tables with replicas in several regions."""
+"""DynamoDB global tables."""
 
 from __future__ import annotations
 
@@ -40,8 +40,10 @@ _tracking = pick("DisableScaleIn", "ScaleInCooldown", "ScaleOutCooldown", "Targe
 
 
 def _read(reading: Reading) -> Mapping[str, Any]:
-    """A reader of its own: every replica is asked in its own region, and CloudFormation divides among table,
-    indexes and replicas what DynamoDB and Application Auto Scaling each keep in one place.
+    """Read the table and each replica in its own region.
+
+    This needs a custom reader because CloudFormation splits DynamoDB and Application Auto Scaling settings
+    across the table, its indexes and its replicas.
     """
     table = dig(reading.call("DescribeTable", {"TableName": reading.id}), "Table")
     if table is ABSENT:
@@ -50,7 +52,7 @@ def _read(reading: Reading) -> Mapping[str, Any]:
     replicas = _replicas(reading, table, provisioned)
     properties = {
         **pick("TableName", "KeySchema", "AttributeDefinitions")(table),
-        # A template has it at each replica.
+        # Templates declare it per replica.
         **(pick("DeletionProtectionEnabled")(table) if reading.record.observed is not None else {}),
         "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
         "BillingMode": dig(table, "BillingModeSummary.BillingMode"),
@@ -76,7 +78,7 @@ def _present(members: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _encryption(table: Mapping[str, Any]) -> Any:
-    """The key is a replica's own; the table only says that there is one."""
+    """Convert table-level encryption. The KMS key is a replica property."""
     found = encryption(table.get("SSEDescription", {}))
     return found if found is ABSENT else pick("SSEEnabled", "SSEType")(found)
 
@@ -96,7 +98,7 @@ def _index(
 def _throughput(
     reading: Reading, index: Mapping[str, Any], direction: str, provisioned: bool
 ) -> dict[str, Any]:
-    """One direction of an index' capacity, under the name of the billing mode that applies."""
+    """Read an index's "Read" or "Write" capacity for the current billing mode."""
     if provisioned:
         capacity = _capacity(reading, index, direction)
         return _unless_empty(f"{direction}ProvisionedThroughputSettings", capacity)
@@ -109,7 +111,7 @@ def _unless_empty(name: str, value: Any) -> dict[str, Any]:
 
 
 def _capacity(reading: Reading, holder: Mapping[str, Any], direction: str) -> dict[str, Any]:
-    """Provisioned capacity of the table or an index; auto scaling wins over the units of the moment."""
+    """Read auto scaling settings, or the current provisioned units if there are none."""
     units: dict[str, Any] = pick(f"{direction}CapacityUnits")(holder.get("ProvisionedThroughput", {}))
     return _scaling(reading, direction, holder.get("IndexName", ""), reading.region) or units
 
@@ -149,7 +151,7 @@ def _first_tracking(policies: Any) -> Mapping[str, Any]:
 
 
 def _replicas(reading: Reading, table: Mapping[str, Any], provisioned: bool) -> list[dict[str, Any]]:
-    """A table is a replica itself, also where it names only the others; captures have it as it was named."""
+    """Read all replicas. Add the local one if AWS omits it, unless a capture would omit it too."""
     answers = list(table.get("Replicas") or ())
     alone = not answers or reading.record.observed is None
     if alone and all(answer.get("RegionName") != reading.region for answer in answers):
@@ -161,7 +163,7 @@ def _replicas(reading: Reading, table: Mapping[str, Any], provisioned: bool) -> 
 
 
 def _local_reads(reading: Reading, table: Mapping[str, Any], provisioned: bool) -> dict[str, Any]:
-    """Read settings that DescribeTable gives for the stack's region alone."""
+    """Read the capacity settings that DescribeTable returns only for the stack's region."""
     indexes = []
     for index in table.get("GlobalSecondaryIndexes", ()):
         if found := _throughput(reading, index, "Read", provisioned):
@@ -207,7 +209,7 @@ def _setting(reading: Reading, operation: str, path: str, convert: Callable[[Any
 
 
 def _tags(reading: Reading, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
-    """A replica has the table's ARN but for the region. In the stack's own region there is a table."""
+    """Read a replica's tags. Not-found errors are tolerated only outside the stack's region."""
     arn = arn_in(table, region)
     if not arn:
         return []
@@ -263,7 +265,7 @@ GLOBAL_TABLE = ResourceType(
         "DeletionProtectionEnabled": Prop(
             write=changes.PROTECTION,
             unset=False,
-            warn=Caution("the table can be deleted again", becomes(False)),
+            warn=Caution("deletion protection is disabled", becomes(False)),
         ),
         "GlobalSecondaryIndexes": Prop(kind=Keyed(("IndexName",)), evidence=TERRAFORM),
         "LocalSecondaryIndexes": Prop(kind=Keyed(("IndexName",)), evidence=TERRAFORM),
@@ -271,8 +273,7 @@ GLOBAL_TABLE = ResourceType(
             kind=Keyed(("Region",)),
             write=_REPLICAS,
             refuse=Caution(
-                "a replica that the record does not list would be deleted with its data, and a missing one "
-                "is made by a deploy",
+                "an extra replica would be deleted with its data, and a missing one requires a deploy",
                 replicas.other_replicas,
             ),
             evidence=TERRAFORM,
@@ -280,21 +281,20 @@ GLOBAL_TABLE = ResourceType(
         "Replicas.*.GlobalSecondaryIndexes": Prop(kind=Keyed(("IndexName",)), evidence=TERRAFORM),
         "StreamSpecification": Prop(
             write=changes.STREAM,
-            warn="the stream ends; a new one has another ARN, which its readers do not know",
+            warn="the stream is closed; consumers must switch to the new stream ARN",
         ),
         "TableClass": Prop(write=changes.SETTINGS, unset="STANDARD"),
-        "TableType": Prop(unread="no call answers it", evidence=UNANSWERED),
+        "TableType": Prop(unread="no API returns it", evidence=UNANSWERED),
         "TimeToLiveSpecification": Prop(
             write=changes.EXPIRY,
             warn=Caution(
-                "items whose time has passed are deleted",
+                "expired items are deleted",
                 changes.expires_items,
             ),
         ),
         "TimeToLiveSpecification.AttributeName": Prop(
             refuse=Caution(
-                "another attribute can be named only an hour after the one of now was put off, and items may "
-                "be deleted by the wrong one",
+                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
                 changes.switches_attribute,
             )
         ),

@@ -1,4 +1,4 @@
-"""Changes of a global table that concern its replicas."""
+"""Updates of global table replicas."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _REGION_IN_ARN: Final = 3
 
 
 def arn_in(table: Mapping[str, Any], region: str) -> str:
-    """A replica's ARN is the table's but for the region; empty where the table has none."""
+    """Return the table's ARN with its region replaced, or "" if it has no ARN."""
     arn = table.get("TableArn", "").split(":")
     if len(arn) <= _REGION_IN_ARN:
         return ""
@@ -33,10 +33,10 @@ _REPLICA_SETTINGS: Final = frozenset(
 
 
 def update_replicas(update: Update) -> None:
-    """Every replica is changed in its own region, after all of them were looked at."""
+    """Check that every replica can be reverted, then update each in its own region."""
     desired, live = (_by_region(bag.get("Replicas")) for bag in (update.desired, update.live))
     if desired.keys() != live.keys():
-        raise UpdateNotSupported("replicas are made and deleted by a deploy alone")
+        raise UpdateNotSupported("creating or deleting replicas requires a deploy")
     differing = {region: _differing(desired[region], live[region]) for region in desired}
     fixed = sorted(set().union(*differing.values()) - _REPLICA_SETTINGS)
     if fixed:
@@ -81,5 +81,5 @@ def _tag_replica(update: Update, region: str, desired: Mapping[str, str], live: 
 
 
 def other_replicas(desired: Any, live: Any) -> bool:
-    """Whether AWS and the record list replicas of different regions."""
+    """Return whether the desired and live replicas are in different sets of regions."""
     return _by_region(desired).keys() != _by_region(live).keys()

@@ -1,4 +1,4 @@
-"""What tables and global tables have in common: error codes, indexes, and converters of their settings."""
+"""Error codes and converters shared by tables and global tables."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ vector_index = pick(
 
 
 def resource_policy(text: str) -> dict[str, Any]:
-    """GetResourcePolicy's document, of a table or of a stream."""
+    """Convert GetResourcePolicy's JSON string to the ResourcePolicy property."""
     return {"PolicyDocument": json_document(text)}
 
 
 def contributor_insights(answer: Mapping[str, Any]) -> Any:
-    """DescribeContributorInsights' answer, unless they are about to come or to go."""
+    """Convert a DescribeContributorInsights response; ABSENT unless ENABLED or DISABLED."""
     status = answer.get("ContributorInsightsStatus")
     if status == "ENABLED":
         return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(answer)}
@@ -32,21 +32,21 @@ def contributor_insights(answer: Mapping[str, Any]) -> Any:
 
 
 def stream(answer: Mapping[str, Any]) -> Any:
-    """DescribeTable's `StreamSpecification`, where a stream is on."""
+    """Convert DescribeTable's `StreamSpecification`; ABSENT if the stream is disabled."""
     if not (answer.get("StreamEnabled") and answer.get("StreamViewType")):
         return ABSENT
     return pick("StreamEnabled", "StreamViewType")(answer)
 
 
 def encryption(answer: Mapping[str, Any]) -> Any:
-    """DescribeTable's `SSEDescription`: none under AWS's own key, not ENABLED while the key changes."""
+    """Convert DescribeTable's `SSEDescription`; ABSENT with the AWS owned key or during a key change."""
     if answer.get("Status") != "ENABLED":
         return ABSENT
     return {"SSEEnabled": True, **pick("SSEType", KMSMasterKeyId="KMSMasterKeyArn")(answer)}
 
 
 def recovery(answer: Mapping[str, Any]) -> Any:
-    """DescribeContinuousBackups' `PointInTimeRecoveryDescription`; the period is kept while it is on."""
+    """Convert `PointInTimeRecoveryDescription`, including the period only if recovery is enabled."""
     status = answer.get("PointInTimeRecoveryStatus")
     if status is None:
         return ABSENT
@@ -56,14 +56,14 @@ def recovery(answer: Mapping[str, Any]) -> Any:
 
 
 def time_to_live(answer: Mapping[str, Any]) -> Any:
-    """DescribeTimeToLive's description, where it is fully on."""
+    """Convert `TimeToLiveDescription`; ABSENT unless its status is ENABLED."""
     if answer.get("TimeToLiveStatus") != "ENABLED" or not answer.get("AttributeName"):
         return ABSENT
     return {"Enabled": True, "AttributeName": answer["AttributeName"]}
 
 
 def kinesis_stream(destinations: list[Mapping[str, Any]]) -> Any:
-    """The first active one of DescribeKinesisStreamingDestination's destinations."""
+    """Convert the first active or enabling Kinesis streaming destination; ABSENT if there is none."""
     active = (d for d in destinations if d.get("DestinationStatus") in {"ACTIVE", "ENABLING"})
     first = next(active, {})
     return (

@@ -1,4 +1,4 @@
-"""Tables of one region."""
+"""Single-region DynamoDB tables."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _THROUGHPUTS: Final = {
 
 
 def _asks_for(declared: Mapping[str, Any], throughput: str) -> bool:
-    """AWS sets throughputs of its own accord, so only the declared ones are read back."""
+    """Return whether a throughput is declared. AWS sets undeclared ones itself, so they are not read."""
     value = declared.get(throughput)
     if throughput == "WarmThroughput":
         units = value.values() if isinstance(value, Mapping) else ()
@@ -72,7 +72,7 @@ def _global_index(reading: Reading, answer: Mapping[str, Any], declared: Mapping
 
 
 def _stream(reading: Reading) -> Any:
-    """A stream has a policy and tags of its own, which captures lack."""
+    """Read the stream, including the policy and tags that cdkd does not capture."""
     found = stream(reading.get("main.StreamSpecification", {}))
     if found is ABSENT:
         return found
@@ -88,13 +88,11 @@ def _warm_throughput(reading: Reading) -> Any:
 
 
 def _send_to_kinesis(update: Update) -> None:
-    """The old destination is known by the live side alone."""
     wanted, found = (bag.get("KinesisStreamSpecification") or {} for bag in (update.desired, update.live))
     changes.send_to_kinesis(update, wanted, found)
 
 
 def _give_insights(update: Update) -> None:
-    """Without a specification there are none."""
     changes.give_insights(update, update.desired.get("ContributorInsightsSpecification") or {})
 
 
@@ -117,7 +115,7 @@ _PROVISION = By(capacity.provision, ("UpdateTable",), unsets=False)
 
 
 def _is_table(record: Record, resource: str) -> bool:
-    """`table/{name}` or `table/{name}/index/{index}`."""
+    """Match `table/{name}` and `table/{name}/index/{index}`."""
     kind, _, rest = resource.partition("/")
     return kind == "table" and rest.split("/")[0] in names_of(record, "TableName")
 
@@ -179,19 +177,19 @@ TABLE = ResourceType(
         "DeletionProtectionEnabled": Prop(
             write=changes.PROTECTION,
             unset=False,
-            warn=Caution("the table can be deleted again", becomes(False)),
+            warn=Caution("deletion protection is disabled", becomes(False)),
         ),
         "GlobalSecondaryIndexes": Prop(
             read=_global_indexes,
             kind=Keyed(("IndexName",)),
             write=_INDEX,
             warn=Caution(
-                "indexes that the record does not list are deleted; queries on them fail",
+                "indexes not in the baseline are deleted; queries on them fail",
                 capacity.loses_index,
                 loses=True,
             ),
             refuse=Caution(
-                "the keys and the projection of an index are chosen when it is made", capacity.other_keys
+                "the keys and projection of an index can only be set at creation", capacity.other_keys
             ),
             evidence=TERRAFORM,
         ),
@@ -202,7 +200,7 @@ TABLE = ResourceType(
             kinesis_stream,
             at="streams",
             write=_SEND_TO_KINESIS,
-            warn="changes of items go to another stream, or to none",
+            warn="the Kinesis streaming destination is replaced or removed",
         ),
         "LocalSecondaryIndexes": Prop(
             non_empty(each(key_and_projection)), kind=Keyed(("IndexName",)), evidence=TERRAFORM
@@ -218,7 +216,7 @@ TABLE = ResourceType(
         ),
         "PointInTimeRecoverySpecification.PointInTimeRecoveryEnabled": Prop(
             warn=Caution(
-                "the table cannot be restored to a point in time any more",
+                "point-in-time recovery is disabled",
                 becomes(False, ABSENT),
                 loses=True,
             )
@@ -245,17 +243,17 @@ TABLE = ResourceType(
             write=changes.SETTINGS,
             send=changes.encrypted,
             unset={},
-            warn="readers and writers need the other key",
+            warn="readers and writers need access to a different key",
         ),
         "StreamSpecification": Prop(
             read=_stream,
             users_own=True,
             write=changes.STREAM,
-            warn="the stream ends; a new one has another ARN, which its readers do not know",
+            warn="the stream is closed; consumers must switch to the new stream ARN",
             evidence=RECORDED,
         ),
-        "StreamSpecification.ResourcePolicy": Prop(refuse="the policy of a stream is set by a deploy alone"),
-        "StreamSpecification.Tags": Prop(refuse="the tags of a stream are set by a deploy alone"),
+        "StreamSpecification.ResourcePolicy": Prop(refuse="changing a stream's policy requires a deploy"),
+        "StreamSpecification.Tags": Prop(refuse="changing a stream's tags requires a deploy"),
         "TableClass": Prop(at="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"),
         "TableName": Prop(),
         "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
@@ -265,15 +263,14 @@ TABLE = ResourceType(
             default={"Enabled": False},
             write=changes.EXPIRY,
             warn=Caution(
-                "items whose time has passed are deleted",
+                "expired items are deleted",
                 changes.expires_items,
             ),
             evidence="Terraform's aws_dynamodb_table: ttl",
         ),
         "TimeToLiveSpecification.AttributeName": Prop(
             refuse=Caution(
-                "another attribute can be named only an hour after the one of now was put off, and items may "
-                "be deleted by the wrong one",
+                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
                 changes.switches_attribute,
             )
         ),
@@ -282,7 +279,7 @@ TABLE = ResourceType(
             read=_warm_throughput,
             write=changes.SETTINGS,
             send=as_is,
-            rewritten="it rises with the traffic that a table has seen",
+            rewritten="DynamoDB raises it as traffic grows",
             evidence=EXPERIENCE,
         ),
         "WarmThroughput.ReadUnitsPerSecond": Prop(refuse=Caution("warm throughput can only rise", lower)),

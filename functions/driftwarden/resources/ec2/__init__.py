@@ -1,4 +1,4 @@
-"""Amazon EC2, by noun."""
+"""Amazon EC2."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
 
 def _instances(record: Record, stack: Stack) -> Iterator[Any]:
-    """The instances to which associations of the stack bind the address, by its IP or its allocation."""
+    """Yield the instances that the stack's EIPAssociations attach the address to."""
     names = {record.physical_id, *record.physical_id.split("|"), record.attributes.get("AllocationId")}
     for other in stack.of_type("AWS::EC2::EIPAssociation"):
         if names & {other.properties.get("EIP"), other.properties.get("AllocationId")} - {None}:
@@ -29,7 +29,7 @@ _FREE: Final = Write("DisassociateAddress", {"AssociationId": "{main.Association
 ADDRESS = ResourceType(
     name="AWS::EC2::EIP",
     service="ec2",
-    # `{public ip}|{allocation id}`, as the deploy tool records it.
+    # `{public ip}|{allocation id}`, as cdkd records it.
     id_parts=2,
     gone=("InvalidAllocationID.NotFound",),
     calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, at="Addresses.0"),),
@@ -40,7 +40,7 @@ ADDRESS = ResourceType(
             write=_BIND,
             remove=_FREE,
             owned_by=_instances,
-            warn="what is sent to the address goes elsewhere than now",
+            warn="traffic to the address is redirected or dropped",
         ),
         "NetworkBorderGroup": Prop(),
         "PublicIpv4Pool": Prop(),

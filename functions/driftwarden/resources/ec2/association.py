@@ -1,4 +1,4 @@
-"""Associations, which EC2 lists inside of what they associate."""
+"""Lookup of associations, which EC2 returns nested in route tables and network ACLs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from driftwarden.resources.contexts import Reading
 
 
 def own_association(operation: str, owners: str, id_member: str) -> Callable[[Any, Reading], Any]:
-    """The association whose id is the physical id, in whichever of the listed owners has it."""
+    """Build a `result_path` function that finds the association whose `id_field` is the physical id."""
 
     def read(answer: Any, reading: Reading) -> Any:
         listed = answer.get(owners)

@@ -39,7 +39,7 @@ LAUNCH_TEMPLATE = ResourceType(
 
 
 def _of_gp3(usual: int) -> Callable[[Mapping[str, Any]], Any]:
-    """What a volume of that type has by default; the others follow from their size, or have to say it."""
+    """Build a default that applies only to gp3 volumes. Other types derive or require the value."""
     return lambda volume: usual if volume.get("VolumeType") == "gp3" else ABSENT
 
 

@@ -47,8 +47,7 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
         "InternetGatewayId": Prop(at="id.0"),
         "VpcId": Prop(at="id.1"),
         "VpnGatewayId": Prop(
-            unread="the attachment of a virtual private gateway is recorded by an id that names an internet "
-            "gateway, so nobody can ask for it",
+            unread="the physical id can only be used to look up an internet gateway attachment",
             evidence=DEPLOY_TOOL,
         ),
     },
@@ -56,7 +55,6 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
 
 
 def _secondary(member: str) -> Callable[[Reading], Any]:
-    """A member of the addresses beside the primary one."""
 
     def read(reading: Reading) -> Any:
         beside = _beside(reading)
@@ -73,7 +71,7 @@ def _beside(reading: Reading) -> list[Mapping[str, Any]]:
 
 
 def _zones(reading: Reading) -> Any:
-    """The addresses of a regional gateway, by zone."""
+    """Group the addresses of a regional NAT gateway by Availability Zone."""
     if reading.get("main.AvailabilityMode", "zonal") != "regional":
         return ABSENT
     zones: dict[tuple[Any, Any], list[str]] = {}

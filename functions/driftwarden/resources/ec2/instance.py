@@ -1,4 +1,4 @@
-"""Instances."""
+"""EC2 instances, key pairs, network interfaces and Spot Fleets."""
 
 from __future__ import annotations
 
@@ -104,16 +104,16 @@ INSTANCE = ResourceType(
             write=_INSTANCE_ATTRIBUTE,
             to="DisableApiTermination.Value",
             unset=False,
-            warn=Caution("the protection against termination is switched off", becomes(False)),
+            warn=Caution("termination protection is disabled", becomes(False)),
         ),
         "EbsOptimized": Prop(),
         "ElasticGpuSpecifications": Prop(
-            unread="the answer names the accelerator, not its type",
+            unread="EC2 returns the accelerator's id, not its type",
             held=True,
             evidence="ElasticGpuAssociation reference",
         ),
         "ElasticInferenceAccelerators": Prop(
-            unread="the answer names the accelerator, not its type",
+            unread="EC2 returns the accelerator's id, not its type",
             held=True,
             evidence="ElasticInferenceAcceleratorAssociation reference",
         ),
@@ -130,14 +130,14 @@ INSTANCE = ResourceType(
             default="stop",
             write=_INSTANCE_ATTRIBUTE,
             to="InstanceInitiatedShutdownBehavior.Value",
-            warn=Caution("a shutdown from within terminates the instance", becomes("terminate")),
+            warn=Caution("an operating system shutdown terminates the instance", becomes("terminate")),
             evidence="RunInstances reference",
         ),
         "InstanceType": Prop(),
         "KernelId": Prop(),
         "KeyName": Prop(),
         "LaunchTemplate": Prop(
-            unread="no read tells from which launch template an instance was started",
+            unread="EC2 does not return the launch template of an instance",
             held=True,
             evidence="Instance reference",
         ),
@@ -150,7 +150,7 @@ INSTANCE = ResourceType(
         "MetadataOptions.HttpTokens": Prop(
             write=_INSTANCE_METADATA_OPTIONS,
             to="HttpTokens",
-            warn=Caution("credentials can be read without a session", becomes("optional")),
+            warn=Caution("IMDSv1 is enabled, so credentials need no session token", becomes("optional")),
         ),
         "MetadataOptions.InstanceMetadataTags": Prop(
             write=_INSTANCE_METADATA_OPTIONS, to="InstanceMetadataTags"
@@ -178,7 +178,7 @@ INSTANCE = ResourceType(
             to="Groups",
             send=as_is,
             unset=ABSENT,
-            warn="other clients than now may connect",
+            warn="the clients that can connect change",
             refuse=Caution("it would be left without any security group", emptied),
         ),
         "SecurityGroups": Prop(if_any(every("GroupName"))),
@@ -197,7 +197,7 @@ INSTANCE = ResourceType(
 
 
 def _named_key(pair: Mapping[str, Any]) -> Any:
-    """EC2 puts the pair's name in the place of the key's own comment."""
+    """Replace the key's comment with the key pair name, as EC2 does."""
     return " ".join([*str(pair.get("PublicKeyMaterial", "")).split()[:2], str(pair.get("KeyName", ""))])
 
 

@@ -1,4 +1,4 @@
-"""What an instance is made of: its volumes, network interfaces and documents."""
+"""Readers for an instance's volumes, network interfaces and SSM associations."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ _of_volume = pick(
 
 
 def volume_ids(reading: Reading) -> Any:
-    """The volumes that are attached, ABSENT where there are none."""
+    """Return the ids of the attached EBS volumes, or ABSENT if there are none."""
     mappings = reading.get("main.BlockDeviceMappings", [])
     return [m["Ebs"]["VolumeId"] for m in mappings if dig(m, "Ebs.VolumeId") is not ABSENT] or ABSENT
 
 
 def block_devices(reading: Reading) -> list[dict[str, Any]]:
-    """EC2 lists what is attached; how large and how encrypted it is, only the volume says."""
+    """Return the block device mappings, with size and encryption from DescribeVolumes."""
     volumes = {v.get("VolumeId"): v for v in reading.get("volumes", [])}
     return [_block_device(m, volumes) for m in reading.get("main.BlockDeviceMappings", [])]
 
@@ -37,7 +37,7 @@ def _block_device(mapping: Mapping[str, Any], volumes: Mapping[Any, Mapping[str,
 
 
 def volumes(mappings: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """The attached volumes, the root volume among them."""
+    """Convert block device mappings to the Volumes property, including the root volume."""
     return [
         {"Device": mapping.get("DeviceName"), "VolumeId": mapping["Ebs"]["VolumeId"]}
         for mapping in mappings
@@ -58,7 +58,7 @@ _ATTACHMENT: Final = pick("DeleteOnTermination", "EnaSrdSpecification", DeviceIn
 
 
 def network_interfaces(reading: Reading) -> Any:
-    """The attached interfaces. CloudFormation counts addresses, EC2 names them."""
+    """Return the attached interfaces, with the address counts that CloudFormation declares."""
     found = reading.get("main.NetworkInterfaces", [])
     runs = reading.get("main.State.Name", "") == "running"
     return [_interface(interface, runs) for interface in found] or ABSENT
@@ -77,7 +77,7 @@ def _interface(interface: Mapping[str, Any], runs: bool) -> dict[str, Any]:
 
 
 def _public(interface: Mapping[str, Any], runs: bool) -> Any:
-    """A stopped instance gives its public address back, and an Elastic IP address takes its place."""
+    """Infer AssociatePublicIpAddress. It is UNKNOWN if the instance is stopped or has an Elastic IP."""
     owner = dig(interface, "Association.IpOwnerId")
     if owner == "amazon":
         return True
@@ -85,7 +85,7 @@ def _public(interface: Mapping[str, Any], runs: bool) -> Any:
 
 
 def attribute(name: str, into: str) -> Call:
-    """One attribute that no description of the instance holds."""
+    """Declare a DescribeInstanceAttribute call that runs only if the template declares `name`."""
     return Call(
         "DescribeInstanceAttribute",
         {"InstanceId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
@@ -110,7 +110,7 @@ ASSOCIATION: Final = Call("DescribeAssociation", service="ssm")
 
 
 def associations(reading: Reading) -> Any:
-    """The documents that Systems Manager applies to the instance, with their parameters."""
+    """Return the SSM documents associated with the instance, with their parameters."""
     found = reading.get("associations")
     return ABSENT if found is ABSENT else [_association(one, reading) for one in found]
 

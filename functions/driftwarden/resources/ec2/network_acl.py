@@ -28,7 +28,7 @@ NETWORK_ACL = ResourceType(
 
 
 def _is_entry(entry: Mapping[str, Any], reading: Reading) -> bool:
-    """Whether an id `acl|number|egress` names the entry."""
+    """Match an entry against the physical id `acl|number|egress`."""
     egress = "true" if entry.get("Egress") else "false"
     return [str(entry.get("RuleNumber")), egress] == [reading.parts[1], reading.parts[2].lower()]
 

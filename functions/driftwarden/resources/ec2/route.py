@@ -58,7 +58,7 @@ def _destination(name: str) -> Callable[[Reading], Any]:
 
 
 def _gateway(endpoint: bool) -> Callable[[Any], Any]:
-    """EC2 answers a VPC endpoint under `GatewayId` too, CloudFormation has `VpcEndpointId` for it."""
+    """Separate gateways from VPC endpoints, which EC2 also returns as `GatewayId`."""
     return lambda gateway: gateway if gateway.startswith("vpce-") is endpoint else ABSENT
 
 
@@ -78,7 +78,7 @@ _ALL_TARGETS: Final = (*_TARGETS, "GatewayId", "VpcEndpointId")
 
 
 def _towards(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """Deleting and creating would leave a hole, and for good when the second fails; ReplaceRoute does not."""
+    """Build the ReplaceRoute request. Deleting and recreating the route would interrupt traffic."""
     if update.get("main.Origin", "") == "EnableVgwRoutePropagation":
         raise UpdateFailed("a virtual private gateway propagates this route, so it cannot be replaced")
     destination = [name for name in _DESTINATIONS if update.live.get(name)]
@@ -88,19 +88,19 @@ def _towards(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _target(update: Update) -> tuple[str, Any]:
-    """The one target that the record names. EC2 answers an instance together with its network interface."""
+    """Select the baseline's single target. EC2 returns an instance together with its network interface."""
     named = {n: update.wanted(n) for n in _ALL_TARGETS if n in update.drifted and not update.unset(n)}
     declared = {n: v for n, v in named.items() if n in update.record.properties}
     found = declared or named
     if found.keys() == {"InstanceId", "NetworkInterfaceId"}:
         del found["NetworkInterfaceId"]
     if len(found) != 1:
-        raise UpdateFailed(f"the record has to name exactly one target, and names {len(found)}")
+        raise UpdateFailed(f"the baseline must have exactly one target, but has {len(found)}")
     return next(iter(found.items()))
 
 
 _REPLACE = Write("ReplaceRoute", {"RouteTableId": "{id.0}"}, style="bare", complete=_towards)
-_GOES_ELSEWHERE: Final = "traffic to this destination goes another way"
+_GOES_ELSEWHERE: Final = "traffic to this destination is rerouted"
 _TARGET = Prop(write=_REPLACE, warn=_GOES_ELSEWHERE)
 
 ROUTE = ResourceType(

@@ -1,6 +1,6 @@
 """Security groups and their rules.
 
-EC2 answers permissions, each with lists of sources; CloudFormation has one flat rule per source.
+EC2 returns permissions, each with lists of sources; CloudFormation has one flat rule per source.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _DESTINATIONS: Final[_Sources] = (
 
 
 def _flat(permissions: Iterable[Mapping[str, Any]], peers: _Sources) -> Iterator[_Rule]:
-    """One rule per source, in the order of `peers`; a permission without any gives one without a peer."""
+    """Yield one rule per source, in `peers` order. A permission without sources yields one rule."""
     for permission in permissions:
         base = _present(permission, "IpProtocol", "FromPort", "ToPort")
         rules = [
@@ -61,7 +61,7 @@ def _present(value: Mapping[str, Any], *names: str) -> _Rule:
 
 
 def _identity(rule: Mapping[str, Any]) -> frozenset[tuple[str, str]]:
-    """What makes two spellings of a rule one rule: protocol names as EC2 has them, numbers as text."""
+    """Build a comparison key with normalized protocol, ports and CIDR blocks."""
     stated = {k: str(v) for k, v in rule.items() if v not in (None, "") and not _any_port(k, v)}
     stated |= {k: network(v) for k, v in stated.items() if k in _CIDRS}
     return frozenset((stated | {"IpProtocol": ip_protocol(str(rule.get("IpProtocol")))}).items())
@@ -72,7 +72,7 @@ def _any_port(name: str, value: Any) -> bool:
 
 
 def _template_first(live: list[_Rule], declared: Any) -> list[_Rule]:
-    """EC2 keeps no order, so the rules of the template come first, in its order."""
+    """Put declared rules first, in template order. EC2 does not preserve order."""
     rest = list(live)
     first = []
     for rule in declared if isinstance(declared, list) else ():
@@ -98,7 +98,7 @@ def _egress(reading: Reading) -> list[_Rule]:
 
 
 def _allows_all(rule: Mapping[str, Any]) -> bool:
-    """The rule that EC2 gives to every group for which the template declares no egress."""
+    """Match the default egress rule that EC2 adds when the template declares none."""
     return {k: v for k, v in rule.items() if not _any_port(k, v)} == {
         "IpProtocol": "-1",
         "CidrIp": "0.0.0.0/0",
@@ -113,7 +113,7 @@ _VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions"
 
 
 def _set_rules(update: Update) -> None:
-    """Only the difference, and access is given before it is taken, so that no connection is cut between."""
+    """Apply the rule difference, authorizing before revoking so that connections are not interrupted."""
     drifted = [name for name in _SIDES if update.differs(name)]
     for name in drifted:
         _check(name, update)
@@ -130,18 +130,18 @@ _ALREADY: Final = ("InvalidPermission.Duplicate", "InvalidPermission.NotFound")
 
 
 def _check(name: str, update: Update) -> None:
-    """A list that was never recorded says nothing, and a group without any egress rule is cut off."""
+    """Refuse if the baseline has no rule list, or the revert would unintentionally remove all egress."""
     if name not in update.desired:
-        raise UpdateFailed(f"the record holds no {name}, so nobody can tell which rules should stay")
+        raise UpdateFailed(f"the baseline has no {name}, so the rules to keep are unknown")
     undeclared = not isinstance(update.record.properties.get(name), list)
     if name == "SecurityGroupEgress" and undeclared and not update.desired[name]:
         raw = _flat(update.get("main.IpPermissionsEgress", ()), _DESTINATIONS)
         if not any(_allows_all(rule) for rule in raw):
-            raise UpdateFailed("without the rules to be revoked the group would have no egress at all")
+            raise UpdateFailed("revoking the extra rules would leave the group with no egress at all")
 
 
 def _difference(update: Update, name: str) -> tuple[list[_Rule], list[_Rule], list[_Rule]]:
-    """The rules that are missing, those that only say something else in their description, and the extra."""
+    """Return (missing rules, rules with a changed description, extra rules)."""
     wanted, live = (
         {_source(_identity(r)): r for r in bag.get(name) or ()} for bag in (update.desired, update.live)
     )
@@ -155,7 +155,6 @@ def _difference(update: Update, name: str) -> tuple[list[_Rule], list[_Rule], li
 
 
 def _permission(rule: Mapping[str, Any], peers: _Sources) -> dict[str, Any]:
-    """The request form of a flat rule."""
     made: dict[str, Any] = {"IpProtocol": str(rule.get("IpProtocol", "-1"))}
     made |= {name: int(rule[name]) for name in ("FromPort", "ToPort") if rule.get(name) is not None}
     for listed, members in peers:
@@ -174,7 +173,7 @@ def _revokes(desired: Any, live: Any) -> bool:
 
 
 def _described(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """Revoking and authorising a rule for the sake of its description would cut traffic."""
+    """Update the description in place. Revoking and reauthorizing the rule would interrupt traffic."""
     rule = dict(update.live)
     rule.pop("Description", None)
     if not update.unset("Description"):
@@ -186,7 +185,7 @@ _WITH_PORTS: Final = frozenset({"tcp", "udp", "icmp", "icmpv6"})
 
 
 def _port(member: str) -> Callable[[Mapping[str, Any]], Any]:
-    """A rule for any other protocol covers all ports, which EC2 writes as -1 (EC2 API, IpPermission)."""
+    """Normalize the port to -1 for protocols without ports (EC2 API, IpPermission)."""
 
     def stored(rule: Mapping[str, Any]) -> Any:
         declared = rule.get("IpProtocol")
@@ -242,7 +241,7 @@ SECURITY_GROUP = ResourceType(
         "SecurityGroupEgress": Prop(
             read=_egress,
             write=_RULES,
-            warn=Caution("rules that the record does not hold are revoked, whoever added them", _revokes),
+            warn=Caution("all rules not in the baseline are revoked", _revokes),
             owned_by=_group_rules("Egress"),
         ),
         "SecurityGroupEgress.*.FromPort": _FROM_PORT,
@@ -252,7 +251,7 @@ SECURITY_GROUP = ResourceType(
             read=_ingress,
             users_own=True,
             write=_RULES,
-            warn=Caution("rules that the record does not hold are revoked, whoever added them", _revokes),
+            warn=Caution("all rules not in the baseline are revoked", _revokes),
             owned_by=_group_rules("Ingress"),
             evidence=RECORDED,
         ),
@@ -267,11 +266,11 @@ SECURITY_GROUP = ResourceType(
 
 
 _UNSTATED: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
-"""What a rule may say beyond its source: EC2 answers an owner that most templates do not state."""
+"""Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
 
 
 def _ingress_rule(answer: Any, reading: Reading) -> Any:
-    """The rule that an id `group|protocol|from|to` and the template name together."""
+    """Find the rule that matches the physical id `group|protocol|from|to` and the declared source."""
     groups = answer.get("SecurityGroups")
     if groups is None:
         raise EmptyAnswer("ec2:DescribeSecurityGroups", "SecurityGroups")
@@ -288,7 +287,7 @@ def _ingress_rule(answer: Any, reading: Reading) -> Any:
 
 
 def _group_name(reading: Reading) -> Any:
-    """What a template calls the group's name may be its id."""
+    """Read GroupName, which a template may set to the group id."""
     declared = reading.get("props.GroupName")
     return declared if declared == reading.parts[0] else reading.get("main.OfGroup")
 
@@ -301,7 +300,7 @@ def _rule_of(rules: list[_Rule], reading: Reading) -> Any:
 
 
 def _recorded_rule(rules: list[_Rule], recorded: Mapping[str, Any]) -> Any:
-    """The rule with the recorded source. A template may name none that EC2 answers: a group by its name."""
+    """Find the rule with the recorded source, preferring an exact match."""
     declared = _identity({k: v for k, v in recorded.items() if k in _INGRESS})
     source = _source(declared)
     exact = (rule for rule in rules if _identity(rule) == declared)
@@ -338,7 +337,7 @@ SECURITY_GROUP_INGRESS = ResourceType(
         "SourcePrefixListId": Prop(),
         "SourceSecurityGroupId": Prop(),
         "SourceSecurityGroupName": Prop(
-            unread="EC2 answers the id of the source group, not its name",
+            unread="EC2 returns the id of the source group, not its name",
             held=True,
             evidence="UserIdGroupPair reference",
         ),

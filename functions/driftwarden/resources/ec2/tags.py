@@ -1,4 +1,4 @@
-"""Tags of EC2 resources, which one pair of operations changes for all types."""
+"""The tag operations shared by all EC2 types."""
 
 from __future__ import annotations
 
@@ -13,4 +13,4 @@ TAGS: Final = Tags(
     keys_at="Tags",
     keys=lambda keys: [{"Key": key} for key in keys],
 )
-"""DeleteTags takes keys as tags without a value: any value of theirs goes then (EC2 API Reference)."""
+"""DeleteTags removes a key regardless of its value if no value is sent (EC2 API Reference)."""

@@ -30,7 +30,7 @@ def _attribute(name: str, into: str) -> Call:
 
 
 def _resolves(update: Update) -> bool:
-    """Whether the VPC should have DNS support, which it has without being told."""
+    """Return whether DNS support should be enabled, which is the default."""
     return update.unset("EnableDnsSupport") or update.wanted("EnableDnsSupport") is True
 
 
@@ -47,7 +47,7 @@ _EXCLUSIONS: Final = (
 
 
 def _encryption(control: Mapping[str, Any]) -> dict[str, Any]:
-    """EC2 answers how far each exclusion has come, CloudFormation declares whether it should be."""
+    """Convert each exclusion's state to CloudFormation's `enable` or `disable`."""
     states = control.get("ResourceExclusions") or {}
     excluded = {
         f"{name}Exclusion": "enable" if states[name].get("State") in ("enabled", "enabling") else "disable"
@@ -58,7 +58,7 @@ def _encryption(control: Mapping[str, Any]) -> dict[str, Any]:
 
 
 _NAMED: Final = {"VpcId": "{id}"}
-# Host names need DNS support: they come after it, and go before it.
+# Hostnames require DNS support, so it is enabled before them and disabled after them.
 _DNS = Write("ModifyVpcAttribute", _NAMED, when=_resolves)
 _HOST_NAMES = Write("ModifyVpcAttribute", _NAMED)
 _NO_DNS = Write("ModifyVpcAttribute", _NAMED, when=lambda update: not _resolves(update))
@@ -108,7 +108,7 @@ _SUBNET_ATTRIBUTE = Write("ModifySubnetAttribute", {"SubnetId": "{id}"}, style="
 
 
 def _ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:
-    """The block in use: one that was taken away is listed for a while."""
+    """Skip disassociated blocks, which stay listed for a while."""
     used = (b for b in blocks if dig(b, "Ipv6CidrBlockState.State") in ("associated", "associating"))
     return next((block.get("Ipv6CidrBlock", ABSENT) for block in used), ABSENT)
 
@@ -136,7 +136,7 @@ SUBNET = ResourceType(
             default=False,
             write=_SUBNET_ATTRIBUTE,
             to="EnableDns64.Value",
-            warn=Caution("hosts without IPv4 no longer reach what has no IPv6", becomes(False)),
+            warn=Caution("IPv6-only hosts can no longer reach IPv4-only destinations", becomes(False)),
             evidence="Terraform's aws_subnet: enable_dns64",
         ),
         "Ipv6CidrBlock": Prop(_ipv6_block, at="Ipv6CidrBlockAssociationSet"),

@@ -20,14 +20,13 @@ from driftwarden.resources.together import NAMES, Batch
 
 
 def _last(reading: Reading) -> str:
-    """The name at the end of an id, be it an ARN or not."""
     return reading.parts[-1].rpartition("/")[2]
 
 
 def _described(operation: str, member: str, name: str) -> Callable[[Any, Reading], Any]:
-    """The one described thing. ECS reports what it cannot describe under `failures`, not as an error.
+    """Build a `result_path` function for a Describe response, which reports errors under `failures`.
 
-    A deleted cluster or service can be described for a while, with status INACTIVE (Amazon ECS API Reference,
+    A deleted cluster or service stays visible for a while with status INACTIVE (Amazon ECS API Reference,
     DescribeClusters and DescribeServices).
     """
 
@@ -51,7 +50,6 @@ def _described(operation: str, member: str, name: str) -> Callable[[Any, Reading
 
 
 def _tags(arn: str) -> Tags:
-    """ECS spells tags with small letters."""
     return Tags(
         "TagResource",
         "UntagResource",
@@ -102,7 +100,7 @@ CLUSTER = ResourceType(
         "CapacityProviders": Prop(
             empty=[],
             write=_CLUSTER_CAPACITY_PROVIDERS,
-            warn="providers that the record does not list are taken from the cluster",
+            warn="capacity providers not in the baseline are removed from the cluster",
             owned_by=_associated("CapacityProviders"),
         ),
         "ClusterName": Prop(),
@@ -140,7 +138,7 @@ CLUSTER = ResourceType(
 
 
 def _cluster(reading: Reading) -> str:
-    """The cluster of an id `cluster|service` or of a service ARN, else the template's, else `default`."""
+    """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
     if len(reading.parts) > 1:
         return reading.parts[0]
     resource = reading.id.rpartition(":")[2].split("/") if reading.id.startswith("arn:") else []
@@ -151,7 +149,7 @@ def _cluster(reading: Reading) -> str:
 
 
 def _placement(reading: Reading) -> Any:
-    """Only tasks on the user's own machines are placed: other services have no strategy to show."""
+    """Read the placement strategy, which applies only to the EC2 and EXTERNAL launch types."""
     strategy = reading.get("main.placementStrategy", [])
     own_machines = reading.get("main.launchType") in {"EC2", "EXTERNAL"}
     return capitalised()(strategy) if strategy or own_machines else ABSENT
@@ -163,7 +161,7 @@ def _capacity_providers(reading: Reading) -> Any:
 
 
 def _lattice(reading: Reading) -> Any:
-    """Only deployments hold what they were made with; the primary one is what the service is now."""
+    """Read from the PRIMARY deployment, because the service description lacks this field."""
     deployments = reading.get("main.deployments", [])
     current: Mapping[str, Any] = next((d for d in deployments if d.get("status") == "PRIMARY"), {})
     return capitalised()(current.get("vpcLatticeConfigurations") or []) or ABSENT
@@ -180,7 +178,7 @@ _DEPLOYED: Final = frozenset(
         "VpcLatticeConfigurations",
     }
 )
-"""Members that make a deployment of their own, and that ECS takes only where it makes the deployments."""
+"""Properties that start a deployment. They can be updated only with the ECS deployment controller."""
 
 
 def _check_service(update: Update) -> None:
@@ -193,7 +191,7 @@ def _check_service(update: Update) -> None:
 
 
 def _deploy(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """Another strategy is taken only together with a new deployment."""
+    """Force a deployment when the capacity provider strategy changes, as ECS requires."""
     return request | ({"forceNewDeployment": True} if "capacityProviderStrategy" in request else {})
 
 
@@ -209,21 +207,21 @@ def _is_scaled(update: Update) -> bool:
     return bool(update.ask("DescribeScalableTargets", request).get("ScalableTargets"))
 
 
-# One request, because each could start a deployment; and only what drifted, because a count or a task
-# definition that is sent along undoes what scaling or another pipeline did since.
+# Send one request, because each can start a deployment. Send only drifted fields, because resending the count
+# or task definition could undo auto scaling or another pipeline's deployment.
 _SERVICE = Write(
     "UpdateService",
     {"cluster": "{main.clusterArn}", "service": "{main.serviceArn}"},
     check=_check_service,
     complete=_deploy,
 )
-_ROLLING: Final = "DeploymentConfiguration reference, and services that were made before there was a choice"
+_ROLLING: Final = "DeploymentConfiguration reference, and services that predate this setting"
 _REDEPLOYED: Final = "a new deployment starts"
 _SERVICE_TAGS = _tags("{serviceArn}")
 
 
 def _is_service(record: Record, resource: str) -> bool:
-    """`service/{cluster}/{name}`."""
+    """Match `service/{cluster}/{name}`."""
     _, _, rest = resource.partition("service/")
     cluster, _, name = rest.rpartition("/")
     declared = str(record.properties.get("Cluster", cluster)).rsplit("/", 1)[-1]
@@ -264,7 +262,7 @@ SERVICE = ResourceType(
         "DeploymentConfiguration.BakeTimeInMinutes": Prop(default=0, evidence=_ROLLING),
         "DeploymentConfiguration.LifecycleHooks": Prop(kind=Kind.SET, evidence=TERRAFORM),
         "DeploymentConfiguration.LifecycleHooks.*.LifecycleStages": Prop(
-            kind=Kind.SET, evidence="DeploymentLifecycleHook reference: at each of them"
+            kind=Kind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
         ),
         "DeploymentConfiguration.Strategy": Prop(default="ROLLING", evidence=_ROLLING),
         "DeploymentController": Prop(holding("Type"), at="deploymentController.type", empty={"Type": "ECS"}),
@@ -297,9 +295,7 @@ SERVICE = ResourceType(
         "ServiceName": Prop(),
         "ServiceRegistries": Prop(capitalised(), empty=[], write=_SERVICE, kind=Kind.SET, evidence=DESCRIBED),
         "Tags": Prop(tag_list, empty=[], write=_SERVICE_TAGS),
-        "TaskDefinition": Prop(
-            write=_SERVICE, warn="a deployment that another pipeline made since is rolled back"
-        ),
+        "TaskDefinition": Prop(write=_SERVICE, warn="later deployments by other pipelines are rolled back"),
         "VolumeConfigurations": Prop(at=None),
         "VpcLatticeConfigurations": Prop(
             read=_lattice, write=_SERVICE, send=capitalised(), unset=[], warn=_REDEPLOYED

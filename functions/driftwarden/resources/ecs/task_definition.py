@@ -16,7 +16,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType
 
 
 def _task_definition(answer: Any, _: Reading) -> Any:
-    """A deregistered task definition can be described for ever, with status INACTIVE."""
+    """Treat a deregistered task definition as deleted; it stays visible with status INACTIVE."""
     described = answer.get("taskDefinition")
     if described is None:
         raise EmptyAnswer("ecs:DescribeTaskDefinition", "taskDefinition")
@@ -29,7 +29,7 @@ _USER_MAPS: Final = ("dockerLabels", "options", "driverOpts", "labels")
 
 
 def _container(container: Mapping[str, Any]) -> dict[str, Any]:
-    """A container definition without what ECS fills in for members that were not sent."""
+    """Convert a container definition, dropping the defaults that ECS fills in."""
     made = capitalised(*_USER_MAPS)(container)
     if "LinuxParameters" in made:
         linux = made["LinuxParameters"]

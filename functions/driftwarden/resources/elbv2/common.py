@@ -1,4 +1,4 @@
-"""Attributes and tags, which all of Elastic Load Balancing has alike."""
+"""Attribute and tag handling shared by the Elastic Load Balancing v2 types."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from driftwarden.resources.spec import Call, Items, Tags
 from driftwarden.resources.together import NAMES, Batch
 
 _MOST: Final = 20
-"""ARNs that a request takes (DescribeTags and DescribeLoadBalancers, API reference)."""
+"""Maximum ARNs per request (DescribeTags and DescribeLoadBalancers references)."""
 
 
 def tags_of(gone: tuple[str, ...]) -> Call:
-    """The call for the tags of the resource whose ARN is the physical id."""
+    """Build the DescribeTags call for a resource whose physical id is its ARN."""
     return Call(
         "DescribeTags",
         {"ResourceArns": ["{id}"]},
@@ -26,7 +26,7 @@ def tags_of(gone: tuple[str, ...]) -> Call:
 
 
 def by_arn(operation: str, member: str, at: str, named: str) -> Batch:
-    """Many resources by their ARNs, which are the physical ids; one that is gone fails them all."""
+    """Build a batch read by ARN. One deleted resource fails the whole request."""
     return Batch(operation, {member: NAMES}, at, named, most=_MOST)
 
 
@@ -34,12 +34,12 @@ MANY_TAGS: Final = by_arn("DescribeTags", "ResourceArns", "TagDescriptions", "Re
 
 
 def attributes_of(operation: str, member: str) -> Call:
-    """The call for the attributes, a list of Key and Value; `member` takes the ARN."""
+    """Build the call that reads `[{Key, Value}]` attributes, passing the ARN in `arn_field`."""
     return Call(operation, {member: "{id}"}, at="Attributes", into="attributes", lacking=[])
 
 
 def complete(attributes: list[Mapping[str, Any]]) -> Any:
-    """Attributes in order of their keys; one without key or value says nothing."""
+    """Sort attributes by key and drop those without a key or value."""
     stated = [a for a in attributes if a.get("Key") is not None and a.get("Value") is not None]
     return sorted_by("Key")([pick("Key", "Value")(a) for a in stated])
 
@@ -48,5 +48,5 @@ TAGS: Final = Tags("AddTags", "RemoveTags", {"ResourceArns": ["{id}"]})
 
 
 def keyed(operation: str, member: str) -> Items:
-    """Sends the attributes that the record knows and that live has otherwise."""
+    """Build the write that sends the baseline attributes whose live values differ."""
     return Items(operation, "", {member: "{id}"}, key="Key", at="Attributes", many=True)

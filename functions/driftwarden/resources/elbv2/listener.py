@@ -1,4 +1,4 @@
-"""Listeners."""
+"""Load balancer listeners, with their rules and certificates."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _GONE: Final = ("ListenerNotFound",)
 
 
 def _modify_listener(update: Update) -> None:
-    """Protocol, certificate and security policy have to change together, so one request holds all of them."""
+    """Update the listener. Protocol, certificate and security policy must change in one request."""
     secure = update.desired.get("Protocol") in _SECURE
     members = ("Port", "Protocol", "DefaultActions", *(_SECURE_ONLY if secure else ()))
     request: dict[str, Any] = {"ListenerArn": update.id}
@@ -43,7 +43,7 @@ def _modify_listener(update: Update) -> None:
 
 
 def _member(name: str, update: Update) -> Any:
-    """A member of the request, or ABSENT where another member's change brings it along."""
+    """Return the value of a ModifyListener field, or ABSENT to omit it."""
     return _WRITTEN[name](update) if name in _WRITTEN else update.wanted(name)
 
 
@@ -52,7 +52,7 @@ _SECURE_ONLY: Final = ("SslPolicy", "Certificates", "AlpnPolicy", "MutualAuthent
 
 
 def _actions(update: Update) -> Any:
-    """A client secret is never read back: the listener keeps the one it has."""
+    """Build DefaultActions, reusing the existing OIDC client secret, which cannot be read."""
     has_secret = any("AuthenticateOidcConfig" in action for action in update.live.get("DefaultActions") or ())
     made = []
     for action in update.wanted("DefaultActions"):
@@ -71,14 +71,14 @@ _NUMBERS: Final = frozenset({"Order", "SessionTimeout", "Weight", "DurationSecon
 
 
 def _numbers(value: Any) -> Any:
-    """CloudFormation templates may spell numbers as text, the API does not."""
+    """Convert numeric strings, which templates allow and the API rejects, to integers."""
     if isinstance(value, Mapping):
         return {k: int(v) if k in _NUMBERS and isinstance(v, str) else _numbers(v) for k, v in value.items()}
     return [_numbers(v) for v in value] if isinstance(value, list) else value
 
 
 def _default_certificate(certificates: Any) -> Any:
-    """The one that the listener itself has; all others are kept in a list of their own."""
+    """Return the ARN of the default certificate, or ABSENT."""
     listed = certificates if isinstance(certificates, list) else []
     stated = (c for c in listed if c.get("IsDefault"))
     return next(stated, listed[0] if listed else {}).get("CertificateArn", ABSENT)
@@ -87,7 +87,7 @@ def _default_certificate(certificates: Any) -> Any:
 def _certificates(update: Update) -> Any:
     wanted, live = (_default_certificate(bag.get("Certificates")) for bag in (update.desired, update.live))
     if wanted is ABSENT:
-        raise UpdateFailed("the record names no certificate for a secure listener")
+        raise UpdateFailed("the baseline has no certificate for this HTTPS or TLS listener")
     return ABSENT if wanted == live else [{"CertificateArn": wanted}]
 
 
@@ -130,7 +130,6 @@ def _added_certificates(record: Record, stack: Stack) -> Iterator[Any]:
 
 
 _STRANGERS = Prop(default="authenticate", evidence="AuthenticateOidcActionConfig reference")
-"""What becomes of requests from people who have not signed in."""
 
 LISTENER = ResourceType(
     name="AWS::ElasticLoadBalancingV2::Listener",
@@ -155,8 +154,8 @@ LISTENER = ResourceType(
         "DefaultActions": Prop(
             empty=[],
             write=_LISTENER,
-            warn="traffic goes elsewhere: a deployment may have moved it on purpose",
-            refuse=Caution("a listener cannot be without DefaultActions", emptied),
+            warn="traffic is rerouted, which may undo an intentional traffic shift",
+            refuse=Caution("a listener requires DefaultActions", emptied),
         ),
         "DefaultActions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _STRANGERS,
         "DefaultActions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _STRANGERS,
@@ -168,11 +167,11 @@ LISTENER = ResourceType(
         ),
         "LoadBalancerArn": Prop(),
         "MutualAuthentication": Prop(empty={}, write=_LISTENER),
-        "Port": Prop(write=_LISTENER, refuse=Caution("a listener cannot be without Port", emptied)),
+        "Port": Prop(write=_LISTENER, refuse=Caution("a listener requires Port", emptied)),
         "Protocol": Prop(
             write=_LISTENER,
             warn=Caution("the certificate and the security policy are dropped", becomes("HTTP", "TCP")),
-            refuse=Caution("a listener cannot be without Protocol", emptied),
+            refuse=Caution("a listener requires Protocol", emptied),
         ),
         "SslPolicy": Prop(write=_LISTENER),
         "Tags": Prop(tag_list, at="tags", write=TAGS),

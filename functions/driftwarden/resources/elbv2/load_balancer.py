@@ -32,15 +32,14 @@ def _unprotects(desired: Any, live: Any) -> bool:
 
 
 def _keep_addresses(update: Update) -> None:
-    """Addresses chosen for a network load balancer cannot be listed, and would be lost."""
+    """Fail if a Network Load Balancer has static addresses, which SetSubnets would drop."""
     zones = update.get("main.AvailabilityZones", [])
     addresses = [address for zone in zones for address in zone.get("LoadBalancerAddresses") or ()]
     if any(a.get("AllocationId") or a.get("PrivateIPv4Address") or a.get("IPv6Address") for a in addresses):
-        raise UpdateFailed("its subnets hold chosen addresses, which a change of subnets would replace")
+        raise UpdateFailed("changing subnets would replace the load balancer's static IP addresses")
 
 
 def _mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """The subnets with the addresses that were chosen in them."""
     return [_mapping(zone) for zone in zones if zone.get("SubnetId")]
 
 
@@ -54,7 +53,7 @@ def _mapping(zone: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _all_of(name: str) -> Callable[[Update, dict[str, Any]], Mapping[str, Any]]:
-    """The request takes the whole list, also where only the setting beside it drifted."""
+    """Build a hook that adds the list `name`, which the API requires even if it did not drift."""
     return lambda update, request: {name: update.desired[name], **request}
 
 
@@ -107,7 +106,7 @@ LOAD_BALANCER = ResourceType(
             at="attributes",
             kind=Kind.ATTRIBUTES,
             write=_KEYED,
-            warn=Caution("the protection against deletion is switched off", _unprotects),
+            warn=Caution("deletion protection is disabled", _unprotects),
             evidence=RECORDED,
         ),
         "MinimumLoadBalancerCapacity": Prop(
@@ -122,7 +121,7 @@ LOAD_BALANCER = ResourceType(
         "SecurityGroups": Prop(
             empty=[],
             write=_GROUPS,
-            warn="other clients than now may connect",
+            warn="the set of clients that can connect changes",
             refuse=Caution("it would be left without any security group", emptied),
         ),
         "SubnetMappings": Prop(
@@ -138,7 +137,7 @@ LOAD_BALANCER = ResourceType(
             empty=[],
             write=_SUBNETS,
             send=as_is,
-            warn=Caution("connections through the subnets that go are cut", loses),
+            warn=Caution("connections through the removed subnets are dropped", loses),
             refuse=Caution("it would be left without any subnet", emptied),
         ),
         "Tags": Prop(tag_list, at="tags", write=TAGS),

@@ -29,7 +29,7 @@ _GONE: Final = ("TargetGroupNotFound",)
 
 
 def _targets(reading: Reading) -> Any:
-    """Registered targets; one that is draining was deregistered already."""
+    """Return the registered targets. Draining targets count as deregistered."""
     described = reading.get("targets")
     if described is ABSENT:
         return ABSENT
@@ -47,15 +47,17 @@ def _target(target: Mapping[str, Any], reading: Reading) -> dict[str, Any]:
     if reading.get("main.TargetType") == "ip" and target.get("AvailabilityZone") not in (None, "all"):
         made["AvailabilityZone"] = target["AvailabilityZone"]
     if target.get("QuicServerId") and reading.record.observed is None:
-        made["QuicServerId"] = target["QuicServerId"]  # captures lack it
+        made["QuicServerId"] = target["QuicServerId"]  # cdkd does not capture it
     return made
 
 
 def _set_targets(update: Update) -> None:
-    """Registers before it deregisters. Only a template that lists targets speaks of them at all: others come
-    and go with the services and Auto Scaling groups that register them."""
+    """Register missing targets, then deregister extra ones.
+
+    The template must list targets. Otherwise ECS services or Auto Scaling groups manage them.
+    """
     if not update.record.properties.get("Targets"):
-        raise UpdateFailed("its template lists no targets: whoever registered them decides about them")
+        raise UpdateFailed("the template lists no targets, so they are managed outside the stack")
     wanted, live = (
         {_address(t): t for t in bag.get("Targets") or ()} for bag in (update.desired, update.live)
     )
@@ -84,7 +86,7 @@ _KEYED = keyed("ModifyTargetGroupAttributes", "TargetGroupArn")
 
 
 def _registered(record: Record, stack: Stack) -> Iterator[Any]:
-    """ECS services and Auto Scaling groups register and deregister targets all day."""
+    """Treat all targets as managed when an ECS service or Auto Scaling group uses the group."""
     for other in stack.of_type(
         "AWS::ECS::Service", "AWS::ECS::TaskSet", "AWS::AutoScaling::AutoScalingGroup"
     ):
@@ -99,7 +101,7 @@ def _registered(record: Record, stack: Stack) -> Iterator[Any]:
 def _usually(
     otherwise: Any, *, functions: Any = ABSENT, **by_protocol: Any
 ) -> Callable[[Mapping[str, Any]], Any]:
-    """The default of a setting of health checks: by the protocol, unless the targets are functions."""
+    """Build a function that selects a health check default by target type and protocol."""
 
     def default(group: Mapping[str, Any]) -> Any:
         if group.get("TargetType") == "lambda":
@@ -142,7 +144,7 @@ TARGET_GROUP = ResourceType(
             write=_TARGET_GROUP, default=_usually("traffic-port", GENEVE="80"), unset="traffic-port"
         ),
         "HealthCheckProtocol": Prop(write=_TARGET_GROUP, default=_usually(ABSENT, HTTP="HTTP")),
-        # Those of network load balancers were others once, and older groups keep them.
+        # Network Load Balancer defaults have changed, and older groups keep the previous ones.
         "HealthCheckTimeoutSeconds": Prop(
             write=_TARGET_GROUP,
             default=_usually(ABSENT, functions=30, HTTP=5, HTTPS=5),
@@ -164,7 +166,7 @@ TARGET_GROUP = ResourceType(
         "Targets": Prop(
             read=_targets,
             write=_TARGETS,
-            warn=Caution("targets that the record does not list are taken out of service", loses),
+            warn=Caution("targets that are not in the baseline are taken out of service", loses),
             owned_by=_registered,
         ),
         "UnhealthyThresholdCount": Prop(write=_TARGET_GROUP, default=_usually(ABSENT, HTTP=2, HTTPS=2)),

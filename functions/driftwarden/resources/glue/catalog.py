@@ -16,7 +16,7 @@ from driftwarden.resources.spec import Call, Prop, ResourceType, Write, as_is
 
 
 def _in_catalog(**members: str) -> Callable[[Reading], Any]:
-    """Request members, and the template's catalog where it names one; the account's own is the default."""
+    """Build request parameters, adding CatalogId if the template declares one."""
 
     def params(reading: Reading) -> Any:
         catalog = reading.get("props.CatalogId", "")
@@ -34,7 +34,7 @@ DATABASE = ResourceType(
     gone=GONE,
     calls=(Call("GetDatabase", _in_catalog(Name="{id}"), at="Database"),),
     properties={
-        "CatalogId": Prop(unread="it names the catalog that is asked", evidence=DESCRIBED),
+        "CatalogId": Prop(unread="only identifies the catalog to query", evidence=DESCRIBED),
         "DatabaseInput": Prop(
             completed(
                 {"Description": "", "Parameters": {}},
@@ -49,7 +49,7 @@ DATABASE = ResourceType(
             send=as_is,
         ),
         "DatabaseInput.CreateTableDefaultPermissions": Prop(
-            unread="Lake Formation answers what the account's settings make of it",
+            unread="the returned value depends on the account's Lake Formation settings",
             held=True,
             filled=UNKNOWN,
             evidence=DESCRIBED,
@@ -73,7 +73,7 @@ _TABLE_MEMBERS: Final = (
 )
 
 _COUNTED: Final = Prop(
-    rewritten="a crawler counts anew with every run",
+    rewritten="updated by every crawler run",
     evidence="Parameters set on Data Catalog tables by crawler",
 )
 
@@ -84,7 +84,7 @@ TABLE = ResourceType(
     gone=GONE,
     calls=(Call("GetTable", _in_catalog(DatabaseName="{id.0}", Name="{id.1}"), at="Table"),),
     properties={
-        "CatalogId": Prop(unread="it names the catalog that is asked", evidence=DESCRIBED),
+        "CatalogId": Prop(unread="only identifies the catalog to query", evidence=DESCRIBED),
         "DatabaseName": Prop(at="id.0", kind=Kind.CASELESS, evidence=DESCRIBED),
         "Name": Prop(at="id.1"),
         "TableInput": Prop(
@@ -97,13 +97,13 @@ TABLE = ResourceType(
         "TableInput.Parameters.UPDATED_BY_CRAWLER": _COUNTED,
         "TableInput.Parameters.averageRecordSize": _COUNTED,
         "TableInput.Parameters.metadata_location": Prop(
-            rewritten="an Iceberg table moves it with every commit",
+            rewritten="updated by every Iceberg commit",
             refuse="the table would lose every commit since the deploy",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
         ),
         "TableInput.Parameters.objectCount": _COUNTED,
         "TableInput.Parameters.previous_metadata_location": Prop(
-            rewritten="an Iceberg table moves it with every commit",
+            rewritten="updated by every Iceberg commit",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
         ),
         "TableInput.Parameters.recordCount": _COUNTED,
@@ -122,7 +122,7 @@ CONNECTION = ResourceType(
         *tagged("connection", when=declares("Tags")),
     ),
     properties={
-        "CatalogId": Prop(unread="it names the catalog that is asked"),
+        "CatalogId": Prop(unread="only identifies the catalog to query"),
         "ConnectionInput": Prop(
             completed(
                 {

@@ -1,4 +1,4 @@
-"""Jobs, crawlers, triggers, workflows and what they share."""
+"""Glue jobs, crawlers, triggers, workflows and security configurations."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ SECURITY_CONFIGURATION = ResourceType(
 
 
 def _with(member: str, value: Any) -> Callable[[Reading], Any]:
-    """A structure of the same name that always holds `member`."""
+    """Build a reader for the object in `path` (`Parent.Field`) that defaults the field to `value`."""
     holder, name = member.split(".")
 
     def read(reading: Reading) -> Any:
@@ -65,7 +65,7 @@ JOB = ResourceType(
             at="AllocatedCapacity",
             empty=0,
             filled=UNKNOWN,
-            unread="Glue fills it in whichever capacity was declared",
+            unread="Glue derives it from the declared capacity",
             evidence="Job reference: deprecated",
         ),
         "Command": Prop(empty={}),

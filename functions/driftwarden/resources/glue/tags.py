@@ -1,4 +1,4 @@
-"""The tags of what Glue keeps."""
+"""Calls that read the tags of Glue resources."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ GONE: Final = ("EntityNotFoundException",)
 
 
 def name_of(reading: Reading) -> Any:
-    """The name that Glue answers, or the one that it was asked for."""
+    """Return the name in the Glue response, or else the physical id."""
     return reading.get("main.Name", reading.id)
 
 
 def _arn(kind: str) -> Callable[[Reading], str]:
-    """Glue answers no ARNs; they are made of the caller's partition and account."""
+    """Build ARNs from the caller's partition and account, since Glue does not return them."""
 
     def make(reading: Reading) -> str:
         caller = reading.get("caller.Arn", "")
@@ -29,7 +29,7 @@ def _arn(kind: str) -> Callable[[Reading], str]:
 
 
 def tagged(kind: str, when: Callable[[Reading], bool] | None = None) -> tuple[Call, Call]:
-    """The calls that answer the tags of one `kind` of Glue ARN, as `tags`."""
+    """Build the calls that read tags into `tags`. `kind` is the ARN resource type, such as `job`."""
     return (
         Call("GetCallerIdentity", service="sts", into="caller", when=when),
         Call("GetTags", {"ResourceArn": _arn(kind)}, at="Tags", into="tags", absent=GONE, when=when),

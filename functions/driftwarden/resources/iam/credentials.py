@@ -1,4 +1,4 @@
-"""How IAM identities reach machines and programs: instance profiles and access keys."""
+"""IAM instance profiles, access keys and OIDC providers."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from driftwarden.resources.spec import By, Call, Prop, ResourceType, Write
 
 
 def _set_role(update: Update) -> None:
-    """A profile holds one role, so the old one leaves first; it comes back when the new one is refused."""
+    """Replace the profile's single role, restoring the old one if adding the new one fails."""
     wanted, live = (list(bag.get("Roles") or []) for bag in (update.desired, update.live))
     new, old = (
         [role for role in ours if role not in theirs] for ours, theirs in ((wanted, live), (live, wanted))
     )
     for role in new:
         if update.ask("GetRole", {"RoleName": role}, absent=GONE) is ABSENT:
-            raise UpdateFailed(f"the recorded role {role} does not exist any more")
+            raise UpdateFailed(f"the baseline role {role} does not exist any more")
     profile = {"InstanceProfileName": update.id}
     for role in old:
         update.call("RemoveRoleFromInstanceProfile", {**profile, "RoleName": role}, done=GONE)
@@ -47,9 +47,7 @@ INSTANCE_PROFILE = ResourceType(
     properties={
         "InstanceProfileName": Prop(),
         "Path": Prop(),
-        "Roles": Prop(
-            every("RoleName"), empty=[], write=_ROLE, warn="instances have no credentials for a moment"
-        ),
+        "Roles": Prop(every("RoleName"), empty=[], write=_ROLE, warn="instances briefly have no credentials"),
     },
     writes=(_ROLE,),
 )
@@ -73,12 +71,12 @@ ACCESS_KEY = ResourceType(
         Call("ListAccessKeys", {"UserName": "{main}"}, at=_own_key, into="key", pages=True),
     ),
     properties={
-        "Serial": Prop(unread="a number that makes a deploy replace the key; IAM never gets it"),
+        "Serial": Prop(unread="only triggers key replacement on deploy; it is not sent to IAM"),
         "Status": Prop(
             at="key.Status",
             write=_ACCESS_KEY,
             refuse=Caution(
-                "a key that was switched off may have leaked; nobody but a person should switch it on again",
+                "a deactivated key may have leaked; review and reactivate it manually",
                 becomes("Active"),
             ),
         ),

@@ -1,4 +1,4 @@
-"""What the IAM types have in common."""
+"""Helpers shared by the IAM resource types."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from driftwarden.resources.contexts import Reading
 from driftwarden.resources.spec import Call
 
 GONE: Final = ("NoSuchEntity",)
-"""In a sub-call it means that only this part is gone, so the property is left out."""
+"""In a secondary call, this code means that the property is absent, not that the resource is deleted."""
 
 INLINE_POLICY: Final = "AWS::IAM::Policy"
 
@@ -17,12 +17,15 @@ INLINE_POLICY: Final = "AWS::IAM::Policy"
 def part(
     operation: str, params: Mapping[str, str], at: str, into: str, *, pages: bool = True, held: str = ""
 ) -> Call:
-    """A sub-call for a list, which IAM may leave out of its answer when it is empty."""
+    """Build a secondary call for a list that IAM may omit from the response when empty."""
     return Call(operation, params, at=at, into=into, pages=pages, absent=GONE, lacking=[], held=held)
 
 
 def managed_by_siblings(reading: Reading, member: str) -> set[str]:
-    """The inline policies that an AWS::IAM::Policy of the stack put on a principal named in its `member`."""
+    """Return the names of inline policies that the stack's AWS::IAM::Policy resources add to this principal.
+
+    `principal_property` is `Roles`, `Users` or `Groups`.
+    """
     return {
         sibling.properties.get("PolicyName", "")
         for sibling in reading.siblings.values()

@@ -1,4 +1,4 @@
-"""IAM policies: those inside of principals, and those that stand by themselves."""
+"""IAM inline and managed policies."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ _PRINCIPALS: Final = (
 
 
 def _read_policy(reading: Reading) -> dict[str, Any]:
-    """An inline policy has no identity of its own: it is read on every principal of its first kind.
+    """Read an inline policy from each principal of the first declared kind (roles, groups or users).
 
-    Principals that lost it are left out; of documents that differ, one that was changed is shown.
+    Principals without the policy are omitted. If the copies differ, a changed document is returned.
     """
     template = reading.properties
     kind, operation, member = _first_kind(reading)
@@ -53,7 +53,7 @@ def _first_kind(reading: Reading) -> tuple[str, str, str]:
         for kind in _PRINCIPALS:
             if reading.properties.get(kind[0]):
                 return kind
-    raise NotAddressable(f"the record of {reading.record.logical_id} names no principal that has the policy")
+    raise NotAddressable(f"the state of {reading.record.logical_id} names no principal that has the policy")
 
 
 def _document(reading: Reading, operation: str, params: Mapping[str, str]) -> Any:
@@ -64,11 +64,11 @@ def _document(reading: Reading, operation: str, params: Mapping[str, str]) -> An
 
 
 def _put_documents(update: Update) -> None:
-    """Only on the principals that were read, and only where the copy differs: no copy is changed unseen."""
+    """Write the policy to those principals that were read and whose copy differs."""
     kind, get, member = _first_kind(update.reading)
     wanted, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
     if not wanted:
-        raise UpdateFailed(f"the record holds no document for the inline policy {name}")
+        raise UpdateFailed(f"the baseline has no document for the inline policy {name}")
     holders = update.desired.get(kind) or []
     for principal in holders:
         policy = {member: principal, "PolicyName": name}
@@ -109,11 +109,11 @@ POLICY = ResourceType(
 )
 
 _VERSIONS: Final = 5
-"""A managed policy keeps no more of them (IAM quotas)."""
+"""Maximum number of versions of a managed policy (IAM quotas)."""
 
 
 def _set_document(update: Update) -> None:
-    """A document is changed by a new version; where all are used up, the oldest that is not in force goes."""
+    """Create a new default version. At the quota, delete the oldest inactive version first."""
     versions = update.ask("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
     if len(versions) >= _VERSIONS:
         idle = [version for version in versions if not version["IsDefaultVersion"]]
@@ -126,7 +126,7 @@ def _set_document(update: Update) -> None:
 
 
 def _attached(kind: str) -> Items:
-    """Attaches, and never detaches: others outside of the stack may have attached the policy."""
+    """Build an attach-only write, since principals outside the stack may use the policy too."""
     return Items(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, at=f"{kind}Name")
 
 
@@ -136,7 +136,7 @@ def _would_detach(desired: Any, live: Any) -> bool:
 
 
 _ATTACHED_ELSEWHERE: Final = Caution(
-    "it is attached to more than the record names, and whoever attached it would lose permissions",
+    "it is attached to principals that are not in the baseline, which would lose permissions",
     _would_detach,
 )
 
@@ -185,7 +185,7 @@ MANAGED_POLICY = ResourceType(
             non_empty(),
             at="document",
             write=_DOCUMENT,
-            warn="everybody to whom it is attached gets other permissions",
+            warn="the permissions of all attached principals change",
         ),
         "Roles": Prop(
             every("RoleName"),

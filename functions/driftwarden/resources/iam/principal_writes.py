@@ -1,4 +1,4 @@
-"""Pushes back the policies and memberships of roles, users and groups: the difference, never the whole."""
+"""Incremental writes for the policies and group memberships of IAM principals."""
 
 from __future__ import annotations
 
@@ -12,25 +12,26 @@ _FULL = "LimitExceeded"
 
 
 def managed_policies(kind: str) -> Items:
-    """The attached policies of a `Role`, `User` or `Group`. What is attached comes first, so that permissions
-    are at no time less than both sides grant.
+    """Build the write for the managed policies of a `Role`, `User` or `Group`.
+
+    It attaches before it detaches, so permissions granted both before and after are never interrupted.
     """
     name = {f"{kind}Name": "{id}"}
     return Items(f"Attach{kind}Policy", f"Detach{kind}Policy", name, at="PolicyArn", gone=GONE, full=_FULL)
 
 
 def groups_of_user() -> Items:
-    """The groups that a user is in. Membership in groups that stay is left as it is."""
+    """Build the write that adds a user to missing groups and removes it from extra ones."""
     name = {"UserName": "{id}"}
     return Items("AddUserToGroup", "RemoveUserFromGroup", name, at="GroupName", gone=GONE, full=_FULL)
 
 
 def inline_policies(kind: str) -> By:
-    """The inline policies of a `Role`, `User` or `Group`."""
+    """Build the write for the inline policies of a `Role`, `User` or `Group`."""
     put, delete = f"Put{kind}Policy", f"Delete{kind}Policy"
 
     def run(update: Update) -> None:
-        """Policies that an AWS::IAM::Policy of the stack owns are neither put nor deleted."""
+        """Put and delete inline policies, skipping those owned by an AWS::IAM::Policy."""
         foreign = managed_by_siblings(update.reading, f"{kind}s")
         wrong, extra = (
             [policy for policy in policies if policy["PolicyName"] not in foreign]
@@ -38,7 +39,7 @@ def inline_policies(kind: str) -> By:
         )
         empty = [policy["PolicyName"] for policy in wrong if not policy.get("PolicyDocument")]
         if empty:
-            raise UpdateFailed(f"the record holds no document for the inline policy {empty[0]}")
+            raise UpdateFailed(f"the baseline has no document for the inline policy {empty[0]}")
         for policy in wrong:
             document = json_document.write(policy["PolicyDocument"])
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}

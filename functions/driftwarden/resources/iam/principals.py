@@ -20,9 +20,9 @@ from driftwarden.resources.together import Batch
 
 
 def _inline_policies(operation: str, principal: str, siblings: str) -> Callable[[Reading], Any]:
-    """Inline policies in template order, unknown ones after them by name.
+    """Build a reader that returns inline policies in template order, then undeclared ones by name.
 
-    Policies that an AWS::IAM::Policy of the stack put on the principal are that resource's own and left out.
+    Policies owned by an AWS::IAM::Policy in the stack are omitted.
     """
 
     def read(reading: Reading) -> Any:
@@ -48,9 +48,9 @@ def _in_template_order(names: set[str], reading: Reading) -> list[str]:
 
 
 def _details(kind: str, **more: Callable[[Any, Any], Any]) -> Batch:
-    """The policies of all roles, users or groups of the account, their documents among them.
+    """Build the batch that reads the policies of all roles, users or groups in the account.
 
-    `more`: what else it tells, by operation.
+    `extra_responses` maps further operations to functions that derive their response from an item.
     """
     inline = f"{kind}PolicyList"
 
@@ -76,8 +76,9 @@ def _details(kind: str, **more: Callable[[Any, Any], Any]) -> Batch:
 
 
 def _listed(kind: str, *joined: str) -> Batch:
-    """All of a kind as they are read one by one, but for what only their details tell (IAM API reference,
-    ListRoles and ListUsers).
+    """Build the batch that lists all principals of one kind.
+
+    ListRoles and ListUsers omit the `joined` fields, which come from GetAccountAuthorizationDetails.
     """
     return Batch(
         f"List{kind}s",
@@ -95,19 +96,17 @@ _USER: Final = {"UserName": "{id}"}
 _GROUP: Final = {"GroupName": "{id}"}
 
 _UNBOUND: Final = Caution(
-    "permissions that the boundary withholds now are granted",
+    "removing the boundary grants the permissions that it currently blocks",
     lambda desired, _: not desired or desired is ABSENT,
 )
 
 
 def _boundary(kind: str) -> tuple[Write, Write]:
-    """Setting and removing it are two operations."""
     name = {f"{kind}Name": "{id}"}
     return (Write(f"Put{kind}PermissionsBoundary", name), Write(f"Delete{kind}PermissionsBoundary", name))
 
 
 def _attached(write: Items) -> Prop:
-    """The managed policies of a role, user or group."""
     return Prop(
         every("PolicyArn"),
         at="attached",
@@ -119,7 +118,6 @@ def _attached(write: Items) -> Prop:
 
 
 def _embedded(kind: str, write: By) -> Prop:
-    """The policies that are part of it."""
     return Prop(
         read=_inline_policies(f"Get{kind}Policy", f"{kind}Name", f"{kind}s"),
         kind=Keyed(("PolicyName",)),
@@ -131,7 +129,6 @@ def _embedded(kind: str, write: By) -> Prop:
 
 
 def _bounded(put: Write, delete: Write) -> Prop:
-    """What it may do at the most, whatever its policies say."""
     return Prop(
         at="PermissionsBoundary.PermissionsBoundaryArn",
         empty="",
@@ -144,12 +141,13 @@ def _bounded(put: Write, delete: Write) -> Prop:
 
 
 def _as_described(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """UpdateRole may take a description that it is not told for none."""
+    """Resend the live description, which UpdateRole may clear if omitted."""
     description = update.get("Description")
     return request if description is ABSENT else {**request, "Description": description}
 
 
-# An empty description removes one here, as Terraform's provider has it; of UpdateRole nothing says so.
+# UpdateRoleDescription clears the description when given an empty one, as Terraform's provider relies on.
+# This is not documented for UpdateRole.
 _UPDATE_ROLE: Final = Write("UpdateRole", _ROLE, complete=_as_described)
 _DESCRIBE_ROLE: Final = Write("UpdateRoleDescription", _ROLE)
 _TRUST: Final = Write("UpdateAssumeRolePolicy", _ROLE)
@@ -179,7 +177,7 @@ ROLE = ResourceType(
             write=_TRUST,
             to="PolicyDocument",
             send=json_document,
-            warn="who may assume the role changes",
+            warn="the set of principals that can assume the role changes",
         ),
         "Description": Prop(empty="", users_own=True, write=_DESCRIBE_ROLE, evidence=RECORDED),
         "ManagedPolicyArns": _attached(_ROLE_MANAGED),
@@ -213,14 +211,15 @@ _GONE_LOGIN: Final = "no password"
 
 
 def _user_tags(reading: Reading) -> Any:
-    """GetUser answers them itself; where it names none, those that were declared are asked for once more."""
+    """Return the tags from GetUser, falling back to ListUserTags."""
     found = reading.get("Tags", reading.get("tags"))
     return ABSENT if found is ABSENT else tag_list(found)
 
 
 def _login(reading: Reading) -> Any:
-    """Whether the user has a password, which itself is never answered. Where the declared one is gone, a text
-    says so: a missing block would not differ from one of which nothing is ever read.
+    """Read the login profile, or return a marker if a declared profile was deleted.
+
+    Passwords are never returned, so an absent block would look the same as an unreadable one.
     """
     found = reading.get("login")
     if found is not ABSENT:
@@ -311,7 +310,7 @@ GROUP = ResourceType(
 
 
 def _no_reader(reading: Reading) -> Mapping[str, Any]:
-    raise NotAddressable("IAM has no operation that reads one addition of users to a group")
+    raise NotAddressable("IAM has no operation that reads a UserToGroupAddition")
 
 
 USER_TO_GROUP_ADDITION = ResourceType(

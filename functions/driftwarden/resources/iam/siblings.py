@@ -34,7 +34,7 @@ def groups_by_additions(record: Record, stack: Stack) -> Iterator[Any]:
 
 
 def attached_by(kind: str) -> Owner:
-    """Roles, users or groups that attach a managed policy by its ARN on their own side."""
+    """Build a finder for the stack's principals of `kind` that list a policy in ManagedPolicyArns."""
 
     def owner(record: Record, stack: Stack) -> Iterator[Any]:
         for other in stack.of_type(f"AWS::IAM::{kind}"):

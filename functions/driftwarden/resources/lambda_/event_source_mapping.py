@@ -25,7 +25,7 @@ _ENABLED_STATES: Final = frozenset({"Enabled", "Enabling", "Updating"})
 
 
 def _kind(reading: Reading) -> str:
-    """The kind of event source: the service in its ARN, save where a block of its own tells."""
+    """Identify the source service from its configuration block, or else from its ARN."""
     if any(reading.get(f"main.{block}") is not ABSENT for block in _KAFKA_BLOCKS):
         return "kafka"
     if reading.get("main.DocumentDBEventSourceConfig") is not ABSENT:
@@ -36,12 +36,12 @@ def _kind(reading: Reading) -> str:
 
 
 def _list_for(name: str, kinds: frozenset[str]) -> Callable[[Reading], Any]:
-    """A list that these kinds of source always have, others only when AWS returns it."""
+    """Build a reader for a list that defaults to empty for the given source kinds."""
     return lambda reading: reading.get(f"main.{name}", [] if _kind(reading) in kinds else ABSENT)
 
 
 def _function_name(reading: Reading) -> Any:
-    """The function's ARN, or its bare name where the template gives that."""
+    """Return the function's name if the template uses the name, otherwise its ARN."""
     arn = reading.get("main.FunctionArn")
     name = reading.get("props.FunctionName")
     return name if arn is not ABSENT and name == arn.rsplit(":", 1)[-1] else arn
@@ -54,7 +54,7 @@ def _self_managed(source: Any) -> Any:
     return {**source, "Endpoints": endpoints}
 
 
-_GROUP_IS_FIXED: Final = "a mapping keeps the consumer group that it was made with"
+_GROUP_IS_FIXED: Final = "the consumer group cannot be changed after creation"
 
 _CHANGING: Final = frozenset({"Creating", "Disabling", "Enabling", "Updating"})
 
@@ -64,7 +64,7 @@ def _settled(update: Update) -> bool:
 
 
 def _shorter(desired: Any, live: Any) -> bool:
-    """Less than now, where -1 (or nothing) means without end."""
+    """Check whether the desired limit is lower. -1 or no value means unlimited."""
     ours, theirs = (float("inf") if n in (-1, None, ABSENT) else float(n) for n in (desired, live))
     return ours < theirs
 
@@ -103,20 +103,20 @@ EVENT_SOURCE_MAPPING = ResourceType(
             at="State",
             write=_EVENT_SOURCE_MAPPING,
             send=as_is,
-            warn=Caution("everything that piled up at the source is processed", becomes(True)),
+            warn=Caution("the backlog at the event source is processed", becomes(True)),
         ),
         "EventSourceArn": Prop(),
         "FilterCriteria": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset={},
-            warn="other events than now reach the function, and the rest is gone for good",
+            warn="the event filter changes, and non-matching events are discarded permanently",
         ),
         "FilterCriteria.Filters": Prop(kind=Kind.SET, evidence=TERRAFORM),
         "FunctionName": Prop(
             read=_function_name,
             write=_EVENT_SOURCE_MAPPING,
             send=as_is,
-            warn="another function than now gets the events",
+            warn="events go to a different function",
         ),
         "FunctionResponseTypes": Prop(
             read=_list_for("FunctionResponseTypes", _BATCH_SOURCES),
@@ -128,12 +128,12 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
         "MaximumRecordAgeInSeconds": Prop(
-            write=_EVENT_SOURCE_MAPPING, unset=-1, warn=Caution("older records are given up", _shorter)
+            write=_EVENT_SOURCE_MAPPING, unset=-1, warn=Caution("older records are discarded", _shorter)
         ),
         "MaximumRetryAttempts": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
-            warn=Caution("failed batches are given up earlier", _shorter),
+            warn=Caution("failed batches are discarded after fewer retries", _shorter),
         ),
         "MetricsConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}),
         "ParallelizationFactor": Prop(write=_EVENT_SOURCE_MAPPING, unset=1),

@@ -1,4 +1,4 @@
-"""Lambda functions and what their code is made of."""
+"""Lambda functions, layer versions and microVM images."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualSt
 
 
 def _configuration(answer: Any, _: Reading) -> Any:
-    """The configuration with what stands beside it in the answer."""
+    """Merge GetFunction's Configuration with its Code, Concurrency and Tags."""
     configuration = answer.get("Configuration")
     if not configuration:
         raise EmptyAnswer("lambda:GetFunction", "Configuration")
@@ -43,7 +43,7 @@ def _is_no_image(reading: Reading) -> bool:
 
 
 def _environment(told: Any) -> dict[str, Any]:
-    """Where Lambda cannot decrypt the variables for the caller, it answers an error in their place."""
+    """Return the variables, or UNKNOWN if Lambda could not decrypt them for the caller."""
     variables = told.get("Variables", {})
     return {"Variables": UNKNOWN if told.get("Error") and not variables else variables}
 
@@ -61,7 +61,7 @@ _FUNCTION: Final = {"FunctionName": "{id}"}
 
 
 def _settled(update: Update) -> bool:
-    """While an update is under way, Lambda refuses the next. Raises UpdateFailed where it came to nothing."""
+    """Check whether Lambda can accept the next update, and raise if the last one failed."""
     status = update.get("main.LastUpdateStatus", "Successful")
     if status == "Failed":
         reason = update.get("main.LastUpdateStatusReasonCode", "no reason given")
@@ -92,7 +92,7 @@ FUNCTION = ResourceType(
     evidence="UpdateFunctionConfiguration reference",
     gone=_GONE,
     calls=(
-        # No batch: ListFunctions tells no reserved concurrency, and the call that does has a lower quota.
+        # Not batched: ListFunctions omits reserved concurrency, and GetFunctionConcurrency has a lower quota.
         Call("GetFunction", {"FunctionName": "{id}"}, at=_configuration),
         Call("GetFunctionRecursionConfig", {"FunctionName": "{id}"}, into="recursion", absent=_GONE),
         Call(
@@ -133,7 +133,7 @@ FUNCTION = ResourceType(
         "Code": Prop(
             holding("ImageUri"),
             at="Code.ImageUri",
-            unread="no read returns what the code was made of, but for an image",
+            unread="the code location is returned only for container images",
             evidence="GetFunction reference: a link to the package",
         ),
         "CodeSigningConfigArn": Prop(
@@ -158,7 +158,7 @@ FUNCTION = ResourceType(
             write=_FUNCTION_CONFIGURATION,
             send=as_is,
             refuse=Caution(
-                "it can be changed, but neither given to a function nor taken from one",
+                "it cannot be added to or removed from an existing function",
                 lambda desired, live: not (isinstance(desired, dict) and isinstance(live, dict)),
             ),
         ),
@@ -206,7 +206,7 @@ FUNCTION = ResourceType(
             users_own=True,
             write=_FUNCTION_CONFIGURATION,
             send=as_is,
-            warn="code that was deployed since may not run with them",
+            warn="the deployed code may be incompatible with these layers",
             evidence="Lambda Developer Guide: of a file in several layers, the last one counts",
         ),
         "LoggingConfig": Prop(
@@ -223,13 +223,13 @@ FUNCTION = ResourceType(
             write=_FUNCTION_CONCURRENCY,
             remove=_DELETE_FUNCTION_CONCURRENCY,
             warn=Caution(
-                "with 0 a function is stopped, so it stops, or starts again though somebody stopped it",
+                "reserved concurrency changes to or from 0, which stops or resumes all invocations",
                 _stops_or_starts,
             ),
             evidence=RECORDED,
         ),
-        "Role": Prop(write=_FUNCTION_CONFIGURATION, warn="the function gets other permissions"),
-        "Runtime": Prop(write=_FUNCTION_CONFIGURATION, warn="code that was deployed since may not run on it"),
+        "Role": Prop(write=_FUNCTION_CONFIGURATION, warn="the function's permissions change"),
+        "Runtime": Prop(write=_FUNCTION_CONFIGURATION, warn="the deployed code may not support this runtime"),
         "RuntimeManagementConfig": Prop(_runtime_management, at="runtime"),
         "RuntimeManagementConfig.RuntimeVersionArn": Prop(
             write=_RUNTIME_MANAGEMENT_CONFIG, to="RuntimeVersionArn"
@@ -261,7 +261,7 @@ FUNCTION = ResourceType(
             write=_FUNCTION_CONFIGURATION,
             send=as_is,
             unset={"SubnetIds": [], "SecurityGroupIds": []},
-            warn="the function has no network for up to a minute, and needs free addresses there",
+            warn="networking is interrupted for up to a minute, and the subnets need free IP addresses",
         ),
         "VpcConfig.SubnetIds": Prop(users_own=True, evidence=RECORDED),
     },

@@ -1,4 +1,4 @@
-"""Who may invoke a Lambda function, at which address, and what becomes of asynchronous invocations."""
+"""Lambda permissions, function URLs, aliases and asynchronous invocation settings."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _GONE: Final = ("ResourceNotFoundException",)
 
 
 def _statement(answer: Any, reading: Reading) -> Any:
-    """The statement of the function's policy that AddPermission made, ABSENT if the policy lost it."""
+    """Return this permission's statement from the function policy, or ABSENT."""
     try:
         statements = json.loads(answer.get("Policy") or "")["Statement"]
     except (KeyError, TypeError, ValueError) as error:
@@ -46,13 +46,13 @@ def _source_arn(reading: Reading) -> Any:
     return _first(reading.get("main.Condition.ArnLike.AWS:SourceArn", equals))
 
 
-# No writes: a statement made again needs another id, and by that id the record knows the resource.
+# No writes: a recreated statement needs a new id, but the state identifies the resource by that id.
 PERMISSION = ResourceType(
     name="AWS::Lambda::Permission",
     service="lambda",
     gone=_GONE,
     calls=(Call("GetPolicy", {"FunctionName": "{props.FunctionName}"}, at=_statement),),
-    # All permissions of a function stand in its one policy.
+    # One policy contains all permissions of a function.
     batches=(Batch("GetPolicy", {"FunctionName": "{props.FunctionName}"}, "", ""),),
     properties={
         "Action": Prop(_first),
@@ -81,7 +81,7 @@ _UNQUALIFIED_SEGMENTS: Final = 7
 
 
 def _url_request(reading: Reading) -> dict[str, Any]:
-    """An alias's address is found by its qualifier only; the physical id may or may not hold it."""
+    """Identify the function URL, adding the qualifier unless the physical id includes it."""
     qualifier = reading.get("props.Qualifier")
     if qualifier is ABSENT or len(reading.id.split(":")) > _UNQUALIFIED_SEGMENTS:
         return {"FunctionName": reading.id}
@@ -89,13 +89,13 @@ def _url_request(reading: Reading) -> dict[str, Any]:
 
 
 def _alias(arn: str) -> Any:
-    """The alias whose address it is: the last segment of a qualified ARN."""
+    """Return the last segment of a qualified ARN, or ABSENT for an unqualified one."""
     segments = arn.split(":")
     return segments[_UNQUALIFIED_SEGMENTS] if len(segments) > _UNQUALIFIED_SEGMENTS else ABSENT
 
 
 def _cors(value: Mapping[str, Any]) -> dict[str, Any]:
-    """Empty lists stand for what is not configured; the structure without them is what resets it."""
+    """Drop empty lists. Omitting a field resets it."""
     return {name: item for name, item in value.items() if item != []}
 
 
@@ -109,7 +109,7 @@ URL = ResourceType(
     properties={
         "AuthType": Prop(
             write=_FUNCTION_URL_CONFIG,
-            warn=Caution("anybody who knows the address can invoke the function", becomes("NONE")),
+            warn=Caution("anyone with the URL can invoke the function", becomes("NONE")),
         ),
         "Cors": Prop(
             completed(_CORS_LISTS, "MaxAge", "AllowCredentials"),
@@ -117,7 +117,7 @@ URL = ResourceType(
             write=_FUNCTION_URL_CONFIG,
             send=_cors,
             unset={},
-            warn="pages of other origins than now can call the function",
+            warn="the set of origins that can call the function changes",
         ),
         "InvokeMode": Prop(write=_FUNCTION_URL_CONFIG, unset="BUFFERED"),
         "Qualifier": Prop(_alias, at="FunctionArn"),
@@ -162,7 +162,7 @@ EVENT_INVOKE_CONFIG = ResourceType(
 
 
 def _is_alias(record: Record, resource: str) -> bool:
-    """`function:{name}:{alias}`."""
+    """Match a scalable target id of the form `function:{name}:{alias}`."""
     _, _, rest = resource.partition("function:")
     function, _, alias = rest.rpartition(":")
     declared = str(record.properties.get("FunctionName", "")).rsplit(":", 1)[-1]

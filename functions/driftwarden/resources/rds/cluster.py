@@ -49,7 +49,7 @@ DB_CLUSTER = ResourceType(
         "BacktrackWindow": Prop(
             write=_AT_ONCE,
             default=0,
-            warn=Caution("how far back is cut", lower),
+            warn=Caution("the backtrack window is shortened", lower),
             evidence="CreateDBCluster reference",
         ),
         "BackupRetentionPeriod": Prop(write=_AT_ONCE, unset=1, warn=modify.FEWER_BACKUPS),
@@ -107,7 +107,7 @@ DB_CLUSTER = ResourceType(
             if_any(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
             write=_AT_ONCE,
             refuse=Caution("its capacity cannot be unset", emptied),
-            warn="somebody may have set the capacity on purpose",
+            warn="this may undo an intentional capacity change",
         ),
         "ServerlessV2ScalingConfiguration.SecondsUntilAutoPause": Prop(
             default=300, evidence="ServerlessV2ScalingConfiguration reference"

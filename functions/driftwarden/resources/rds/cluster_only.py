@@ -1,4 +1,4 @@
-"""Databases that are in clusters only: Amazon DocumentDB and Amazon Neptune."""
+"""Declarations shared by Amazon DocumentDB and Amazon Neptune."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
     "DBInstanceIdentifier": Prop(),
     "PreferredMaintenanceWindow": Prop(write=INSTANCE_SOON, refuse=modify.NO_UNSET),
 }
-"""The cluster decides about nearly everything else."""
+"""Shared instance properties. Most other settings belong to the cluster."""
 
 _CLUSTER: Final[Mapping[str, Prop]] = {
     "AvailabilityZones": CLUSTER_ZONES,
@@ -69,13 +69,14 @@ _CLUSTER: Final[Mapping[str, Prop]] = {
         refuse=modify.NO_UNSET,
     ),
 }
-"""A cluster whose service applies all but the engine's version at once (ModifyDBCluster reference of Amazon
-DocumentDB and of Amazon Neptune, "ApplyImmediately").
+"""Shared cluster properties.
+
+Only EngineVersion needs ApplyImmediately (ModifyDBCluster references of DocumentDB and Neptune).
 """
 
 
 def instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
-    """An instance, with the properties that its service alone has."""
+    """Build a DB instance type from the shared properties and the service-specific `properties`."""
     tags = tag_writes("DBInstanceArn")
     return ResourceType(
         name=name,
@@ -89,7 +90,7 @@ def instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> Re
 
 
 def cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
-    """A cluster, likewise."""
+    """Build a DB cluster type from the shared properties and the service-specific `properties`."""
     tags = tag_writes("DBClusterArn")
     return ResourceType(
         name=name,

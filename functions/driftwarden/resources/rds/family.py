@@ -1,4 +1,4 @@
-"""What the family (Amazon RDS, Amazon DocumentDB, Amazon Neptune) has in common."""
+"""Declarations shared by Amazon RDS, Amazon DocumentDB and Amazon Neptune."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _SUBNET_GROUP_GONE = ("DBSubnetGroupNotFoundFault",)
 CLUSTER_ZONES: Final = Prop(
     kind=Kind.AT_LEAST, evidence="Terraform's aws_rds_cluster: RDS adds zones up to three"
 )
-"""A cluster has copies in three zones, whichever are declared."""
+"""A cluster always spans three zones, even if fewer are declared."""
 
 ROLES: Final = Prop(
     if_any(each(pick("RoleArn", "FeatureName"))),
@@ -28,17 +28,17 @@ ROLES: Final = Prop(
     kind=Keyed(("FeatureName", "RoleArn")),
     evidence=TERRAFORM,
 )
-"""Roles that a database assumes, without how far adding them has come."""
+"""Associated IAM roles, without their association status."""
 
 MANAGED_PASSWORD: Final = Prop(lambda secret: True if secret else ABSENT, at="MasterUserSecret")
-"""Whether Secrets Manager holds the master password: then the answer names the secret."""
+"""True if the response includes a Secrets Manager secret for the master password."""
 
-FROM_BACKUP: Final = Prop(unread="how the database was made of a backup or of another database")
-ORDER: Final = Prop(unread="an order to the deploy, no setting")
+FROM_BACKUP: Final = Prop(unread="used only when restoring or cloning the database")
+ORDER: Final = Prop(unread="a deploy-time option that AWS does not store")
 
 
 def tags_of(arn: str, gone: tuple[str, ...], held: str = "") -> Call:
-    """The call for the tags of the resource whose ARN the main answer holds under the name `arn`."""
+    """Build the ListTagsForResource call for the ARN at `arn_path` in the main response."""
     return Call(
         "ListTagsForResource",
         {"ResourceName": f"{{{arn}}}"},
@@ -51,7 +51,7 @@ def tags_of(arn: str, gone: tuple[str, ...], held: str = "") -> Call:
 
 
 def instance_calls(tags: str = "") -> tuple[Call, ...]:
-    """The calls that read a database instance. `tags`: where the main answer holds them too."""
+    """Build the calls that read a DB instance. `tags_path` locates tags in the main response."""
     return (
         Call("DescribeDBInstances", {"DBInstanceIdentifier": "{id}"}, at="DBInstances.0"),
         tags_of("DBInstanceArn", INSTANCE_GONE, tags),
@@ -59,7 +59,7 @@ def instance_calls(tags: str = "") -> tuple[Call, ...]:
 
 
 def cluster_calls(tags: str = "") -> tuple[Call, ...]:
-    """The calls that read a database cluster."""
+    """Build the calls that read a DB cluster. `tags_path` locates tags in the main response."""
     return (
         Call("DescribeDBClusters", {"DBClusterIdentifier": "{id}"}, at="DBClusters.0"),
         tags_of("DBClusterArn", CLUSTER_GONE, tags),
@@ -67,7 +67,7 @@ def cluster_calls(tags: str = "") -> tuple[Call, ...]:
 
 
 def _by_id(kind: str) -> Batch:
-    """A filter finds what there is; one that is gone is left out."""
+    """Build a batch that filters by id, so that deleted resources are omitted without an error."""
     asked = {"Filters": [{"Name": f"db-{kind.lower()}-id", "Values": NAMES}]}
     return Batch(f"DescribeDB{kind}s", asked, f"DB{kind}s", f"DB{kind}Identifier", most=100)
 
@@ -77,7 +77,7 @@ MANY_CLUSTERS: Final = _by_id("Cluster")
 
 
 def tag_writes(arn: str) -> Tags:
-    """The tags of the resource whose ARN the main answer holds under the name `arn`."""
+    """Build the tag writes for the ARN at `arn_path` in the main response."""
     return Tags("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": f"{{{arn}}}"})
 
 
@@ -86,7 +86,7 @@ _SUBNET_GROUP_TAGS: Final = tag_writes("DBSubnetGroupArn")
 
 
 def subnet_group(name: str, service: str) -> ResourceType:
-    """A DB subnet group, which is the same for all of the family."""
+    """Build the DB subnet group type for RDS, DocumentDB or Neptune."""
     return ResourceType(
         name=name,
         service=service,
@@ -101,7 +101,7 @@ def subnet_group(name: str, service: str) -> ResourceType:
         ),
         properties={
             "DBSubnetGroupDescription": Prop(
-                write=_SUBNETS, refuse=Caution("it cannot be without a description", emptied)
+                write=_SUBNETS, refuse=Caution("a subnet group requires a description", emptied)
             ),
             "DBSubnetGroupName": Prop(),
             "SubnetIds": Prop(

@@ -36,13 +36,11 @@ _OF_THE_CLUSTER: Final = (
 
 
 def _refuse_members(update: Update) -> None:
-    """What a cluster decides for its members cannot be set on one of them."""
     if update.drifted & {*_OF_THE_CLUSTER} and update.get("main.DBClusterIdentifier", ""):
-        raise UpdateFailed("its cluster decides about what drifted; revert the cluster")
+        raise UpdateFailed("the drifted settings are managed by its cluster; revert the cluster")
 
 
 def _region(copies: list[dict[str, Any]]) -> Any:
-    """Where automated backups are copied to, by the ARN of the copies."""
     return next((copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT)
 
 
@@ -57,8 +55,10 @@ _VOLUME: Final = pick(
 
 
 def _growing_storage(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
-    """Storage autoscaling only grows, by 10 GiB or a tenth of the storage, whichever is more (Amazon RDS User
-    Guide, "Managing capacity automatically with storage autoscaling").
+    """Yield the sizes in GiB, as (minimum, maximum), that storage autoscaling can produce.
+
+    It adds at least 10 GiB or 10%, whichever is greater (Amazon RDS User Guide, "Managing capacity
+    automatically with storage autoscaling").
     """
     declared = number(record.baseline.get("AllocatedStorage"))
     if declared is not ABSENT:
@@ -91,7 +91,7 @@ DB_INSTANCE = ResourceType(
             at="DBInstanceAutomatedBackupsReplications",
         ),
         "AutomaticBackupReplicationRetentionPeriod": Prop(
-            unread="told in the region of the copies only", held=True
+            unread="returned only in the backup's destination region", held=True
         ),
         "AvailabilityZone": Prop(),
         "BackupRetentionPeriod": Prop(write=_AT_ONCE, unset=1, warn=modify.FEWER_BACKUPS),
@@ -155,7 +155,7 @@ DB_INSTANCE = ResourceType(
             at="OptionGroupMemberships.0.OptionGroupName",
             write=_AT_ONCE,
             refuse=modify.NO_UNSET,
-            warn="options that the group lacks are removed with what they hold",
+            warn="options missing from the option group are removed with their data",
         ),
         "PerformanceInsightsKMSKeyId": Prop(),
         "PerformanceInsightsRetentionPeriod": Prop(write=_SOON, refuse=modify.NO_UNSET),
@@ -202,7 +202,7 @@ OPTION_GROUP = ResourceType(
     properties={
         "OptionConfigurations.*.OptionSettings": Prop(
             kind=Kind.AT_LEAST,
-            evidence="OptionSetting reference: an answer has those with their defaults too",
+            evidence="OptionSetting reference: responses include default settings",
         )
     },
 )

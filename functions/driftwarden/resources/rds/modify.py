@@ -1,4 +1,4 @@
-"""Modifying databases: what is applied at once, and what must never be applied along with it."""
+"""ModifyDBInstance and ModifyDBCluster writes, with their revert warnings."""
 
 from __future__ import annotations
 
@@ -13,10 +13,14 @@ from driftwarden.resources.spec import Items, Prop, Write
 
 
 def soon(kind: str, check: Callable[[Update], None] | None = None) -> Write:
-    """Modifies what is applied at once whatever the request says (RDS User Guide, "Settings for DB
-    instances"). Without ApplyImmediately, so that nothing else happens before its time.
+    """Build the write for settings that take effect without ApplyImmediately.
 
-    `kind`: `DBInstance` or `DBCluster`.
+    Omitting the flag leaves pending changes for the maintenance window (RDS User Guide, "Settings for DB
+    instances").
+
+    Args:
+        kind: `DBInstance` or `DBCluster`.
+        check: Precondition that raises to prevent the request.
     """
     return Write(
         f"Modify{kind}", {f"{kind}Identifier": "{id}"}, check=check, complete=_monitored, ready=_settled
@@ -24,10 +28,10 @@ def soon(kind: str, check: Callable[[Update], None] | None = None) -> Write:
 
 
 def at_once(kind: str, check: Callable[[Update], None] | None = None) -> Write:
-    """Modifies what is applied in the maintenance window unless ApplyImmediately is sent. That applies all
-    that waits for the window too, so it is never sent while something waits.
+    """Build the write for settings that need ApplyImmediately.
 
-    It is followed until it is applied: before that, the live value is the old one.
+    The flag also applies all pending changes, so the write fails if there are any. It waits until the change
+    is applied, because RDS returns the old value until then. Arguments are as for `build_write`.
     """
 
     def allowed(update: Update) -> None:
@@ -35,7 +39,7 @@ def at_once(kind: str, check: Callable[[Update], None] | None = None) -> Write:
             check(update)
         waiting = ", ".join(_pending(update))
         if waiting:
-            raise UpdateFailed(f"{waiting} waits for the maintenance window and would be applied at once too")
+            raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {waiting}")
 
     return Write(
         f"Modify{kind}",
@@ -47,8 +51,9 @@ def at_once(kind: str, check: Callable[[Update], None] | None = None) -> Write:
 
 
 def _monitored(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
-    """RDS takes an interval of enhanced monitoring only with the role that reports, and a role only with an
-    interval (ModifyDBInstance and ModifyDBCluster, RDS API reference).
+    """Send the Enhanced Monitoring interval and role together.
+
+    RDS rejects one without the other (ModifyDBInstance and ModifyDBCluster references).
     """
     if not {"MonitoringInterval", "MonitoringRoleArn"} & request.keys():
         return request
@@ -62,7 +67,7 @@ def _monitored(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
 
 
 def log_exports(kind: str) -> Items:
-    """Modifies which logs go to CloudWatch: the service takes the difference. `kind` as above."""
+    """Build the write that enables and disables log exports of a `DBInstance` or `DBCluster`."""
     change = "CloudwatchLogsExportConfiguration"
     return Items(
         f"Modify{kind}",
@@ -74,7 +79,7 @@ def log_exports(kind: str) -> Items:
 
 
 def exported_logs(write: Items) -> Prop:
-    """The logs that go to CloudWatch."""
+    """Declare the EnableCloudwatchLogsExports property."""
     return Prop(at="EnabledCloudwatchLogsExports", write=write, warn=FEWER_LOGS)
 
 
@@ -89,18 +94,18 @@ def _pending(update: Update) -> list[str]:
 
 
 NO_UNSET: Final = Caution("it cannot be unset", emptied)
-NO_PROTECTION: Final = Caution("the protection against deletion is switched off", becomes(False, ABSENT))
-OLDER_ENGINE: Final = Caution("an engine cannot go back to an older version", older)
+NO_PROTECTION: Final = Caution("deletion protection is disabled", becomes(False, ABSENT))
+OLDER_ENGINE: Final = Caution("the engine cannot be downgraded to an older version", older)
 OTHER_ENGINE: Final = "the database is not available while its engine is replaced"
-NO_FIXES: Final = Caution("the engine no longer gets its fixes", becomes(False))
+NO_FIXES: Final = Caution("automatic engine patching is disabled", becomes(False))
 NO_LESS_STORAGE: Final = Caution("storage cannot shrink", lower)
-MORE_STORAGE: Final = "storage that has grown can never shrink again"
+MORE_STORAGE: Final = "the storage increase cannot be undone"
 NO_PORT: Final = Caution("a database needs a port", emptied)
-OTHER_PORT: Final = "the database restarts, and clients have to find the other port"
+OTHER_PORT: Final = "the database restarts, and clients must use the new port"
 FEWER_LOGS: Final = Caution("some of its logs no longer go to CloudWatch", loses)
 FEWER_BACKUPS: Final = Caution("older automated backups are deleted", lower, loses=True)
 OTHER_CLASS: Final = "the database is not available while its instance is replaced"
-OTHER_NETWORK: Final = "clients that reach the database by the other kind of address lose it"
-OTHER_CERTIFICATE: Final = "the database may restart, and clients have to trust the other authority"
-OTHER_STORAGE: Final = "what storage costs changes, and the service allows the next change only after a while"
+OTHER_NETWORK: Final = "clients that use the removed IP address type lose connectivity"
+OTHER_CERTIFICATE: Final = "the database may restart, and clients must trust the new CA"
+OTHER_STORAGE: Final = "storage costs change, and further storage changes are temporarily blocked"
 OTHER_PARAMETERS: Final = "some parameters take effect with the next reboot"

@@ -35,15 +35,17 @@ DB_PROXY = ResourceType(
         tags_of("DBProxyArn", _PROXY_GONE),
     ),
     properties={
-        "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="clients sign in with other secrets"),
+        "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="the authentication secrets change"),
         "DBProxyName": Prop(),
         "DebugLogging": Prop(
-            empty=False, write=_DB_PROXY, warn=Caution("the logs hold the text of statements", becomes(True))
+            empty=False,
+            write=_DB_PROXY,
+            warn=Caution("SQL statements are written to the logs", becomes(True)),
         ),
         "DefaultAuthScheme": Prop(
             default="NONE",
             write=_DB_PROXY,
-            warn="clients sign in in another way",
+            warn="the authentication scheme changes",
             evidence="CreateDBProxy reference",
         ),
         "EndpointNetworkType": _IPV4,
@@ -52,7 +54,7 @@ DB_PROXY = ResourceType(
         "RequireTLS": Prop(
             empty=False,
             write=_DB_PROXY,
-            warn=Caution("connections need no encryption any more", becomes(False, ABSENT)),
+            warn=Caution("TLS is no longer required", becomes(False, ABSENT)),
         ),
         "RoleArn": Prop(write=_DB_PROXY),
         "Tags": Prop(tag_list, at="tags", empty=[], write=_DB_PROXY_TAGS),
@@ -62,7 +64,7 @@ DB_PROXY = ResourceType(
             write=_DB_PROXY,
             to="SecurityGroups",
             unset=ABSENT,
-            warn="other clients than now may connect",
+            warn="the set of clients that can connect changes",
         ),
         "VpcSubnetIds": Prop(empty=[]),
     },
@@ -87,7 +89,10 @@ DB_PROXY_ENDPOINT = ResourceType(
         "Tags": Prop(tag_list, at="tags", empty=[], write=_DB_PROXY_ENDPOINT_TAGS),
         "TargetRole": Prop(empty="READ_WRITE"),
         "VpcSecurityGroupIds": Prop(
-            empty=[], write=_DB_PROXY_ENDPOINT, unset=ABSENT, warn="other clients than now may connect"
+            empty=[],
+            write=_DB_PROXY_ENDPOINT,
+            unset=ABSENT,
+            warn="the set of clients that can connect changes",
         ),
         "VpcSubnetIds": Prop(empty=[]),
     },

@@ -23,7 +23,7 @@ from driftwarden.resources.tagged import tags_by
 from driftwarden.resources.together import Batch
 
 _NOT_HERE: Final = ("MethodNotAllowed", "NotImplemented", "UnsupportedArgument", "UnsupportedOperation")
-"""Answers of regions and partitions that do not have the feature at all."""
+"""Error codes from regions and partitions that do not support a feature."""
 
 _TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
 
@@ -50,8 +50,9 @@ def _list(operation: str, into: str, at: str) -> Call:
 
 
 def _keeps_no_versions(reading: Reading) -> bool:
-    """Then it can neither lock nor replicate objects, and while it does either it cannot stop keeping them
-    (PutObjectLockConfiguration and PutBucketReplication, S3 API reference).
+    """Check whether versioning is off, which rules out Object Lock and replication.
+
+    See the PutObjectLockConfiguration and PutBucketReplication references.
     """
     return bool(reading.get("versioning.Status") != "Enabled")
 
@@ -158,7 +159,7 @@ BUCKET = ResourceType(
                     {"ServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}
                 ]
             },
-            warn="new objects are encrypted in another way",
+            warn="the default encryption of new objects changes",
             evidence=RECORDED,
         ),
         "BucketEncryption.ServerSideEncryptionConfiguration": Prop(
@@ -206,7 +207,7 @@ BUCKET = ResourceType(
             empty={"Rules": []},
             users_own=True,
             write=writes.LIFECYCLE,
-            warn=Caution("the rules that come back delete objects", writes.expires),
+            warn=Caution("the restored lifecycle rules delete objects", writes.expires),
             evidence=RECORDED,
         ),
         "LifecycleConfiguration.Rules": Prop(
@@ -242,14 +243,14 @@ BUCKET = ResourceType(
             notifications,
             at="notifications",
             write=writes.NOTIFICATIONS,
-            warn=Caution("notifications that others added are removed", writes.loses_entries),
+            warn=Caution("notifications that are not in the baseline are removed", writes.loses_entries),
         ),
         "NotificationConfiguration.EventBridgeConfiguration": Prop(owned_by=switched_by_custom_resource),
         **{
             f"NotificationConfiguration.{kind}Configurations": Prop(
                 owned_by=set_by_custom_resource(member, arn),
                 kind=Kind.SET,
-                evidence="FilterRule reference: an object never falls under two of them",
+                evidence="FilterRule reference: filters cannot overlap",
             )
             for kind, member, arn in (
                 ("Lambda", "Function", "LambdaFunctionArn"),
@@ -263,8 +264,8 @@ BUCKET = ResourceType(
             empty={},
             write=writes.OBJECT_LOCK,
             unset=ABSENT,
-            refuse=Caution("Object Lock cannot be switched off again", writes.unlocks),
-            warn="new objects are protected for another time",
+            refuse=Caution("Object Lock cannot be disabled", writes.unlocks),
+            warn="the default retention of new objects changes",
         ),
         "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
         "ObjectLockEnabled": Prop(lambda state: state == "Enabled", at="lock.ObjectLockEnabled"),
@@ -273,7 +274,7 @@ BUCKET = ResourceType(
             at="ownership",
             empty={"Rules": []},
             filled={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
-            warn=Caution("access control lists decide about access again", writes.allows_acls),
+            warn=Caution("ACLs are enabled and can grant access", writes.allows_acls),
             evidence=RECORDED,
         ),
         "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.NO_OWNERSHIP),
@@ -285,11 +286,11 @@ BUCKET = ResourceType(
             write=writes.PUBLIC_ACCESS,
             unset=ABSENT,
             refuse=Caution(
-                "the record holds no block of public access, and the bucket has one now: removing it could "
-                "open the bucket to everybody",
+                "the baseline has no Block Public Access settings, and removing the current ones could "
+                "make the bucket public",
                 writes.opens_wholly,
             ),
-            warn=Caution("public access that is blocked now becomes possible", writes.opens),
+            warn=Caution("public access that is currently blocked becomes possible", writes.opens),
             evidence=RECORDED,
         ),
         "ReplicationConfiguration": Prop(
@@ -298,7 +299,7 @@ BUCKET = ResourceType(
             empty={},
             users_own=True,
             write=writes.REPLICATION,
-            warn="other objects than now are replicated",
+            warn="the set of replicated objects changes",
             evidence=RECORDED,
         ),
         "ReplicationConfiguration.Rules": Prop(

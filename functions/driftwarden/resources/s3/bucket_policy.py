@@ -1,4 +1,4 @@
-"""S3 bucket policies, with the two kinds of principal that S3 answers otherwise than it was given."""
+"""S3 bucket policies, including the canonical user principals that S3 rewrites."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def _document(reading: Reading) -> Any:
 
 
 def _repaired(statement: Mapping[str, Any], reading: Reading) -> Mapping[str, Any]:
-    """S3 answers a canonical user that it knows as an ARN, or as a bare id once its owner is gone."""
+    """Undo S3's rewrite of a canonical user to an ARN, or to a unique id after deletion."""
     principal = dig(statement, "Principal.AWS")
     if not isinstance(principal, str):
         return statement
@@ -46,7 +46,7 @@ def _repaired(statement: Mapping[str, Any], reading: Reading) -> Mapping[str, An
 
 
 _CANONICAL_USERS: Final[dict[str, str]] = {}
-"""Canonical users by origin access identity. They never change, and CloudFront bears few requests."""
+"""Cache by origin access identity. Canonical users never change, and CloudFront's rate limit is low."""
 
 
 def _canonical_user_of(identity: str, reading: Reading) -> Any:
@@ -96,7 +96,7 @@ BUCKET_POLICY = ResourceType(
             write=_BUCKET_POLICY,
             to="Policy",
             send=json_document,
-            warn="who may use the bucket changes",
+            warn="access to the bucket changes",
         ),
     },
     writes=(_BUCKET_POLICY,),

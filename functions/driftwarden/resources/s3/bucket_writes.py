@@ -1,7 +1,7 @@
-"""What pushes a bucket's recorded configurations back.
+"""Writes that revert S3 bucket configurations.
 
-S3 replaces each configuration as a whole, and the properties show less than S3 keeps. So rules that did not
-drift are sent back as S3 just answered them, and the others keep what their properties do not show.
+S3 replaces each configuration as a whole, and stores fields that CloudFormation does not model. Unchanged
+rules are therefore resent as S3 returned them, and drifted rules keep their unmodeled fields.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _BUCKET: Final = {"Bucket": "{id}"}
 
 
 def _kept(made: Mapping[str, Any], live: Mapping[str, Any], seen: Mapping[str, Any]) -> dict[str, Any]:
-    """`made` with the members of `live` that the properties, converted back as `seen`, do not show."""
+    """Add to `request` the fields of `live` that a round trip through CloudFormation's format loses."""
     merged = dict(made)
     for name, value in live.items():
         if name not in seen:
@@ -33,7 +33,7 @@ def _kept(made: Mapping[str, Any], live: Mapping[str, Any], seen: Mapping[str, A
 
 
 def _request(desired: Any, live: Any, convert: Convert) -> Any:
-    """The API's structure for a recorded one, in place of the live one."""
+    """Convert a baseline value to the API format, preserving unmodeled live fields."""
     made = back(convert, desired)
     return made if live is ABSENT else _kept(made, live, back(convert, convert(live)))
 
@@ -45,13 +45,13 @@ def _rules(desired: list[Any], live: list[Any], convert: Convert) -> Iterator[An
 
 
 def _twin(rule: Mapping[str, Any], live: list[Any]) -> Any:
-    """The live rule of the same name."""
+    """Return the live rule with the same id, or ABSENT."""
     name = rule.get("Id")
     return next((other for other in live if name and name in (other.get("ID"), other.get("Id"))), ABSENT)
 
 
 def _lifecycle(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """An empty configuration is refused, so the last rule goes by a delete call."""
+    """Build the request, or `{}` if no rules remain and a delete call is needed instead."""
     live = update.get("lifecycle.Rules", [])
     wanted = update.wanted("LifecycleConfiguration.Rules")
     if wanted in (ABSENT, []):
@@ -66,13 +66,13 @@ def _lifecycle(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _filtered(rule: dict[str, Any]) -> dict[str, Any]:
-    """The rule with its prefix as a filter: both forms do not go into one configuration."""
+    """Move Prefix into Filter, since a configuration cannot mix the two forms."""
     rest = {name: value for name, value in rule.items() if name != "Prefix"}
     return {**rest, "Filter": {"Prefix": rule["Prefix"]}} if "Prefix" in rule else rule
 
 
 def _logging(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """Grants on the log objects are no property; S3 has no delete call here, but takes an empty status."""
+    """Build the request, preserving target grants. An empty status disables logging."""
     wanted = update.desired.get("LoggingConfiguration")
     live = update.get("logging")
     status = {"LoggingEnabled": _request(wanted, live, rules.logging)} if wanted else {}
@@ -80,7 +80,7 @@ def _logging(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _replication(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """Whether existing objects are replicated is no property."""
+    """Build the request, preserving ExistingObjectReplication, which templates cannot set."""
     wanted = update.desired.get("ReplicationConfiguration")
     if not wanted or not wanted.get("Rules"):
         return {}
@@ -93,7 +93,7 @@ def _replication(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _notifications(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-    """One request sets all notifications: a kind that is left out of it is removed."""
+    """Build a request with all notification types, since S3 removes omitted ones."""
     wanted = update.desired.get("NotificationConfiguration") or {}
     made: dict[str, Any] = {}
     for name, member, convert in TARGETS:
@@ -121,7 +121,7 @@ _BY_ID: Final[Mapping[str, tuple[str, Converter]]] = {
 
 
 def _set_by_id(update: Update) -> None:
-    """Of these a bucket has many, each with an id of its own: only those that differ are put or deleted."""
+    """Put or delete the metrics, analytics, tiering and inventory configurations that differ."""
     for kind, (answer, convert) in _BY_ID.items():
         if not update.differs(f"{kind}Configurations"):
             continue
@@ -136,7 +136,7 @@ def _set_by_id(update: Update) -> None:
 
 
 def _set_tags(update: Update) -> None:
-    """S3 replaces the set; it refuses a set without the tags that AWS itself put there."""
+    """Replace the tag set, keeping AWS system tags as S3 requires."""
     wrong, extra = update.tag_changes()
     gone = {*wrong, *extra}
     tags = [tag for tag in update.get("tags", []) if tag["Key"] not in gone]
@@ -217,24 +217,27 @@ WRITES: Final[tuple[AnyWrite, ...]] = (
     TAGS,
     VERSIONING_OFF,
 )
-"""Versioning is enabled before replication, which needs it, and suspended after that has gone."""
+"""Writes in execution order. Replication needs versioning, which is enabled early and suspended last."""
 
 
 def opens(desired: Any, live: Any) -> bool:
-    """Some protection that is on would be switched off."""
+    """Return whether the revert disables an active Block Public Access setting."""
     return isinstance(live, Mapping) and any(
         live[name] and not (desired.get(name) if isinstance(desired, Mapping) else None) for name in live
     )
 
 
 def opens_wholly(desired: Any, live: Any) -> bool:
-    """Nothing blocked is also what a bucket without any such configuration was recorded as."""
+    """Return whether the revert disables all Block Public Access settings.
+
+    cdkd also records all settings as false for a bucket without this configuration.
+    """
     blocks = isinstance(desired, Mapping) and any(desired.values())
     return not blocks and opens(desired, live)
 
 
 def expires(desired: Any, live: Any) -> bool:
-    """A rule that deletes objects comes back, or comes to delete others."""
+    """Return whether the revert adds or changes a lifecycle rule that expires objects."""
     before = _rules_of(live)
     return any(rule not in before and any("Expir" in name for name in rule) for rule in _rules_of(desired))
 
@@ -245,7 +248,7 @@ def _rules_of(configuration: Any) -> list[Any]:
 
 
 def loses_entries(desired: Any, live: Any) -> bool:
-    """Some live notification is none of the recorded ones."""
+    """Return whether a live notification is missing from the baseline."""
     return isinstance(live, Mapping) and any(
         entry not in (desired.get(name) or [] if isinstance(desired, Mapping) else [])
         for name, entries in live.items()
@@ -259,5 +262,5 @@ def allows_acls(desired: Any, live: Any) -> bool:
 
 
 def unlocks(desired: Any, live: Any) -> bool:
-    """The record has no Object Lock."""
+    """Return whether the baseline has Object Lock disabled."""
     return not (isinstance(desired, Mapping) and desired.get("ObjectLockEnabled"))

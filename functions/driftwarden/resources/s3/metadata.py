@@ -1,6 +1,6 @@
-"""The tables in which a bucket keeps metadata of its objects, and whether tags decide about access.
+"""S3 Metadata tables and attribute-based access control (ABAC).
 
-S3 is asked for them where a template declares them: few buckets have any.
+Few buckets use them, so they are read only if the template declares them.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ def _declared(operation: str, name: str, at: str, into: str, *absent: str) -> Ca
 
 
 def calls(not_here: tuple[str, ...]) -> tuple[Call, ...]:
-    """The calls; `not_here` are the codes of regions that do not have them."""
+    """Build the ABAC and metadata read calls, treating `unsupported_codes` as not configured."""
     missing = ("MetadataConfigurationNotFound", *not_here)
     return (
         _declared("GetBucketAbac", "AbacStatus", "AbacStatus.Status", "abac", *not_here),
@@ -59,7 +59,7 @@ PROPERTIES: Final = {
         default="Disabled",
         write=ABAC,
         to="AbacStatus.Status",
-        warn=Caution("tags no longer decide about access", becomes("Disabled")),
+        warn=Caution("tag-based access control is disabled", becomes("Disabled")),
         evidence=EXPERIENCE,
     ),
     "MetadataConfiguration": Prop(_METADATA, at="metadata"),

@@ -1,4 +1,4 @@
-"""Bucket notifications: which events go where."""
+"""S3 bucket event notifications."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _key_rules(value: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _entry(target: str, arn: str) -> Converter:
-    """One notification. CloudFormation has a single `Event`; made otherwise it may have several."""
+    """Build a notification converter. CloudFormation allows one `Event`; the API allows several."""
     convert = pick(
         "Id", Filter=("Filter", Converter(read=_read_key_rules, write=_key_rules)), **{target: arn}
     )
@@ -45,11 +45,14 @@ TARGETS: Final = (
     ("QueueConfigurations", "QueueConfigurations", _entry("Queue", "QueueArn")),
     ("LambdaConfigurations", "LambdaFunctionConfigurations", _entry("Function", "LambdaFunctionArn")),
 )
-"""CloudFormation's list, the API's list, and what converts an entry."""
+"""Tuples of (CloudFormation property, API field, entry converter)."""
 
 
 def notifications(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """EventBridge is a switch in CloudFormation; in the API, an empty block that is there or not."""
+    """Convert a GetBucketNotificationConfiguration response to CloudFormation's format.
+
+    The API signals EventBridge delivery with an empty object; CloudFormation uses a boolean.
+    """
     made: dict[str, Any] = {
         "EventBridgeConfiguration": {"EventBridgeEnabled": "EventBridgeConfiguration" in answer}
     }
@@ -60,7 +63,7 @@ def notifications(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def set_by_custom_resource(member: str, arn: str) -> Owner:
-    """The CDK sets a bucket's notifications through a custom resource of its own."""
+    """Build a finder for notifications set by the CDK's Custom::S3BucketNotifications resource."""
 
     def owner(record: Record, stack: Stack) -> Iterator[Any]:
         for other in stack.of_type("Custom::S3BucketNotifications"):

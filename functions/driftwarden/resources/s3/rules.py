@@ -1,4 +1,4 @@
-"""How the rules of a bucket's configurations differ between S3's API and CloudFormation, both ways."""
+"""Two-way converters for bucket configurations between the S3 API and CloudFormation."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _SELECTORS: Final = ("Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "A
 
 
 def only(member: str) -> Convert:
-    """One member in place of the structure around it: `{"Suffix": "index.html"}` -> `"index.html"`."""
+    """Build a converter that unwraps one field: `{"Suffix": "index.html"}` becomes `"index.html"`."""
     return Converter(read=lambda value: dig(value, member), write=lambda value: {member: value})
 
 
@@ -36,7 +36,7 @@ def _filter(conditions: Mapping[str, Any]) -> dict[str, Any]:
 
 
 selection: Final = Converter(read=_conditions, write=_filter)
-"""S3's filter, one condition or several under `And`, as the flat members CloudFormation has instead."""
+"""Converts between S3's filter (one condition, or several under `And`) and flat CloudFormation fields."""
 
 _LIFECYCLE_RULE: Final = pick(
     "Status",
@@ -67,7 +67,7 @@ def _read_lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """Templates have the conditions in the rule; S3 takes a prefix there only when it is the only one."""
+    """Convert a rule to the API format, which allows a top-level Prefix only as the sole condition."""
     flat = {name: rule[name] for name in ("Prefix", *_FLAT_CONDITIONS) if name in rule}
     made: dict[str, Any] = back(_LIFECYCLE_RULE, rule)
     expiration = back(_EXPIRATION, rule)
@@ -83,16 +83,16 @@ def _lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def without_second_prefix(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """A rule has a filter, or the older prefix of its own, never both."""
+    """Drop the top-level Prefix from a rule that has a Filter. S3 rejects both together."""
     return {name: value for name, value in rule.items() if name != "Prefix" or "Filter" not in rule}
 
 
 lifecycle_rule: Final = Converter(read=_read_lifecycle_rule, write=_lifecycle_rule)
-"""CloudFormation has the members of `Expiration` in the rule itself."""
+"""CloudFormation flattens the fields of `Expiration` into the rule."""
 
 
 def flat_conditions(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    """Lifecycle rules as templates have them: the conditions stand in the rule itself."""
+    """Move each lifecycle rule's Filter conditions into the rule itself, as in templates."""
 
     def flat(rule: Mapping[str, Any]) -> dict[str, Any]:
         return {name: value for name, value in rule.items() if name != "Filter"} | (rule.get("Filter") or {})
@@ -183,7 +183,6 @@ _EXPORT: Final = pick("Format", "Prefix", "BucketAccountId", BucketArn="Bucket")
 
 
 def _in_bucket(destination: Convert) -> Convert:
-    """The API has the members of a destination one level deeper, under the only kind there is."""
     return Converter(
         read=lambda value: destination(value.get("S3BucketDestination", {})),
         write=lambda value: {"S3BucketDestination": back(destination, value)},
@@ -191,7 +190,7 @@ def _in_bucket(destination: Convert) -> Convert:
 
 
 def selected(convert: Convert) -> Converter:
-    """A configuration that has the conditions of its filter as members of its own."""
+    """Extend a converter to map the API's Filter to top-level fields and back."""
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
         found = selection.write(value)
@@ -209,7 +208,7 @@ metrics: Final = selected(pick("Id"))
 analytics: Final = selected(
     Converter(read=_ANALYTICS, write=lambda value: {"StorageClassAnalysis": {}, **back(_ANALYTICS, value)})
 )
-"""The API wants to be told of an analysis even when there is none."""
+"""The API requires StorageClassAnalysis even when it is empty."""
 
 intelligent_tiering: Final = selected(pick("Id", "Status", "Tierings"))
 

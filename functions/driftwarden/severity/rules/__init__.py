@@ -1,4 +1,4 @@
-"""The rules, by what they protect. Order decides between rules of one level: the first that fits is told."""
+"""Built-in severity rules by category. Among matching rules of equal level, the first is reported."""
 
 from __future__ import annotations
 
@@ -31,5 +31,5 @@ RULES: Final = (
 
 @cache
 def rules_for(resource_type: str) -> tuple[Rule, ...]:
-    """The rules that speak of a type."""
+    """Return the rules that apply to a resource type."""
     return tuple(rule for rule in RULES if rule.concerns(resource_type))

@@ -1,4 +1,4 @@
-"""Rights of identities, apart from what policies say: those are judged by meaning."""
+"""Severity rules for identity and authentication settings. See `grants` for policy documents."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ RULES: Final = (
         paths="PermissionsBoundary",
         when=either(gone, replaced),
         level=Level.HIGH,
-        reason="the limit on its rights is gone",
+        reason="the permissions boundary was removed or replaced",
     ),
     Rule(
         id="A-SESS",
@@ -22,7 +22,7 @@ RULES: Final = (
         paths="MaxSessionDuration",
         when=higher,
         level=Level.LOW,
-        reason="longer sessions",
+        reason="role sessions last longer",
     ),
     Rule(
         id="A-KEY",
@@ -30,7 +30,7 @@ RULES: Final = (
         paths="Status",
         when=becomes("Active"),
         level=Level.HIGH,
-        reason="a credential that nobody deployed",
+        reason="an inactive access key was activated",
     ),
     Rule(
         id="A-GROUP",
@@ -38,7 +38,7 @@ RULES: Final = (
         paths="Users.* Groups.*",
         when=either(came, replaced),
         level=Level.HIGH,
-        reason="a user gains the group's rights",
+        reason="a user gains the group's permissions",
     ),
     Rule(
         id="A-OIDC",
@@ -54,7 +54,7 @@ RULES: Final = (
         paths="IamInstanceProfile Roles.*",
         when=changed,
         level=Level.HIGH,
-        reason="the instance has other rights",
+        reason="the instance role changed",
         both_ways=True,
     ),
     Rule(
@@ -63,7 +63,7 @@ RULES: Final = (
         paths="MfaConfiguration",
         when=becomes("OFF"),
         level=Level.HIGH,
-        reason="one factor is enough",
+        reason="MFA is not required",
         controls="Cognito.5",
     ),
     Rule(
@@ -72,7 +72,7 @@ RULES: Final = (
         paths="MfaConfiguration",
         when=leaves("ON"),
         level=Level.MEDIUM,
-        reason="one factor is enough",
+        reason="MFA is not required",
         controls="Cognito.5",
     ),
     Rule(
@@ -81,7 +81,7 @@ RULES: Final = (
         paths="Policies.PasswordPolicy.**",
         when=changed,
         level=Level.MEDIUM,
-        reason="another password policy",
+        reason="the password policy changed",
         controls="Cognito.3 IAM.7",
         both_ways=True,
     ),
@@ -91,7 +91,7 @@ RULES: Final = (
         paths="UserPoolAddOns.AdvancedSecurityMode",
         when=leaves("ENFORCED"),
         level=Level.MEDIUM,
-        reason="stolen logins go unnoticed",
+        reason="threat protection is not enforced",
         controls="Cognito.1",
     ),
     Rule(
@@ -100,7 +100,7 @@ RULES: Final = (
         paths="LambdaConfig.**",
         when=changed,
         level=Level.HIGH,
-        reason="other code decides on logins",
+        reason="the authentication Lambda triggers changed",
         both_ways=True,
     ),
     Rule(
@@ -109,6 +109,6 @@ RULES: Final = (
         paths="Expires",
         when=higher,
         level=Level.MEDIUM,
-        reason="the key lives longer",
+        reason="the API key expires later",
     ),
 )

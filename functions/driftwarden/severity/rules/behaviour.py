@@ -1,4 +1,4 @@
-"""What runs, with which rights and settings, how much of it, and where its work goes."""
+"""Severity rules for code, runtime configuration, capacity and event routing."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ RULES: Final = (
         paths="Code.** CodeSha256 Runtime Handler Layers.* Architectures.* PackageType ImageConfig.**",
         when=changed,
         level=Level.HIGH,
-        reason="code runs that nobody deployed",
+        reason="the code or runtime differs from the deployment",
         controls="Lambda.2",
         both_ways=True,
     ),
@@ -43,7 +43,7 @@ RULES: Final = (
         paths="Role TaskRoleArn ExecutionRoleArn RoleArn ServiceRole",
         when=changed,
         level=Level.HIGH,
-        reason="it runs with other rights",
+        reason="the execution role changed",
         both_ways=True,
     ),
     Rule(
@@ -55,7 +55,7 @@ RULES: Final = (
         ),
         when=changed,
         level=Level.HIGH,
-        reason="settings that look like a secret or an address differ",
+        reason="a credential or endpoint variable changed",
         both_ways=True,
     ),
     Rule(
@@ -64,7 +64,7 @@ RULES: Final = (
         paths="Environment.Variables.** **.Environment.** **.EnvironmentVariables.**",
         when=changed,
         level=Level.MEDIUM,
-        reason="settings differ",
+        reason="environment settings changed",
         controls="ECS.8 CodeBuild.2",
         both_ways=True,
     ),
@@ -74,7 +74,7 @@ RULES: Final = (
         paths="**.Image TaskDefinition **.ImageIdentifier",
         when=changed,
         level=Level.HIGH,
-        reason="another image runs",
+        reason="the container image or task definition changed",
         both_ways=True,
     ),
     Rule(
@@ -101,7 +101,7 @@ RULES: Final = (
         paths="**.ReadonlyRootFilesystem",
         when=off,
         level=Level.HIGH,
-        reason="the container can change its own files",
+        reason="the container's root file system is writable",
         controls="ECS.5",
     ),
     Rule(
@@ -130,7 +130,7 @@ RULES: Final = (
         ),
         when=changed,
         level=Level.HIGH,
-        reason="it runs in another network",
+        reason="the subnets or security groups changed",
         controls="Lambda.3",
         both_ways=True,
     ),
@@ -140,7 +140,7 @@ RULES: Final = (
         paths="Source.** SecondarySources.** Stages.** ArtifactStore.** ArtifactStores.** Artifacts.**",
         when=changed,
         level=Level.HIGH,
-        reason="the pipeline builds something else",
+        reason="the pipeline's sources, stages or artifacts changed",
         both_ways=True,
     ),
     Rule(
@@ -149,7 +149,7 @@ RULES: Final = (
         paths="DefinitionString Definition.** DefinitionString.**",
         when=changed,
         level=Level.HIGH,
-        reason="other steps run",
+        reason="the state machine definition changed",
         both_ways=True,
     ),
     Rule(
@@ -161,7 +161,7 @@ RULES: Final = (
         paths="Targets.*.Arn Target.Arn Target FunctionName NotificationConfiguration.** EventPattern.**",
         when=either(gone, replaced),
         level=Level.HIGH,
-        reason="work goes elsewhere or is lost",
+        reason="events are redirected or dropped",
         both_ways=True,
     ),
     Rule(
@@ -170,7 +170,7 @@ RULES: Final = (
         paths="State Enabled DesiredState",
         when=either(off, leaves("RUNNING")),
         level=Level.HIGH,
-        reason="work does not happen",
+        reason="the trigger is disabled",
     ),
     Rule(
         id="B-ZERO",
@@ -178,7 +178,7 @@ RULES: Final = (
         paths=_CAPACITY,
         when=to_zero,
         level=Level.HIGH,
-        reason="the service is switched off",
+        reason="capacity is set to zero",
     ),
     Rule(
         id="B-SCALE",
@@ -186,7 +186,7 @@ RULES: Final = (
         paths=_CAPACITY,
         when=changed,
         level=Level.MEDIUM,
-        reason="another capacity",
+        reason="capacity changed",
         both_ways=True,
     ),
     Rule(
@@ -195,7 +195,7 @@ RULES: Final = (
         paths="MultiAZ MultiAZEnabled AutomaticFailoverEnabled",
         when=off,
         level=Level.MEDIUM,
-        reason="no failover",
+        reason="automatic failover is disabled",
         controls="RDS.5 RDS.15",
     ),
     Rule(
@@ -204,7 +204,7 @@ RULES: Final = (
         paths="AvailabilityZones.* VPCZoneIdentifier.* Subnets.*",
         when=gone,
         level=Level.MEDIUM,
-        reason="fewer zones",
+        reason="an Availability Zone or subnet was removed",
         controls="AutoScaling.2",
     ),
     Rule(
@@ -213,7 +213,7 @@ RULES: Final = (
         paths="EngineVersion",
         when=_older,
         level=Level.MEDIUM,
-        reason="an older engine",
+        reason="the engine version was downgraded",
     ),
     Rule(
         id="B-ENGINE",
@@ -221,7 +221,7 @@ RULES: Final = (
         paths="AutoMinorVersionUpgrade",
         when=off,
         level=Level.MEDIUM,
-        reason="no fixes",
+        reason="automatic minor version upgrades are disabled",
         controls="RDS.13 RDS.35 CIS-2.2.2",
     ),
     Rule(

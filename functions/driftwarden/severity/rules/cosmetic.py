@@ -1,4 +1,4 @@
-"""Wording that nothing depends on."""
+"""Severity rules for tags and descriptions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ TAGS: Final = Rule(
     paths="Tags Tags.** TagSet.** HostedZoneTags.** UserPoolTags.** FileSystemTags.** TagList.** **.Tags.**",
     when=changed,
     level=Level.LOW,
-    reason="wording only",
+    reason="metadata only",
     both_ways=True,
 )
 
@@ -28,7 +28,7 @@ RULES: Final = (
         ),
         when=changed,
         level=Level.LOW,
-        reason="wording only",
+        reason="metadata only",
         both_ways=True,
     ),
 )

@@ -1,4 +1,4 @@
-"""What keeps data from being lost: protection against deletion, versions, backups, retention."""
+"""Severity rules for deletion protection, versioning, backups and retention."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ RULES: Final = (
         paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination DisableApiStop",
         when=off,
         level=Level.HIGH,
-        reason="it can be deleted with one call",
+        reason="deletion or stop protection is disabled",
         controls="RDS.7 RDS.8 DocumentDB.5 Neptune.4 DynamoDB.6 ELB.6 Cognito.6",
     ),
     Rule(
@@ -47,7 +47,7 @@ RULES: Final = (
         paths=_RETENTION,
         when=either(to_zero, gone),
         level=Level.HIGH,
-        reason="no way back",
+        reason="automated backups are disabled",
         controls=_BACKUP_CONTROLS,
     ),
     Rule(
@@ -56,7 +56,7 @@ RULES: Final = (
         paths=_RETENTION,
         when=lower,
         level=Level.MEDIUM,
-        reason="a shorter way back",
+        reason="backup retention was shortened",
         controls=_BACKUP_CONTROLS,
     ),
     Rule(
@@ -65,7 +65,7 @@ RULES: Final = (
         paths="**.PointInTimeRecoveryEnabled",
         when=off,
         level=Level.HIGH,
-        reason="no way back",
+        reason="point-in-time recovery is disabled",
         controls="DynamoDB.2",
     ),
     Rule(
@@ -74,7 +74,7 @@ RULES: Final = (
         paths="**",
         when=changed,
         level=Level.HIGH,
-        reason="backups may stop or be kept shorter",
+        reason="backups may stop or expire earlier",
         both_ways=True,
     ),
     Rule(
@@ -83,7 +83,7 @@ RULES: Final = (
         paths="LockConfiguration.**",
         when=either(gone, lower),
         level=Level.CRITICAL,
-        reason="backups can be erased",
+        reason="Vault Lock was weakened: backups can be deleted",
     ),
     Rule(
         id="D-EFS",
@@ -91,7 +91,7 @@ RULES: Final = (
         paths="BackupPolicy.Status",
         when=off,
         level=Level.HIGH,
-        reason="no way back",
+        reason="automatic backups are disabled",
         controls="EFS.2",
     ),
     Rule(
@@ -100,7 +100,7 @@ RULES: Final = (
         paths="VersioningConfiguration.Status",
         when=off,
         level=Level.HIGH,
-        reason="overwritten data is lost",
+        reason="versioning is disabled: overwritten data is lost",
         controls="S3.14",
     ),
     Rule(
@@ -109,7 +109,7 @@ RULES: Final = (
         paths="ObjectLockConfiguration.** ObjectLockEnabled",
         when=either(gone, lower, leaves("COMPLIANCE"), off),
         level=Level.CRITICAL,
-        reason="data can be deleted",
+        reason="Object Lock was weakened: objects can be deleted",
         controls="S3.15",
     ),
     Rule(
@@ -118,7 +118,7 @@ RULES: Final = (
         paths="**.MfaDelete **.MFADelete",
         when=off,
         level=Level.HIGH,
-        reason="versions can be erased",
+        reason="MFA delete is disabled",
         controls="S3.20 CIS-2.1.2",
     ),
     Rule(
@@ -130,7 +130,7 @@ RULES: Final = (
         ),
         when=_expires_earlier,
         level=Level.HIGH,
-        reason="data is deleted by rule",
+        reason="a lifecycle rule deletes objects earlier",
     ),
     Rule(
         id="D-REPL",
@@ -138,7 +138,7 @@ RULES: Final = (
         paths="ReplicationConfiguration.**.Bucket ReplicationConfiguration.**.Account",
         when=either(replaced, came),
         level=Level.HIGH,
-        reason="a copy goes elsewhere",
+        reason="objects are replicated to a new destination",
     ),
     Rule(
         id="D-REPL",
@@ -146,7 +146,7 @@ RULES: Final = (
         paths="ReplicationConfiguration.**",
         when=gone,
         level=Level.MEDIUM,
-        reason="no copy is made",
+        reason="replication settings were removed",
     ),
     Rule(
         id="D-TTL",
@@ -154,7 +154,7 @@ RULES: Final = (
         paths="TimeToLiveSpecification.Enabled",
         when=on,
         level=Level.HIGH,
-        reason="items expire",
+        reason="TTL changed: items may be deleted",
     ),
     Rule(
         id="D-TTL",
@@ -162,7 +162,7 @@ RULES: Final = (
         paths="TimeToLiveSpecification.AttributeName",
         when=either(came, replaced),
         level=Level.HIGH,
-        reason="items expire",
+        reason="TTL changed: items may be deleted",
     ),
     Rule(
         id="D-STREAM",
@@ -170,7 +170,7 @@ RULES: Final = (
         paths="RetentionPeriodHours",
         when=fell,
         level=Level.MEDIUM,
-        reason="unread data is lost",
+        reason="stream records expire earlier",
         controls="Kinesis.3",
     ),
     Rule(
@@ -179,7 +179,7 @@ RULES: Final = (
         paths="MessageRetentionPeriod",
         when=fell,
         level=Level.MEDIUM,
-        reason="messages are lost",
+        reason="messages expire earlier",
     ),
     Rule(
         id="D-QUEUE",
@@ -187,7 +187,7 @@ RULES: Final = (
         paths="RedrivePolicy.** RedrivePolicy DeadLetterConfig.**",
         when=either(gone, replaced),
         level=Level.MEDIUM,
-        reason="failed messages are lost, or go elsewhere",
+        reason="dead-letter settings were removed or changed",
     ),
     Rule(
         id="D-SECRET",
@@ -195,7 +195,7 @@ RULES: Final = (
         paths="DeletedDate",
         when=came,
         level=Level.CRITICAL,
-        reason="the secret is about to go",
+        reason="the secret is scheduled for deletion",
     ),
     Rule(
         id="D-SECRET",
@@ -203,7 +203,7 @@ RULES: Final = (
         paths="RotationEnabled RotationRules.** RotationLambdaARN",
         when=either(off, gone, becomes("false")),
         level=Level.HIGH,
-        reason="the secret goes stale",
+        reason="secret rotation is disabled",
         controls="SecretsManager.1",
     ),
 )

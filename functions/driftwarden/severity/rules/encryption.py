@@ -1,4 +1,4 @@
-"""Encryption at rest and on the way, keys and certificates."""
+"""Severity rules for encryption at rest and in transit, keys and certificates."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def _older_tls(before: Any, after: Any) -> bool:
 
 
 def _tls(value: Any) -> tuple[int, str] | None:
-    """How modern a named policy is: by the version in its name, then by the year (they sort as text)."""
+    """Return a sort key (TLS version, date) from a security policy's name, or None for other values."""
     if not isinstance(value, str) or not re.search(r"tls|ssl|elb", value, re.IGNORECASE):
         return None
     if value.upper().startswith("SSL"):
@@ -62,7 +62,7 @@ RULES: Final = (
         paths="KeyState",
         when=becomes("PendingDeletion", "PendingReplicaDeletion"),
         level=Level.CRITICAL,
-        reason="data becomes unreadable",
+        reason="data encrypted with this key becomes unreadable",
         controls="KMS.3",
     ),
     Rule(
@@ -71,7 +71,7 @@ RULES: Final = (
         paths="Enabled",
         when=off,
         level=Level.HIGH,
-        reason="everything with this key fails",
+        reason="the key is disabled: requests that use it fail",
     ),
     Rule(
         id="E-KMS-ROT",
@@ -88,7 +88,7 @@ RULES: Final = (
         paths="TargetKeyId",
         when=changed,
         level=Level.HIGH,
-        reason="another key behind the name",
+        reason="the alias points to a different key",
         both_ways=True,
     ),
     Rule(
@@ -101,7 +101,7 @@ RULES: Final = (
         ),
         when=off,
         level=Level.HIGH,
-        reason="stored unencrypted",
+        reason="encryption at rest is disabled",
         controls="SQS.1 RDS.3 RDS.27 EFS.1 Redshift.10 DynamoDB.3 DocumentDB.1 Neptune.1 OpenSearch.1",
     ),
     Rule(
@@ -110,7 +110,7 @@ RULES: Final = (
         paths="**.EncryptionType **.NoEncryptionConfig",
         when=either(gone, becomes("NONE", "NoEncryption")),
         level=Level.HIGH,
-        reason="stored unencrypted",
+        reason="encryption at rest is disabled",
         controls="Kinesis.1",
     ),
     Rule(
@@ -119,7 +119,7 @@ RULES: Final = (
         paths=_KEY_PATHS,
         when=_to_another_account,
         level=Level.CRITICAL,
-        reason="another account can cut off or read",
+        reason="another account controls the encryption key",
         both_ways=True,
     ),
     Rule(
@@ -128,7 +128,7 @@ RULES: Final = (
         paths="KmsMasterKeyId",
         when=gone,
         level=Level.HIGH,
-        reason="stored unencrypted",
+        reason="encryption at rest is disabled",
         controls="SNS.1",
     ),
     Rule(
@@ -137,7 +137,7 @@ RULES: Final = (
         paths=_KEY_PATHS,
         when=_to_aws_key,
         level=Level.HIGH,
-        reason="the key's policy no longer guards it",
+        reason="the KMS key policy no longer protects the data",
         controls="S3.17",
     ),
     Rule(
@@ -146,7 +146,7 @@ RULES: Final = (
         paths="**.SSEAlgorithm",
         when=leaves("aws:kms", "aws:kms:dsse"),
         level=Level.HIGH,
-        reason="the key's policy no longer guards it",
+        reason="the KMS key policy no longer protects the data",
         controls="S3.17",
     ),
     Rule(
@@ -155,7 +155,7 @@ RULES: Final = (
         paths=_KEY_PATHS,
         when=replaced,
         level=Level.MEDIUM,
-        reason="another customer key",
+        reason="the encryption key changed",
         both_ways=True,
     ),
     Rule(
@@ -167,7 +167,7 @@ RULES: Final = (
         ),
         when=_older_tls,
         level=Level.HIGH,
-        reason="weak TLS",
+        reason="the TLS policy was downgraded",
         controls="ELB.17 CloudFront.15 CloudFront.10",
     ),
     Rule(
@@ -187,7 +187,7 @@ RULES: Final = (
             leaves("https-only", "redirect-to-https"),
         ),
         level=Level.HIGH,
-        reason="traffic can be read on the way",
+        reason="encryption in transit is not enforced",
         controls="ELB.1 ELB.18 CloudFront.3 CloudFront.9",
     ),
     Rule(
@@ -199,7 +199,7 @@ RULES: Final = (
         ),
         when=off,
         level=Level.HIGH,
-        reason="traffic can be read on the way",
+        reason="encryption in transit is not enforced",
     ),
     Rule(
         id="E-CERT",
@@ -207,7 +207,7 @@ RULES: Final = (
         paths="**.Certificates.** **.CertificateArn **.AcmCertificateArn **.IamCertificateId",
         when=changed,
         level=Level.MEDIUM,
-        reason="another certificate is served",
+        reason="the certificate changed",
         both_ways=True,
     ),
     Rule(
@@ -218,7 +218,7 @@ RULES: Final = (
             str(before).lower() in ("1", "on", "true") and str(after).lower() in ("0", "off", "false")
         ),
         level=Level.HIGH,
-        reason="plain connections are allowed",
+        reason="unencrypted connections are allowed",
         controls="RDS.38 RDS.39 Redshift.2",
     ),
 )

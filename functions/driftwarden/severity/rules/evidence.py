@@ -1,4 +1,4 @@
-"""Trails, logs, alarms: what is known afterwards, and who hears of it."""
+"""Severity rules for audit trails, logging, threat detection and alarms."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ RULES: Final = (
         paths="IsLogging",
         when=off,
         level=Level.CRITICAL,
-        reason="no evidence of anything any more",
+        reason="API activity is no longer logged",
         controls="CloudTrail.1 CIS-3.1",
     ),
     Rule(
@@ -34,7 +34,7 @@ RULES: Final = (
         paths="IsMultiRegionTrail IncludeGlobalServiceEvents IsOrganizationTrail",
         when=off,
         level=Level.HIGH,
-        reason="part of the evidence is gone",
+        reason="the trail logs fewer events",
         controls="CloudTrail.1 CIS-3.1",
     ),
     Rule(
@@ -43,7 +43,7 @@ RULES: Final = (
         paths="EventSelectors.** AdvancedEventSelectors.**",
         when=changed,
         level=Level.HIGH,
-        reason="other evidence is kept",
+        reason="the trail's event selectors changed",
         controls="CloudTrail.1 CIS-3.1",
         both_ways=True,
     ),
@@ -53,7 +53,7 @@ RULES: Final = (
         paths="S3BucketName S3KeyPrefix SnsTopicName KMSKeyId",
         when=changed,
         level=Level.HIGH,
-        reason="evidence goes elsewhere",
+        reason="the trail's destination or key changed",
         controls="CloudTrail.2 CIS-3.5",
         both_ways=True,
     ),
@@ -63,7 +63,7 @@ RULES: Final = (
         paths="EnableLogFileValidation",
         when=off,
         level=Level.HIGH,
-        reason="evidence can be altered",
+        reason="log file validation is disabled",
         controls="CloudTrail.4 CIS-3.2",
     ),
     Rule(
@@ -72,7 +72,7 @@ RULES: Final = (
         paths="CloudWatchLogsLogGroupArn",
         when=gone,
         level=Level.MEDIUM,
-        reason="alarms on API calls stop",
+        reason="the trail no longer delivers to CloudWatch Logs",
         controls="CloudTrail.5",
     ),
     Rule(
@@ -81,7 +81,7 @@ RULES: Final = (
         paths="Enable",
         when=off,
         level=Level.CRITICAL,
-        reason="attacks are not noticed",
+        reason="threat detection is disabled",
         controls="GuardDuty.1",
     ),
     Rule(
@@ -90,7 +90,7 @@ RULES: Final = (
         paths="Features.*.Status DataSources.**",
         when=off,
         level=Level.HIGH,
-        reason="attacks are not noticed",
+        reason="threat detection is disabled",
         controls="GuardDuty.9 GuardDuty.10",
     ),
     Rule(
@@ -102,7 +102,7 @@ RULES: Final = (
         paths="LoggingConfiguration.** **.Logging.** **.AccessLogSetting.** **.AccessLogSettings.**",
         when=either(gone, replaced),
         level=Level.MEDIUM,
-        reason="no access evidence, or it goes elsewhere",
+        reason="access logging was disabled or changed",
         controls="S3.9 ELB.5 CloudFront.5 APIGateway.1 APIGateway.9",
     ),
     Rule(
@@ -111,7 +111,7 @@ RULES: Final = (
         paths="EnableCloudwatchLogsExports.* LoggingProperties.**",
         when=gone,
         level=Level.MEDIUM,
-        reason="no database evidence",
+        reason="a database log export was disabled",
         controls="RDS.9 RDS.34 DocumentDB.4 Neptune.2 Redshift.4",
     ),
     Rule(
@@ -120,7 +120,7 @@ RULES: Final = (
         paths="LoggingConfiguration.Level",
         when=either(gone, becomes("OFF")),
         level=Level.MEDIUM,
-        reason="runs leave no trace",
+        reason="execution logging is disabled",
         controls="StepFunctions.1",
     ),
     Rule(
@@ -131,7 +131,7 @@ RULES: Final = (
             fell(before, after) and after != "" and isinstance(after, int | float | str)
         ),
         level=Level.MEDIUM,
-        reason="evidence is deleted earlier",
+        reason="log retention was shortened",
         controls="CloudWatch.16",
     ),
     Rule(
@@ -140,7 +140,7 @@ RULES: Final = (
         paths="ActionsEnabled",
         when=off,
         level=Level.HIGH,
-        reason="the alarm tells nobody",
+        reason="alarm actions are disabled",
         controls="CloudWatch.17",
     ),
     Rule(
@@ -149,7 +149,7 @@ RULES: Final = (
         paths="AlarmActions.*",
         when=either(gone, replaced),
         level=Level.HIGH,
-        reason="the alarm tells nobody, or somebody else",
+        reason="an alarm action was removed or replaced",
         controls="CloudWatch.15",
     ),
     Rule(
@@ -161,7 +161,7 @@ RULES: Final = (
         ),
         when=changed,
         level=Level.MEDIUM,
-        reason="the alarm rings later, or never",
+        reason="the alarm may trigger late or not at all",
         both_ways=True,
     ),
     Rule(
@@ -170,7 +170,7 @@ RULES: Final = (
         paths="**.BudgetLimit.Amount",
         when=higher,
         level=Level.MEDIUM,
-        reason="cost goes unnoticed",
+        reason="the budget limit was raised",
     ),
     Rule(
         id="D-SCAN",
@@ -178,7 +178,7 @@ RULES: Final = (
         paths="**.ScanOnPush",
         when=off,
         level=Level.MEDIUM,
-        reason="vulnerabilities go unnoticed",
+        reason="image scanning on push is disabled",
         controls="ECR.1",
     ),
     Rule(
@@ -187,7 +187,7 @@ RULES: Final = (
         paths="ImageTagMutability",
         when=leaves("IMMUTABLE"),
         level=Level.HIGH,
-        reason="another image behind the tag",
+        reason="image tags can be overwritten",
         controls="ECR.2",
     ),
     Rule(
@@ -196,7 +196,7 @@ RULES: Final = (
         paths="LifecyclePolicy.**",
         when=changed,
         level=Level.MEDIUM,
-        reason="other images are kept",
+        reason="the image lifecycle policy changed",
         controls="ECR.3",
         both_ways=True,
     ),

@@ -1,4 +1,4 @@
-"""Where traffic goes, and the filters that stand in its way."""
+"""Severity rules for routing, network exposure and traffic filtering."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ RULES: Final = (
         paths="**.HttpTokens",
         when=leaves("required"),
         level=Level.HIGH,
-        reason="credentials can be read by request forgery",
+        reason="IMDSv2 is not required: SSRF can expose credentials",
         controls="EC2.8 AutoScaling.3 CIS-5.7",
     ),
     Rule(
@@ -57,7 +57,7 @@ RULES: Final = (
         paths="SourceDestCheck",
         when=off,
         level=Level.MEDIUM,
-        reason="it can forward foreign traffic",
+        reason="the source/destination check is disabled",
     ),
     Rule(
         id="P-PREFIX",
@@ -65,7 +65,7 @@ RULES: Final = (
         paths="Entries.*.Cidr",
         when=either(came, replaced),
         level=Level.HIGH,
-        reason="every rule with this list widened",
+        reason="rules that use this prefix list match new addresses",
     ),
     Rule(
         id="P-NACL",
@@ -73,7 +73,7 @@ RULES: Final = (
         paths="RuleAction",
         when=becomes("allow"),
         level=Level.HIGH,
-        reason="the subnet's filter opened",
+        reason="the network ACL may allow more traffic",
         controls="EC2.21 CIS-5.2",
     ),
     Rule(
@@ -82,7 +82,7 @@ RULES: Final = (
         paths="CidrBlock Ipv6CidrBlock",
         when=becomes(*_ANYWHERE),
         level=Level.HIGH,
-        reason="the subnet's filter opened",
+        reason="the network ACL may allow more traffic",
         controls="EC2.21 CIS-5.2",
     ),
     Rule(
@@ -128,7 +128,7 @@ RULES: Final = (
         paths="**.WebACLId **.WebAclArn **.WebACLArn",
         when=gone,
         level=Level.HIGH,
-        reason="the web filter is gone",
+        reason="WAF protection was removed",
         controls="APIGateway.4 ELB.16 CloudFront.6",
     ),
     Rule(
@@ -137,7 +137,7 @@ RULES: Final = (
         paths="**.Block.** **.Block Rules.*.Name",
         when=removed,
         level=Level.HIGH,
-        reason="the filter lets through",
+        reason="WAF blocks fewer requests",
     ),
     Rule(
         id="P-WAF-RULE",
@@ -145,7 +145,7 @@ RULES: Final = (
         paths="**.Action.Allow.** **.Action.Count.** DefaultAction.Allow.** **.OverrideAction.Count.**",
         when=added,
         level=Level.HIGH,
-        reason="the filter lets through",
+        reason="WAF blocks fewer requests",
     ),
     Rule(
         id="P-CF-ORIGIN",
@@ -153,7 +153,7 @@ RULES: Final = (
         paths="**.Origins.*.DomainName",
         when=changed,
         level=Level.HIGH,
-        reason="visitors get other content",
+        reason="content is served from a different origin",
         both_ways=True,
     ),
     Rule(
@@ -162,7 +162,7 @@ RULES: Final = (
         paths="**.OriginAccessControlId **.OriginAccessIdentity",
         when=gone,
         level=Level.HIGH,
-        reason="the origin can be reached past the distribution",
+        reason="origin access control was removed",
         controls="CloudFront.13",
     ),
     Rule(
@@ -171,7 +171,7 @@ RULES: Final = (
         paths="**.TrustedKeyGroups.* **.TrustedSigners.* KeyGroupConfig.Items.*",
         when=changed,
         level=Level.HIGH,
-        reason="others can sign links, or nobody has to",
+        reason="the trusted signers for signed URLs changed",
         both_ways=True,
     ),
     Rule(
@@ -180,7 +180,7 @@ RULES: Final = (
         paths="**.ResourceRecords.* **.AliasTarget.** **.Name **.Type",
         when=changed,
         level=Level.HIGH,
-        reason="traffic or mail goes elsewhere",
+        reason="the DNS record changed: traffic may be redirected",
         both_ways=True,
     ),
 )

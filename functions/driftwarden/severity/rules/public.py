@@ -1,4 +1,4 @@
-"""What lets anybody in: public addresses, open policies, calls without a login."""
+"""Severity rules for public and unauthenticated access."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ RULES: Final = (
         paths="PublicAccessBlockConfiguration.*",
         when=off,
         level=Level.HIGH,
-        reason="the guard against public access is off",
+        reason="a Block Public Access setting is disabled",
         controls="S3.8 CIS-2.1.4",
     ),
     Rule(
@@ -40,7 +40,7 @@ RULES: Final = (
             gains("global/allusers", "global/authenticatedusers"),
         ),
         level=Level.CRITICAL,
-        reason="anyone can read or write",
+        reason="the bucket ACL allows public access",
         controls="S3.2 S3.3",
     ),
     Rule(
@@ -49,7 +49,7 @@ RULES: Final = (
         paths="OwnershipControls.**",
         when=leaves("BucketOwnerEnforced"),
         level=Level.HIGH,
-        reason="ACLs count again",
+        reason="bucket ACLs are enabled",
         controls="S3.12",
     ),
     Rule(
@@ -58,7 +58,7 @@ RULES: Final = (
         paths="WebsiteConfiguration.**",
         when=came,
         level=Level.HIGH,
-        reason="the bucket serves a site",
+        reason="static website hosting is enabled",
     ),
     Rule(
         id="P-S3-CORS",
@@ -66,7 +66,7 @@ RULES: Final = (
         paths="**.AllowedOrigins.* **.AllowOrigins.*",
         when=becomes("*"),
         level=Level.MEDIUM,
-        reason="any web page may call",
+        reason="CORS allows any origin",
     ),
     Rule(
         id="P-RES-PUB",
@@ -74,7 +74,7 @@ RULES: Final = (
         paths="Principal",
         when=becomes("*"),
         level=Level.CRITICAL,
-        reason="anyone can invoke",
+        reason="anyone can invoke the function",
         controls="Lambda.1",
     ),
     Rule(
@@ -83,7 +83,7 @@ RULES: Final = (
         paths="SourceArn SourceAccount",
         when=gone,
         level=Level.HIGH,
-        reason="a service acts for other accounts too (confused deputy)",
+        reason="a source restriction was removed (confused deputy risk)",
         controls="Lambda.1",
     ),
     Rule(
@@ -92,7 +92,7 @@ RULES: Final = (
         paths="Principal SourceArn SourceAccount PrincipalOrgID",
         when=changed,
         level=Level.HIGH,
-        reason="other people get access",
+        reason="the resource policy grants additional access",
         both_ways=True,
     ),
     Rule(
@@ -118,7 +118,7 @@ RULES: Final = (
         paths="PubliclyAccessible",
         when=on,
         level=Level.CRITICAL,
-        reason="the warehouse has a public address",
+        reason="the cluster has a public address",
         controls="Redshift.1",
     ),
     Rule(
@@ -127,7 +127,7 @@ RULES: Final = (
         paths="PubliclyAccessible",
         when=on,
         level=Level.CRITICAL,
-        reason="the replication has a public address",
+        reason="the replication instance has a public address",
         controls="DMS.1",
     ),
     Rule(
@@ -144,7 +144,7 @@ RULES: Final = (
         paths="**.EndpointPublicAccess",
         when=on,
         level=Level.HIGH,
-        reason="the control plane is reachable",
+        reason="the Kubernetes API endpoint is public",
         controls="EKS.1",
     ),
     Rule(
@@ -153,7 +153,7 @@ RULES: Final = (
         paths="**.PublicAccessCidrs.*",
         when=becomes(*_ANYWHERE),
         level=Level.HIGH,
-        reason="the control plane is reachable",
+        reason="the Kubernetes API endpoint is public",
         controls="EKS.1",
     ),
     Rule(
@@ -162,7 +162,7 @@ RULES: Final = (
         paths="**.Unauthenticated.Enabled",
         when=on,
         level=Level.CRITICAL,
-        reason="the broker is reachable",
+        reason="the brokers allow unauthenticated access",
         controls="MSK.4 MSK.6",
     ),
     Rule(
@@ -171,7 +171,7 @@ RULES: Final = (
         paths="AuthorizationType",
         when=becomes("NONE"),
         level=Level.CRITICAL,
-        reason="calls without authorisation",
+        reason="requests no longer require authorization",
         controls="APIGateway.8",
     ),
     Rule(
@@ -180,7 +180,7 @@ RULES: Final = (
         paths="AuthorizationType",
         when=becomes("NONE"),
         level=Level.CRITICAL,
-        reason="calls without authorisation",
+        reason="requests no longer require authorization",
     ),
     Rule(
         id="P-API-KEYREQ",
@@ -188,7 +188,7 @@ RULES: Final = (
         paths="ApiKeyRequired",
         when=off,
         level=Level.MEDIUM,
-        reason="calls without a key",
+        reason="requests no longer require an API key",
     ),
     Rule(
         id="P-API-JWT",
@@ -196,7 +196,7 @@ RULES: Final = (
         paths="**.Audience.** **.Issuer ProviderARNs.** AuthorizerUri IdentitySource.** IdentitySource",
         when=changed,
         level=Level.HIGH,
-        reason="other tokens are accepted",
+        reason="the authorizer may accept different tokens",
         both_ways=True,
     ),
     Rule(
@@ -205,7 +205,7 @@ RULES: Final = (
         paths="**.AuthenticationType",
         when=becomes("API_KEY"),
         level=Level.HIGH,
-        reason="a shared key is enough",
+        reason="API key authentication is enabled",
         controls="AppSync.5",
     ),
     Rule(
@@ -214,7 +214,7 @@ RULES: Final = (
         paths="**.AllowAdminCreateUserOnly",
         when=off,
         level=Level.HIGH,
-        reason="strangers can register",
+        reason="self-service sign-up is enabled",
     ),
     Rule(
         id="P-COG-GUEST",
@@ -222,7 +222,7 @@ RULES: Final = (
         paths="AllowUnauthenticatedIdentities",
         when=on,
         level=Level.CRITICAL,
-        reason="credentials without a login",
+        reason="unauthenticated users can get AWS credentials",
         controls="Cognito.2",
     ),
     Rule(
@@ -231,7 +231,7 @@ RULES: Final = (
         paths="CallbackURLs.* LogoutURLs.*",
         when=either(came, replaced),
         level=Level.HIGH,
-        reason="tokens can be sent elsewhere",
+        reason="tokens can be sent to a new redirect URL",
     ),
     Rule(
         id="P-SUB",
@@ -239,6 +239,6 @@ RULES: Final = (
         paths="Endpoint Protocol Subscription.*.Endpoint Subscription.*.Protocol",
         when=either(came, replaced),
         level=Level.HIGH,
-        reason="messages are copied to another place",
+        reason="messages are delivered to a new endpoint",
     ),
 )

@@ -1,4 +1,4 @@
-"""A stack that is connected to other systems, scan after scan."""
+"""Fixtures for a stack with all sinks enabled."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ BUS = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/drift"
 
 @dataclass
 class Connected:
-    """Each call is a scan, an hour after the last one."""
+    """Publishes one scan per call, an hour apart by default."""
 
     world: SimpleNamespace
     document: Callable[..., Any]
@@ -39,12 +39,10 @@ class Connected:
         return self.courier.deliver(self.document(*findings, finished=self.now, **more), None, self.relay)
 
     def in_hub(self) -> list[dict[str, Any]]:
-        """What Security Hub holds."""
         found: list[dict[str, Any]] = self.world.clients.reader("securityhub").get_findings()["Findings"]
         return found
 
     def received(self, name: str) -> list[Any]:
-        """What arrived in a queue since the last look."""
         url = self.world.sqs.get_queue_url(QueueName=name)["QueueUrl"]
         found = []
         while messages := self.world.sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get(
@@ -61,7 +59,7 @@ class Connected:
 
 @pytest.fixture
 def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> Connected:
-    """Security Hub, a bus whose events reach the queue `events`, and a chat topic that reaches `chat`."""
+    """Enable Security Hub, an event bus routed to the queue `events`, and a topic routed to `chat`."""
     sqs, events = world.sqs, world.clients.reader("events")
     sns = world.clients.reader("sns")
     arns = {}

@@ -1,4 +1,4 @@
-"""Messages for chat channels are what Amazon Q takes, say the worst first, and no name is markup."""
+"""Chat notifications in the Amazon Q Developer format."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ def _messages(scan: Connected) -> list[dict[str, Any]]:
     return found
 
 
-def test_each_alert_is_a_message_in_the_thread_of_its_stack(scan: Connected) -> None:
+def test_alerts_of_a_stack_share_a_thread(scan: Connected) -> None:
     for findings in ((drifted(),), (drifted(),), (clean(),)):
         scan(*findings)
     first, last = _messages(scan)
     assert first["metadata"]["threadId"] == last["metadata"]["threadId"]
     assert first["content"]["title"] == "[drift] Shop us-east-1: 1 drifted"
     assert "VisibilityTimeout: 30 -> 60".replace(">", "&gt;") in first["content"]["description"]
-    assert "Over (resolved): `Queue`" in last["content"]["description"]
+    assert "Closed (resolved): `Queue`" in last["content"]["description"]
 
 
-def test_the_worst_comes_first(scan: Connected) -> None:
+def test_most_severe_finding_comes_first(scan: Connected) -> None:
     scan(drifted(), critical())
     (message,) = _messages(scan)
     text = message["content"]["description"]
@@ -41,13 +41,13 @@ def test_the_worst_comes_first(scan: Connected) -> None:
     assert message["metadata"]["relatedResources"] == ["Url", "Queue"]
 
 
-def test_more_than_a_message_takes_is_cut_with_a_count(scan: Connected) -> None:
+def test_long_message_is_truncated_with_count(scan: Connected) -> None:
     scan(*(drifted(f"Queue{number}", "v" * 100) for number in range(90)))
     (message,) = _messages(scan)
-    assert " more; the full report has them all." in message["content"]["description"]
+    assert " more; see the full report." in message["content"]["description"]
 
 
-def test_hostile_text_makes_no_link_no_mention_and_ends_no_code(scan: Connected) -> None:
+def test_markup_is_escaped(scan: Connected) -> None:
     scan(drifted(f"<!channel>```[x](https://evil){EVIL}", "``` <https://evil|x>", kind=EVIL))
     (message,) = _messages(scan)
     text = json.dumps(message["content"])
@@ -56,14 +56,14 @@ def test_hostile_text_makes_no_link_no_mention_and_ends_no_code(scan: Connected)
     assert text.count("```") == 2
 
 
-def test_a_failed_scan_is_told_too(scan: Connected, crash_document: Callable[..., Any]) -> None:
+def test_failed_scan_is_posted(scan: Connected, crash_document: Callable[..., Any]) -> None:
     scan.courier.deliver(crash_document(KeyError("x")), None, scan.relay)
     (message,) = _messages(scan)
     assert "KeyError" in message["content"]["description"]
     assert message["metadata"]["eventType"] == "driftwarden.failed"
 
 
-def test_a_chat_topic_that_refuses_harms_no_alert(scan: Connected, failing: Callable[..., Any]) -> None:
+def test_chat_failure_does_not_block_alert(scan: Connected, failing: Callable[..., Any]) -> None:
     client = scan.world.clients.reader("sns", "us-east-1")
     failing(client, "publish", "NotFound", when=lambda **arguments: arguments["TopicArn"].endswith(":chat"))
     delivery = scan(drifted())

@@ -1,4 +1,4 @@
-"""Other systems know each finding as it is, whatever fails on the way; people know which system does not."""
+"""Delivery of findings to Security Hub and EventBridge, including retries."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def _told(scan: Connected) -> list[tuple[str, str]]:
     return [(event["detail-type"], event["detail"]["finding"]["logicalId"]) for event in events]
 
 
-def test_a_finding_comes_changes_and_ends_under_one_id(scan: Connected) -> None:
+def test_finding_id_is_stable_across_lifecycle(scan: Connected) -> None:
     scan(drifted())
     (first,) = scan.in_hub()
     first = dict(first)
@@ -51,21 +51,21 @@ def test_a_finding_comes_changes_and_ends_under_one_id(scan: Connected) -> None:
     ]
 
 
-def test_a_scan_without_news_calls_nobody(scan: Connected, failing: Callable[..., Any]) -> None:
+def test_unchanged_findings_are_not_resent(scan: Connected, failing: Callable[..., Any]) -> None:
     scan(drifted())
     for service, operation in (("securityhub", "batch_import_findings"), ("events", "put_events")):
         failing(scan.world.clients.reader(service, "us-east-1"), operation, "MustNotBeCalled")
     assert scan(drifted()).problems == ()
 
 
-def test_what_nobody_could_read_stays_active(scan: Connected) -> None:
+def test_finding_on_unread_resource_stays_active(scan: Connected) -> None:
     scan(drifted())
     scan(unread())
     assert _states(scan) == [("VisibilityTimeout", "ACTIVE")]
     assert _told(scan) == [("Finding New", "Queue"), ("Finding New", "(what was compared)")]
 
 
-def test_security_hub_is_reminded_every_month_because_it_forgets(scan: Connected) -> None:
+def test_security_hub_findings_are_refreshed_monthly(scan: Connected) -> None:
     scan(drifted())
     before = scan.in_hub()[0]["UpdatedAt"]
     scan(drifted(), after=timedelta(days=40))
@@ -73,16 +73,14 @@ def test_security_hub_is_reminded_every_month_because_it_forgets(scan: Connected
     assert _told(scan) == [("Finding New", "Queue")]
 
 
-def test_what_a_deploy_may_explain_waits_and_what_is_critical_does_not(scan: Connected) -> None:
+def test_deploy_defers_all_but_critical_findings(scan: Connected) -> None:
     scan(drifted(), critical(), during_deployment="locked by a deploy")
     assert _states(scan) == [("AuthType", "ACTIVE")]
     scan(drifted(), critical())
     assert _states(scan) == [("AuthType", "ACTIVE"), ("VisibilityTimeout", "ACTIVE")]
 
 
-def test_many_findings_go_in_several_batches_and_the_rest_with_the_next_scan(
-    scan: Connected, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_updates_are_batched_and_capped_per_scan(scan: Connected, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.delivery.receivers.MOST", 5)
     monkeypatch.setattr(SecurityHub, "batch", 2)
     many = [drifted(f"Queue{number}") for number in range(6)]
@@ -101,7 +99,7 @@ def test_many_findings_go_in_several_batches_and_the_rest_with_the_next_scan(
 
 
 class TestAFailure:
-    def test_report_and_alert_go_out_and_people_are_told_once(
+    def test_alerts_once_without_blocking_other_outputs(
         self, scan: Connected, failing: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         client = scan.world.clients.reader("securityhub", "us-east-1")
@@ -119,9 +117,9 @@ class TestAFailure:
         assert scan.in_hub() == []
         assert scan(drifted()).problems == ()
         assert len(scan.in_hub()) == 1
-        assert len(_told(scan)) == 1, "the other systems are told once"
+        assert len(_told(scan)) == 1, "other sinks receive the finding once"
 
-    def test_it_is_told_again_after_a_week_and_anew_after_a_cure(
+    def test_alerts_again_weekly_and_after_recurrence(
         self, scan: Connected, failing: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         client = scan.world.clients.reader("events", "us-east-1")
@@ -137,7 +135,7 @@ class TestAFailure:
             "undelivered"
         ] * 3
 
-    def test_only_what_was_refused_is_sent_again(
+    def test_only_rejected_updates_are_retried(
         self, scan: Connected, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         client = scan.world.clients.reader("securityhub", "us-east-1")
@@ -150,11 +148,11 @@ class TestAFailure:
 
         monkeypatch.setattr(client, "batch_import_findings", refusing)
         delivery = scan(drifted(), drifted("Other"))
-        assert "1 findings were refused, the first one for: InvalidInput: no" in delivery.problems[0]
+        assert "1 findings were rejected; first error: InvalidInput: no" in delivery.problems[0]
         scan(drifted(), drifted("Other"))
         assert sent[1] == sent[0][:1]
 
-    def test_no_problem_shows_a_secret(
+    def test_errors_are_redacted(
         self, scan: Connected, failing: Callable[..., Any], redactor: Redactor
     ) -> None:
         redactor.add("rotten-key-9f2")
@@ -164,7 +162,7 @@ class TestAFailure:
 
 
 class TestEvents:
-    def test_a_scan_that_failed_is_an_event_and_no_security_finding(
+    def test_failed_scan_goes_to_eventbridge_only(
         self, scan: Connected, crash_document: Callable[..., Any]
     ) -> None:
         failed = crash_document(KeyError("x"), finished=scan.now)
@@ -175,9 +173,7 @@ class TestEvents:
         assert "KeyError" in new["reason"]
         assert scan.in_hub() == []
 
-    def test_ten_of_the_longest_fit_into_one_call(
-        self, scan: Connected, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_largest_batch_fits_request_limit(self, scan: Connected, monkeypatch: pytest.MonkeyPatch) -> None:
         sizes: list[int] = []
         client = scan.world.clients.reader("events", "us-east-1")
         real = client.put_events

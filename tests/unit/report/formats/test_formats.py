@@ -1,4 +1,4 @@
-"""Every format against its schema, with a finding of every kind and with hostile text in every place."""
+"""Schema conformance and escaping for every output format."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def made(name: str, *scans: Scan) -> str:
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_no_format_lets_a_control_or_format_character_through(name: str, hostile: Scan) -> None:
+def test_control_characters_are_escaped(name: str, hostile: Scan) -> None:
     text = made(name, hostile).removeprefix("\ufeff")
     assert not [c for c in text if (c < " " and c not in "\r\n") or c in "\u202e\x7f"]
 
@@ -61,7 +61,7 @@ def test_several_stacks_are_in_one_document(name: str, scan: Scan, hostile: Scan
     assert "calc" in text
 
 
-def test_of_long_lists_only_what_came_and_went_is_told(scan: Scan) -> None:
+def test_long_lists_show_only_added_and_removed_elements(scan: Scan) -> None:
     rules = [{"CidrIp": f"10.0.{number}.0/24", "FromPort": 443} for number in range(20)]
     row = replace(
         scan.rows[0], sides={"stateValue": rules, "awsValue": [*rules[1:], {"CidrIp": "0.0.0.0/0"}]}
@@ -70,12 +70,12 @@ def test_of_long_lists_only_what_came_and_went_is_told(scan: Scan) -> None:
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_no_stack_at_all_is_an_empty_document(name: str) -> None:
+def test_renders_without_stacks(name: str) -> None:
     assert isinstance(made(name), str)
 
 
 class TestJsonLines:
-    def test_a_finding_a_line_the_worst_first(self, scan: Scan) -> None:
+    def test_one_line_per_finding_by_severity(self, scan: Scan) -> None:
         lines = [json.loads(line) for line in made("jsonl", scan).splitlines()]
         assert [(e["kind"], e["logicalId"], e.get("path"), e.get("severity")) for e in lines] == [
             ("undeclared", "Url", "AuthType", "critical"),
@@ -87,16 +87,14 @@ class TestJsonLines:
         assert (lines[2]["stateValue"], lines[2]["awsValue"]) == (30, 120)
         assert "awsValue" not in lines[3]
 
-    def test_the_key_of_a_finding_stays_whatever_its_value(
-        self, scan: Scan, many: Callable[[int], Scan]
-    ) -> None:
+    def test_finding_keys_are_unique_and_stable(self, scan: Scan, many: Callable[[int], Scan]) -> None:
         keys = [row.key for row in scan.rows]
         assert len(set(keys)) == len(keys)
         assert [row.key for row in many(3).rows] == [row.key for row in many(3).rows]
 
 
 class TestCsv:
-    def test_a_finding_a_row(self, scan: Scan) -> None:
+    def test_one_row_per_finding(self, scan: Scan) -> None:
         rows = list(csv.DictReader(io.StringIO(made("csv", scan).removeprefix("\ufeff"), newline="")))
         assert tuple(rows[0]) == COLUMNS
         assert [row["logicalId"] for row in rows] == ["Url", "Topic", "Orders", "Orders"]
@@ -111,19 +109,19 @@ class TestCsv:
 
 
 class TestMarkdown:
-    def test_a_finding_a_row_the_worst_first(self, scan: Scan) -> None:
-        title, _, *table = made("markdown", scan).partition("\n\nNot")[0].splitlines()
+    def test_one_row_per_finding_by_severity(self, scan: Scan) -> None:
+        title, _, *table = made("markdown", scan).partition("\n\nWarnings")[0].splitlines()
         assert title == "### Driftwarden: 4 findings in 1 stack"
         cells = [line.split(" | ") for line in table[2:]]
         assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
-        assert cells[1][3] == "is gone in AWS and still recorded"
+        assert cells[1][3] == "was deleted in AWS but is still in state"
         assert cells[2][3] == "`VisibilityTimeout` differs from the recorded state: `30 -> 120`"
 
-    def test_what_was_not_compared_is_told_and_never_called_clean(self, scan: Scan, clean: Scan) -> None:
+    def test_uncompared_resources_are_listed(self, scan: Scan, clean: Scan) -> None:
         assert "- `Shop` (eu-west-1): `Db` (`AWS::RDS::DBInstance`), readFailed" in made("markdown", scan)
         assert made("markdown", clean) == "### Driftwarden: no drift in 1 stack\n"
         unread = replace(clean, stack={**clean.stack, "notCompared": scan.stack["notCompared"]})
-        assert "no drift in what could be compared of 1 stack" in made("markdown", unread)
+        assert "no drift in the compared resources of 1 stack" in made("markdown", unread)
 
     def test_hostile_text_stays_in_its_cell_and_is_code(self, hostile: Scan) -> None:
         for line in made("markdown", hostile).splitlines():
@@ -132,20 +130,18 @@ class TestMarkdown:
             if line.startswith("| "):
                 assert len(re.findall(r"(?<!\\)\|", line)) == 6
 
-    def test_ticks_in_a_value_do_not_end_its_code_span(self, scan: Scan) -> None:
+    def test_backticks_do_not_close_code_span(self, scan: Scan) -> None:
         row = replace(scan.rows[0], logical_id="`a``b`")
         scan.rows[:] = [row]
         assert "| ``` `a``b` ``` |" in made("markdown", scan)
 
-    def test_it_fits_into_a_comment(self, many: Callable[[int], Scan]) -> None:
+    def test_fits_github_comment_limit(self, many: Callable[[int], Scan]) -> None:
         text = made("markdown", many(2000))
         assert len(text) < 65_536
-        assert "more are left out" in text
+        assert "more are omitted" in text
 
 
 class TestJunit:
-    """The shape that CI servers take: suites, cases, one outcome a case, counts that add up."""
-
     def test_each_resource_is_a_case_with_its_outcome(self, scan: Scan) -> None:
         (suite,) = ET.fromstring(made("junit", scan))  # noqa: S314 - our own
         outcomes = {case.get("name"): [child.tag for child in case] for case in suite}
@@ -162,23 +158,23 @@ class TestJunit:
         counted = {name: suite.get(name) for name in ("tests", "failures", "errors", "skipped")}
         assert counted == {"tests": "8", "failures": "3", "errors": "1", "skipped": "3"}
 
-    def test_a_failure_tells_the_difference(self, scan: Scan) -> None:
+    def test_failure_includes_difference(self, scan: Scan) -> None:
         root = ET.fromstring(made("junit", scan))  # noqa: S314 - our own
         (failure,) = root.findall(".//testcase[@name='Orders']/failure")
         assert failure.get("type") == "medium"
         assert "30 -> 120" in (failure.text or "")
 
-    def test_hostile_text_is_text(self, hostile: Scan) -> None:
+    def test_hostile_text_is_escaped(self, hostile: Scan) -> None:
         root = ET.fromstring(made("junit", hostile))  # noqa: S314 - our own
         tags = {element.tag for element in root.iter()}
         assert tags == {"testsuites", "testsuite", "testcase", "failure", "error", "skipped"}
 
 
 class TestSarif:
-    def test_it_is_valid(self, any_scan: Scan) -> None:
+    def test_matches_schema(self, any_scan: Scan) -> None:
         jsonschema.validate(json.loads(made("sarif", any_scan)), SARIF)
 
-    def test_results_name_rule_level_place_and_fingerprint(self, scan: Scan) -> None:
+    def test_results_include_rule_level_and_location(self, scan: Scan) -> None:
         (run,) = json.loads(made("sarif", scan))["runs"]
         results = run["results"]
         assert [(r["ruleId"], r["level"]) for r in results] == [
@@ -192,29 +188,29 @@ class TestSarif:
         place = results[0]["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
         assert place == "cdkd/Shop/eu-west-1/state.json"
 
-    def test_what_was_not_compared_is_told_beside_the_results(self, scan: Scan) -> None:
+    def test_uncompared_resources_become_notifications(self, scan: Scan) -> None:
         (run,) = json.loads(made("sarif", scan))["runs"]
         notes = [n["message"]["text"] for n in run["invocations"][0]["toolExecutionNotifications"]]
         assert any("Db (AWS::RDS::DBInstance) was not" in note for note in notes)
 
-    def test_more_results_than_a_host_takes_are_cut_and_that_is_said(
+    def test_excess_results_are_omitted_with_notification(
         self, many: Callable[[int], Scan], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr("driftwarden.report.formats.sarif.MOST_RESULTS", 5)
         (run,) = json.loads(made("sarif", many(8)))["runs"]
         assert len(run["results"]) == 5
         notes = run["invocations"][0]["toolExecutionNotifications"]
-        assert notes[0]["message"]["text"] == "3 findings of lower level are left out"
+        assert notes[0]["message"]["text"] == "3 lower-severity findings are omitted"
 
 
 class TestOcsf:
     @pytest.mark.parametrize(
         ("name", "kind"), [("ocsf", "detection_finding"), ("ocsf-compliance", "compliance_finding")]
     )
-    def test_it_is_valid(
+    def test_matches_schema(
         self, schemas: OcsfJsonSchemaEmbedded, scan: Scan, hostile: Scan, name: str, kind: str
     ) -> None:
-        # Whether the schema is one itself is its makers' business, and takes seconds to tell.
+        # Skip validating the third-party schema itself, which takes seconds.
         schema = schemas.get_class_schema(kind, ["cloud"])
         validator = jsonschema.validators.validator_for(schema)(schema)
         events = json.loads(made(name, scan, hostile))
@@ -231,7 +227,7 @@ class TestOcsf:
 
 
 class TestAsff:
-    def test_security_hub_takes_it(self, any_scan: Scan, request_shape: Any) -> None:
+    def test_request_is_valid_for_security_hub(self, any_scan: Scan, request_shape: Any) -> None:
         request = json.loads(made("asff", any_scan))
         if not any_scan.rows:
             assert request == {"Findings": []}
@@ -244,10 +240,10 @@ class TestAsff:
             assert len(finding["Id"]) <= 512
             assert all(len(v) <= 2048 for v in finding["ProductFields"].values())
             assert len(json.dumps(finding)) < 240_000
-            # People own these.
+            # These fields belong to Security Hub users.
             assert not {"Note", "Workflow", "VerificationState", "UserDefinedFields"} & finding.keys()
 
-    def test_its_id_stays_and_its_product_is_the_accounts_own(self, scan: Scan) -> None:
+    def test_uses_stable_id_and_default_product(self, scan: Scan) -> None:
         finding = json.loads(made("asff", scan))["Findings"][0]
         assert finding["Id"] == f"driftwarden/{scan.rows[0].key}"
         own = "arn:aws:securityhub:eu-west-1:111122223333:product/111122223333/default"

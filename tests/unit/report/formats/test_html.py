@@ -1,4 +1,4 @@
-"""The page: one file, nothing from outside, hostile text harmless; in a browser where there is one."""
+"""The HTML report, checked in a browser if one is installed."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ def written(*scans: Scan) -> str:
     return FORMATS["html"](scans).decode()
 
 
-def test_the_policy_allows_the_pages_own_style_and_script_and_nothing_else(scan: Scan) -> None:
+def test_csp_allows_only_inline_assets(scan: Scan) -> None:
     allows_its_own_script_alone(Page(written(scan)))
 
 
-def test_nothing_is_asked_of_any_other_place(scan: Scan, hostile: Scan) -> None:
+def test_loads_no_external_resources(scan: Scan, hostile: Scan) -> None:
     asks_nothing_of_others(Page(written(scan, hostile)))
 
 
@@ -44,7 +44,7 @@ def test_hostile_text_is_shown_as_text(hostile: Scan) -> None:
     assert text.count("</script>") == 1
 
 
-def test_the_worst_finding_comes_first_and_has_an_address(scan: Scan) -> None:
+def test_findings_are_sorted_and_linkable(scan: Scan) -> None:
     page = Page(written(scan))
     rows = [a for tag, a in page.elements if tag == "tr" and "data-level" in a]
     assert [row["data-level"] for row in rows] == ["critical", "high", "medium", "low"]
@@ -54,16 +54,16 @@ def test_the_worst_finding_comes_first_and_has_an_address(scan: Scan) -> None:
     assert {f"#{row['id']}" for row in rows} <= links
 
 
-def test_what_was_not_compared_is_there_and_open(scan: Scan) -> None:
+def test_uncompared_section_is_expanded(scan: Scan) -> None:
     text = written(scan)
-    assert "Db (AWS::RDS::DBInstance): readFailed; a change could be up to critical" in text
-    assert re.search(r"<details open>\s*<summary>Not, or not wholly, compared \(1\)", text)
+    assert "Db (AWS::RDS::DBInstance): readFailed; potential severity: critical" in text
+    assert re.search(r"<details open>\s*<summary>Not fully compared \(1\)", text)
     assert "Nothing was compared" not in text
 
 
-def test_a_clean_word_needs_a_whole_comparison(clean: Scan, scan: Scan) -> None:
-    assert "All 1 resources are as recorded." in written(clean)
-    assert "are as recorded.</p>" not in written(scan).replace("; 3 resources are as recorded.", "")
+def test_clean_summary_requires_complete_comparison(clean: Scan, scan: Scan) -> None:
+    assert "All 1 resources are in sync." in written(clean)
+    assert "are in sync.</p>" not in written(scan).replace("; 3 resources are in sync.", "")
 
 
 def test_fields_have_labels_and_cells_have_headings(scan: Scan) -> None:
@@ -71,7 +71,7 @@ def test_fields_have_labels_and_cells_have_headings(scan: Scan) -> None:
 
 
 @pytest.mark.skipif(BROWSER is None, reason="no browser is installed")
-def test_a_browser_runs_its_script_and_refuses_nothing(scan: Scan, hostile: Scan, tmp_path: Path) -> None:
+def test_browser_runs_script_without_csp_violations(scan: Scan, hostile: Scan, tmp_path: Path) -> None:
     file = tmp_path / "report.html"
     file.write_text(written(scan, hostile), encoding="utf-8")
     done = subprocess.run(
