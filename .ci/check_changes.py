@@ -17,59 +17,66 @@ from typing import Final
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 TESTS: Final = ROOT / "tests"
-LONG: Final = frozenset({"benchmarks", "e2e", "faults", "interleavings"})
-ALWAYS: Final = TESTS / "unit" / "test_architecture.py"
+SLOW_SUITES: Final = frozenset({"benchmarks", "e2e", "faults", "interleavings"})
+ARCHITECTURE_TEST: Final = TESTS / "unit" / "test_architecture.py"
 
 
-def changed(revision: str) -> list[Path]:
+def list_changed_files(revision: str) -> list[Path]:
     """Return the Python files that differ from `revision` or are untracked."""
-    differ = _run("git", "diff", "--name-only", "--diff-filter=d", revision, "--", "*.py")
+    modified = _run("git", "diff", "--name-only", "--diff-filter=d", revision, "--", "*.py")
     new = _run("git", "ls-files", "--others", "--exclude-standard", "--", "*.py")
-    return sorted({ROOT / name for told in (differ, new) for name in told.communicate()[0].splitlines()})
+    return sorted(
+        {ROOT / name for process in (modified, new) for name in process.communicate()[0].splitlines()}
+    )
 
 
-def _run(*command: str | Path, told: bool = False) -> subprocess.Popen[str]:
-    where = None if told else subprocess.PIPE
-    return subprocess.Popen(command, cwd=ROOT, stdout=where, text=True)  # noqa: S603 - our own commands
+def _run(*command: str | Path, show_output: bool = False) -> subprocess.Popen[str]:
+    stdout = None if show_output else subprocess.PIPE
+    return subprocess.Popen(command, cwd=ROOT, stdout=stdout, text=True)  # noqa: S603 - our own commands
 
 
-def tests_of(module: Path, tests: dict[Path, str]) -> Iterator[Path]:
+def find_related_tests(module: Path, tests: dict[Path, str]) -> Iterator[Path]:
     """Yield the test files related to a module. `tests` maps each test file to its source."""
     if module in tests:
         yield module
         return
-    below = module.relative_to(ROOT / "functions" if "functions" in module.parts else ROOT)
-    dotted = ".".join(part for part in below.with_suffix("").parts if part != "__init__")
+    relative_path = module.relative_to(ROOT / "functions" if "functions" in module.parts else ROOT)
+    dotted = ".".join(part for part in relative_path.with_suffix("").parts if part != "__init__")
     imports = re.compile(rf"^\s*(?:from|import) {re.escape(dotted)}\b", re.MULTILINE)
-    rooms = below.parts[:-1]
-    service = rooms[2:3] or (module.stem,) if rooms[1:2] == ("resources",) else ()
+    packages = relative_path.parts[:-1]
+    service = packages[2:3] or (module.stem,) if packages[1:2] == ("resources",) else ()
     for test, text in tests.items():
         folders = test.relative_to(TESTS).parts[:-1]
-        named = any(one.strip("_") in (*folders, *test.stem.split("_")) for one in service)
-        if named or folders == ("unit", *rooms[1:2]) or test.parent == module.parent or imports.search(text):
+        named = any(item.strip("_") in (*folders, *test.stem.split("_")) for item in service)
+        if (
+            named
+            or folders == ("unit", *packages[1:2])
+            or test.parent == module.parent
+            or imports.search(text)
+        ):
             yield test
 
 
 def main(revision: str = "HEAD") -> int:
-    files = changed(revision)
+    files = list_changed_files(revision)
     if not files:
         print(f"No Python file differs from {revision}.")
         return 0
     tests = {
         path: path.read_text(encoding="utf-8")
         for path in TESTS.rglob("test_*.py")
-        if path.relative_to(TESTS).parts[0] not in LONG
+        if path.relative_to(TESTS).parts[0] not in SLOW_SUITES
     }
-    chosen = {ALWAYS, *(test for module in files for test in tests_of(module, tests))}
+    selected = {ARCHITECTURE_TEST, *(test for module in files for test in find_related_tests(module, tests))}
     checks: tuple[tuple[str | Path, ...], ...] = (
         ("ruff", "check", "--quiet", *files),
         ("ruff", "format", "--check", *files),
         ("mypy", *files),
-        ("pytest", "-q", "-p", "no:xdist", *sorted(chosen)),
+        ("pytest", "-q", "-p", "no:xdist", *sorted(selected)),
     )
-    running = [_run(sys.executable, "-m", *check, told=True) for check in checks]
-    ended = [check.wait() for check in running]
-    return int(any(ended))
+    running = [_run(sys.executable, "-m", *check, show_output=True) for check in checks]
+    exit_codes = [check.wait() for check in running]
+    return int(any(exit_codes))
 
 
 if __name__ == "__main__":

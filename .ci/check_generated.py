@@ -23,7 +23,7 @@ FLEET_SCHEMA = Path(fleet_report.__file__).with_name("fleet.schema.json")
 GATE_SCHEMAS = Path(documents.__file__).with_name("schemas")
 
 
-def unpacked(packed: bytes) -> dict[str, bytes]:
+def unpack(packed: bytes) -> dict[str, bytes]:
     """Decompress a schema data file, because compressed bytes differ between zlib builds."""
     start = 8 + int.from_bytes(packed[4:8], "big")
     head = json.loads(zlib.decompress(packed[8:start]))
@@ -35,24 +35,26 @@ def unpacked(packed: bytes) -> dict[str, bytes]:
 
 
 def main() -> int:
-    fresh = distil_schemas.pack({n: distil_schemas.distil(s) for n, s in distil_schemas.schemas().items()})
+    fresh = distil_schemas.pack(
+        {n: distil_schemas.extract_type(s) for n, s in distil_schemas.load_schemas().items()}
+    )
     stale = []
-    if unpacked(fresh) != unpacked(distil_schemas.TARGET.read_bytes()):
+    if unpack(fresh) != unpack(distil_schemas.TARGET.read_bytes()):
         stale.append(f"{distil_schemas.TARGET}: run `make schemas`")
     for path, text in (
-        (REPORT_SCHEMA, document.schema_text()),
-        (EVENT_SCHEMA, event_bus.schema_text()),
-        (FLEET_SCHEMA, fleet_report.schema_text()),
+        (REPORT_SCHEMA, document.render_schema()),
+        (EVENT_SCHEMA, event_bus.render_schema()),
+        (FLEET_SCHEMA, fleet_report.render_schema()),
     ):
         if text != path.read_text(encoding="utf-8"):
             stale.append(f"{path}: run `make schemas`")
-    for name in documents.DOCUMENTS:
+    for name in documents.DOCUMENT_MODELS:
         path = GATE_SCHEMAS / f"{name}.schema.json"
-        if documents.schema_text(name) != path.read_text(encoding="utf-8"):
+        if documents.render_schema(name) != path.read_text(encoding="utf-8"):
             stale.append(f"{path}: run `make schemas`")
-    if distil_iam.document() != distil_iam.TARGET.read_text(encoding="utf-8"):
+    if distil_iam.render_document() != distil_iam.TARGET.read_text(encoding="utf-8"):
         stale.append(f"{distil_iam.TARGET}: run `make schemas`")
-    if type_facts.page() != type_page.TARGET.read_text(encoding="utf-8"):
+    if type_facts.render_types_page() != type_page.TARGET.read_text(encoding="utf-8"):
         stale.append(f"{type_page.TARGET}: run `make schemas`")
     for line in stale:
         sys.stderr.write(f"out of date: {line}\n")

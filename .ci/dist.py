@@ -19,10 +19,10 @@ from typing import Any, Final
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
-MOST_BYTES: Final = 3_000_000
-_OWN: Final = re.compile(r"^(\s*(?:from|import) )infra\b", re.MULTILINE)
+MAX_WHEEL_BYTES: Final = 3_000_000
+_INFRA_IMPORT: Final = re.compile(r"^(\s*(?:from|import) )infra\b", re.MULTILINE)
 _UNWANTED: Final = shutil.ignore_patterns("__pycache__", "*.egg-info", ".*")
-_NO_DATA: Final = (".py", ".pyc", ".md")
+_NON_DATA_SUFFIXES: Final = (".py", ".pyc", ".md")
 _SNIPPET: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
@@ -50,7 +50,7 @@ def stage(folder: Path) -> None:
     cdk.mkdir()
     for source in sorted((ROOT / "infra").glob("*.py")):
         text = source.read_text(encoding="utf-8")
-        (cdk / source.name).write_text(_OWN.sub(r"\1driftwarden_cdk", text), encoding="utf-8")
+        (cdk / source.name).write_text(_INFRA_IMPORT.sub(r"\1driftwarden_cdk", text), encoding="utf-8")
     shutil.copy(ROOT / "infra" / "watched-stacks.example.toml", cdk)
     shutil.copytree(ROOT / "infra" / "examples", cdk / "examples", ignore=_UNWANTED)
     for handler in sorted((ROOT / "functions").glob("*/__init__.py")):
@@ -76,36 +76,36 @@ def check_contents(wheel: Path, sdist: Path) -> None:
         names = packed.namelist()
     with tarfile.open(sdist) as packed_sources:
         sources = packed_sources.getnames()
-    strange = {name.partition("/")[0] for name in names if not name.startswith("driftwarden")}
+    unexpected = {name.partition("/")[0] for name in names if not name.startswith("driftwarden")}
     tests = [name for name in [*names, *sources] if re.search(r"(^|/)(tests?|conftest)(/|_|\.)", name)]
-    if strange or tests:
-        raise SystemExit(f"the package contains unexpected files: {sorted(strange)} {tests[:5]}")
+    if unexpected or tests:
+        raise SystemExit(f"the package contains unexpected files: {sorted(unexpected)} {tests[:5]}")
     functions = ROOT / "functions"
-    data = {path for path in (functions / "driftwarden").rglob("*") if path.suffix not in _NO_DATA}
+    data = {path for path in (functions / "driftwarden").rglob("*") if path.suffix not in _NON_DATA_SUFFIXES}
     missing = {str(path.relative_to(functions)) for path in data if path.is_file()} - set(names)
     if missing:
         raise SystemExit(f"add these files to package-data in pyproject.toml: {sorted(missing)}")
-    if (size := wheel.stat().st_size) > MOST_BYTES:
-        raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MOST_BYTES:,}")
+    if (size := wheel.stat().st_size) > MAX_WHEEL_BYTES:
+        raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MAX_WHEEL_BYTES:,}")
 
 
-def check_installed(*made: Path) -> None:
+def check_installed(*distributions: Path) -> None:
     """Install the wheel in a fresh environment, then check the CLI, type hints and metadata."""
     with tempfile.TemporaryDirectory() as scratch:
         python = Path(scratch, "venv", "bin", "python")
         run(sys.executable, ROOT / ".ci" / "make_venv.py", python.parents[1])
         pip = (python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check")
-        run(*pip, made[0])
+        run(*pip, distributions[0])
         run(python.with_name("driftwarden"), "types", "AWS::SQS::Queue", cwd=scratch)
         snippet = Path(scratch, "snippet.py")
         snippet.write_text(_SNIPPET, encoding="utf-8")
-        seen = run(
+        output = run(
             *(sys.executable, "-m", "mypy", "--strict", "--python-executable", python, snippet), cwd=scratch
         )
-        if "def (" not in seen:
-            raise SystemExit(f"mypy does not see the package's types: {seen}")
+        if "def (" not in output:
+            raise SystemExit(f"mypy does not see the package's types: {output}")
         run(*pip, "--require-hashes", "--requirement", ROOT / ".ci" / "dist-requirements.txt")
-        run(python, "-m", "twine", "check", "--strict", *made)
+        run(python, "-m", "twine", "check", "--strict", *distributions)
 
 
 def check_extras(wheel: Path) -> None:
@@ -116,20 +116,24 @@ def check_extras(wheel: Path) -> None:
             run(sys.executable, ROOT / ".ci" / "make_venv.py", python.parents[1])
             run(python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", f"{wheel}[{extra}]")
             # Bundles are kept in the home folder.
-            own = {"HOME": scratch, "CDK_OUTDIR": f"{scratch}/out", "AWS_DEFAULT_REGION": "eu-central-1"}
-            run(python, "-c", program, cwd=scratch, **own)
+            variables = {
+                "HOME": scratch,
+                "CDK_OUTDIR": f"{scratch}/out",
+                "AWS_DEFAULT_REGION": "eu-central-1",
+            }
+            run(python, "-c", program, cwd=scratch, **variables)
 
 
 def run(*command: Any, cwd: str | Path = ROOT, **environment: str) -> str:
     """Run a command and return its standard output. Exit if it fails."""
-    words = [str(part) for part in command]
+    arguments = [str(part) for part in command]
     settings = {**os.environ, **environment}
-    done = subprocess.run(  # noqa: S603
-        words, cwd=cwd, env=settings, capture_output=True, text=True, check=False
+    result = subprocess.run(  # noqa: S603
+        arguments, cwd=cwd, env=settings, capture_output=True, text=True, check=False
     )
-    if done.returncode:
-        raise SystemExit(f"{command[0]} failed:\n{done.stdout}{done.stderr}")
-    return done.stdout
+    if result.returncode:
+        raise SystemExit(f"{command[0]} failed:\n{result.stdout}{result.stderr}")
+    return result.stdout
 
 
 def main() -> None:
@@ -137,8 +141,8 @@ def main() -> None:
     check_contents(wheel, sdist)
     check_installed(wheel, sdist)
     check_extras(wheel)
-    for made in (wheel, sdist):
-        print(f"{made.relative_to(ROOT)}  {made.stat().st_size:,} bytes")
+    for distribution in (wheel, sdist):
+        print(f"{distribution.relative_to(ROOT)}  {distribution.stat().st_size:,} bytes")
 
 
 if __name__ == "__main__":

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from policy_sentry.querying.actions import get_action_data
 
-from driftwarden.permissions import CLOUD_CONTROL_WRITES, write_actions
-from driftwarden.resources.registry import all_types
+from driftwarden.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.resources.registry import list_types
 
 TARGET = Path(__file__).parent.parent / "functions" / "driftwarden" / "resources" / "iam_arns.json"
 _INCOMPLETE = {"apigateway": ["arn:{p}:apigateway:{r}::/*"]}
@@ -19,28 +19,28 @@ _INCOMPLETE = {"apigateway": ["arn:{p}:apigateway:{r}::/*"]}
 _SHORT = {"${Partition}": "{p}", "${Region}": "{r}", "${Account}": "{a}"}
 
 
-def arns_of(action: str) -> list[str]:
+def get_arn_formats(action: str) -> list[str]:
     """Return an action's ARN formats. Variables other than partition, region and account become `{}`."""
     service, name = action.split(":")
     rows = (get_action_data(service, name) or {}).get(service, [])
     if service in _INCOMPLETE:
         return _INCOMPLETE[service]
     formats = {row["resource_arn_format"] for row in rows if row["action"].lower() == action.lower()}
-    return sorted({_short(each) for each in formats - {"*"}}) or ["*"]
+    return sorted({_abbreviate(item) for item in formats - {"*"}}) or ["*"]
 
 
-def _short(text: str) -> str:
+def _abbreviate(text: str) -> str:
     for long, short in _SHORT.items():
         text = text.replace(long, short)
     start, *rest = text.split("${")
     return start + "".join("{}" + part.partition("}")[2] for part in rest)
 
 
-def document() -> str:
+def render_document() -> str:
     """Return the contents of `iam_arns.json`."""
-    actions = sorted({*write_actions(each.name for each in all_types()), *CLOUD_CONTROL_WRITES})
-    return json.dumps({action: arns_of(action) for action in actions}, indent=0) + "\n"
+    actions = sorted({*list_write_actions(item.name for item in list_types()), *CLOUD_CONTROL_WRITES})
+    return json.dumps({action: get_arn_formats(action) for action in actions}, indent=0) + "\n"
 
 
 if __name__ == "__main__":
-    TARGET.write_text(document(), encoding="utf-8")
+    TARGET.write_text(render_document(), encoding="utf-8")

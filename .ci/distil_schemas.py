@@ -47,12 +47,12 @@ JSON_TEXT = re.compile(
 """Matches descriptions of strings that contain a JSON document."""
 
 
-READING = re.compile(
+READ_ACTION = re.compile(
     r"[\w-]+:(?:Admin)?(?:BatchDescribe|BatchGet|Describe|Get|GET|List|Lookup|Search|View)\w*"
 )
 """Matches read-only IAM actions without wildcards."""
 
-CONTENTS = re.compile(r"\w+:Get(?:Object\w*|Item|SecretValue|Parameters?|WebIdentityToken)")
+DATA_READ_ACTION = re.compile(r"\w+:Get(?:Object\w*|Item|SecretValue|Parameters?|WebIdentityToken)")
 """Matches read actions that return customer data rather than configuration."""
 
 DEFAULT = re.compile(
@@ -62,7 +62,7 @@ DEFAULT = re.compile(
 """Captures the default value stated in a description."""
 
 
-def schemas() -> dict[str, Json]:
+def load_schemas() -> dict[str, Json]:
     """Load the schema of every public resource type, keyed by type name."""
     hashes: dict[str, str] = {}
     providers = sorted((SOURCE / "providers").glob("*.json"), key=lambda p: (p.stem != REGION_FIRST, p.stem))
@@ -76,30 +76,30 @@ def schemas() -> dict[str, Json]:
     }
 
 
-def steps(pointer: str) -> list[str]:
+def split_pointer(pointer: str) -> list[str]:
     """Split `/properties/Rules/*/Id` into `["Rules", "*", "Id"]`."""
     return [part for part in pointer.split("/") if part not in ("", "properties")]
 
 
-def branches(node: Json) -> list[Json]:
+def list_alternatives(node: Json) -> list[Json]:
     """Return the node and its nested `oneOf`, `anyOf` and `allOf` alternatives."""
     found = [node]
     for word in ("oneOf", "anyOf", "allOf"):
         for branch in node.get(word, ()):
             if isinstance(branch, dict):
-                found.extend(branches(branch))
+                found.extend(list_alternatives(branch))
     return found
 
 
-def reference(node: Json) -> str | None:
-    for branch in branches(node):
+def find_reference(node: Json) -> str | None:
+    for branch in list_alternatives(node):
         ref = branch.get("$ref")
         if isinstance(ref, str) and ref.startswith("#/definitions/"):
             return ref.removeprefix("#/definitions/")
     return None
 
 
-def map_values(node: Json) -> Any:
+def get_map_value_schema(node: Json) -> Any:
     """Return the value schema of a free-form map, or None if the object has only named properties."""
     for pattern in (node.get("patternProperties") or {}).values():
         return pattern
@@ -109,27 +109,27 @@ def map_values(node: Json) -> Any:
     return {} if extra is True else None
 
 
-def shape(node: Any) -> Json:
+def extract_shape(node: Any) -> Json:
     """Extract a node's type, fields, ordering, default and format."""
     if not isinstance(node, dict):
         return {}
-    out = structure(node)
+    out = extract_structure(node)
     for word, key in (("unordered", "insertionOrder"), ("unique", "uniqueItems")):
         if node.get(key) is (word == "unique"):
             out[word] = True
     out.update({word: node[word] for word in ("default", "format") if word in node})
-    if caseless(node) or hexadecimal(node):
+    if is_case_insensitive(node) or is_hexadecimal(node):
         out["caseless"] = True
-    if (default := documented(node, out)) is not None:
+    if (default := find_documented_default(node, out)) is not None:
         out["documented"] = default
     if out.get("type") == "string" or "ref" in out:
-        out.update(meaning(node, referring="ref" in out))
+        out.update(infer_string_format(node, referring="ref" in out))
     elif "items" in out and ARN_FIRST.search(node.get("description", "")):
         out["items"] = {**out["items"], "resource": True}
     return out
 
 
-def documented(node: Json, out: Json) -> Any:
+def find_documented_default(node: Json, out: Json) -> Any:
     """Return the default stated in a scalar's description, or None."""
     match, kind = DEFAULT.search(node.get("description", "")), out.get("type")
     word = match.group(1) if match else ""
@@ -137,50 +137,52 @@ def documented(node: Json, out: Json) -> Any:
         return {"true": True, "false": False}.get(word.lower())
     if kind in ("integer", "number"):
         return int(word) if word.isdecimal() else None
-    values = [value for branch in branches(node) for value in branch.get("enum", ())]
+    values = [value for branch in list_alternatives(node) for value in branch.get("enum", ())]
     return next((value for value in values if isinstance(value, str) and value.lower() == word.lower()), None)
 
 
-def meaning(node: Json, *, referring: bool) -> Json:
+def infer_string_format(node: Json, *, referring: bool) -> Json:
     """Detect whether a string is a JSON document or a reference to a resource."""
-    every, description = branches(node), node.get("description", "")
+    alternatives, description = list_alternatives(node), node.get("description", "")
     if not referring and "format" not in node and JSON_TEXT.search(description):
         return {"format": "json"}
     named = any(form.search(description) for form in (BY_ARN_OR_NAME, ARN_FIRST)) or any(
         "relationshipRef" in branch
         or ARN_PATTERN.search(str(branch.get("pattern", "")))
         or RESOURCE_FORMAT.fullmatch(str(branch.get("format", "")))
-        for branch in every
+        for branch in alternatives
     )
     return {"resource": True} if named else {}
 
 
-def structure(node: Json) -> Json:
+def extract_structure(node: Json) -> Json:
     """Extract a node's type, fields and item schema across all of its alternatives."""
     out: Json = {}
-    if (ref := reference(node)) is not None:
+    if (ref := find_reference(node)) is not None:
         out["ref"] = ref
     properties: Json = {}
     required = set(node.get("required") or ())
-    for branch in branches(node):
+    for branch in list_alternatives(node):
         if (kind := branch.get("type")) is not None:
             out.setdefault("type", kind)
         for name, child in (branch.get("properties") or {}).items():
-            properties.setdefault(name, shape(child) | ({"required": True} if name in required else {}))
+            properties.setdefault(
+                name, extract_shape(child) | ({"required": True} if name in required else {})
+            )
         if "items" in branch and "items" not in out:
-            out["items"] = shape(branch["items"])
+            out["items"] = extract_shape(branch["items"])
     if properties:
         out["properties"] = properties
-    elif "ref" not in out and (values := map_values(node)) is not None:
-        out["map"] = shape(values)
+    elif "ref" not in out and (values := get_map_value_schema(node)) is not None:
+        out["map"] = extract_shape(values)
     return out
 
 
-def caseless(node: Json) -> bool:
+def is_case_insensitive(node: Json) -> bool:
     """Return whether the node is a string enum whose values stay distinct when case is ignored."""
     values = [
         value
-        for branch in branches(node)
+        for branch in list_alternatives(node)
         for word in ("enum", "enumCaseInsensitive")
         for value in branch.get(word, ())
     ]
@@ -188,38 +190,40 @@ def caseless(node: Json) -> bool:
     return bool(texts) and len({value.lower() for value in texts}) == len(texts)
 
 
-def hexadecimal(node: Json) -> bool:
+def is_hexadecimal(node: Json) -> bool:
     """Return whether the node accepts only hexadecimal digits, in either case."""
-    return any(HEXADECIMAL.fullmatch(str(branch.get("pattern", ""))) for branch in branches(node))
+    return any(HEXADECIMAL.fullmatch(str(branch.get("pattern", ""))) for branch in list_alternatives(node))
 
 
-def reads(schema: Json) -> list[str]:
+def list_read_actions(schema: Json) -> list[str]:
     """Return the IAM actions of the type's Cloud Control read handler."""
     handler = (schema.get("handlers") or {}).get("read") or {}
-    named = {action for action in handler.get("permissions", ()) if READING.fullmatch(action)}
-    split = (action.split(":") for action in named if not CONTENTS.fullmatch(action))
+    named = {action for action in handler.get("permissions", ()) if READ_ACTION.fullmatch(action)}
+    split = (action.split(":") for action in named if not DATA_READ_ACTION.fullmatch(action))
     return sorted({f"{service.lower()}:{name}" for service, name in split})
 
 
-def distil(schema: Json) -> Json:
+def extract_type(schema: Json) -> Json:
     """Build one resource type's entry in the data file."""
     tagging = schema.get("tagging") or {}
     out: Json = {
-        "properties": structure({word: schema.get(word) for word in ("properties", "required")}).get(
+        "properties": extract_structure({word: schema.get(word) for word in ("properties", "required")}).get(
             "properties", {}
         ),
-        "definitions": {name: shape(node) for name, node in (schema.get("definitions") or {}).items()},
-        "identifier": [".".join(steps(p)) for p in schema.get("primaryIdentifier", ())],
+        "definitions": {
+            name: extract_shape(node) for name, node in (schema.get("definitions") or {}).items()
+        },
+        "identifier": [".".join(split_pointer(p)) for p in schema.get("primaryIdentifier", ())],
         "transforms": {
-            "/".join(steps(path)): expression.split(" $OR ")
+            "/".join(split_pointer(path)): expression.split(" $OR ")
             for path, expression in (schema.get("propertyTransform") or {}).items()
         },
     }
     for word in ("readOnly", "writeOnly", "createOnly", "conditionalCreateOnly", "deprecated"):
-        out[word] = sorted(steps(pointer) for pointer in schema.get(f"{word}Properties", ()))
-    out["reads"] = reads(schema)
+        out[word] = sorted(split_pointer(pointer) for pointer in schema.get(f"{word}Properties", ()))
+    out["reads"] = list_read_actions(schema)
     if tagging.get("taggable", True) and "tagProperty" in tagging:
-        out["tagProperty"] = ".".join(steps(tagging["tagProperty"]))
+        out["tagProperty"] = ".".join(split_pointer(tagging["tagProperty"]))
     return {key: value for key, value in out.items() if value}
 
 
@@ -240,7 +244,7 @@ def pack(entries: dict[str, Json]) -> bytes:
 
 
 def main() -> int:
-    entries = {name: distil(schema) for name, schema in schemas().items()}
+    entries = {name: extract_type(schema) for name, schema in load_schemas().items()}
     data = pack(entries)
     TARGET.write_bytes(data)
     sys.stdout.write(f"{TARGET.name}: {len(entries)} types, {len(data):,} bytes\n")

@@ -28,7 +28,7 @@ def install(folder: Path) -> None:
     folder.mkdir(exist_ok=True)
     for name in ("package.json", "package-lock.json"):
         shutil.copy(MANIFEST / name, folder / name)
-    _npm("ci", "--ignore-scripts", cwd=folder)
+    _run_npm("ci", "--ignore-scripts", cwd=folder)
     program = folder.resolve() / "node_modules" / "aws-cdk" / "bin" / "cdk"
     launcher = folder / "cdk"
     node = shlex.quote(str(NODE))
@@ -37,10 +37,10 @@ def install(folder: Path) -> None:
 
 
 def lock() -> None:
-    _npm("install", "--package-lock-only", "--omit-lockfile-registry-resolved", cwd=MANIFEST)
+    _run_npm("install", "--package-lock-only", "--omit-lockfile-registry-resolved", cwd=MANIFEST)
 
 
-def _npm(*arguments: str, cwd: Path) -> None:
+def _run_npm(*arguments: str, cwd: Path) -> None:
     path = os.pathsep.join((str(NODE.parent), os.environ.get("PATH", os.defpath)))
     command = [str(NODE), str(NPM), *arguments, *QUIET]
     subprocess.run(command, cwd=cwd, env={**os.environ, "PATH": path}, check=True)  # noqa: S603

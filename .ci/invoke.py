@@ -43,8 +43,8 @@ def main() -> int:
         event = json.loads(args.event.read_text())
     except (OSError, ValueError) as error:
         parser.error(f"{args.event} is not a valid event file: {error}")
-    answer = handler(event, LocalContext(function_name=args.handler))
-    json.dump(answer, sys.stdout, indent=2, default=str)
+    response = handler(event, LocalContext(function_name=args.handler))
+    json.dump(response, sys.stdout, indent=2, default=str)
     print()
     return 0
 

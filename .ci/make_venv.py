@@ -27,7 +27,7 @@ def main(folder: Path) -> int:
         print(HELP.format(python=sys.executable, cause="it is older than Python 3.11"), file=sys.stderr)
         return 1
     causes = []
-    for make in (_with_venv, _with_virtualenv):
+    for make in (_create_with_venv, _create_with_virtualenv):
         cause = make(folder)
         if not cause:
             return 0
@@ -37,28 +37,28 @@ def main(folder: Path) -> int:
     return 1
 
 
-def _with_venv(folder: Path) -> str:
+def _create_with_venv(folder: Path) -> str:
     return _run([sys.executable, "-m", "venv", "--clear", str(folder)], "venv failed")
 
 
-def _with_virtualenv(folder: Path) -> str:
+def _create_with_virtualenv(folder: Path) -> str:
     """Use virtualenv, installed with `--target` so that PEP 668 does not block it."""
-    with tempfile.TemporaryDirectory() as aside:
-        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--target", aside, "virtualenv"]
+    with tempfile.TemporaryDirectory() as scratch:
+        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--target", scratch, "virtualenv"]
         cause = _run(pip, "pip is missing or cannot install virtualenv")
         if cause:
             return cause
         make = [sys.executable, "-m", "virtualenv", "--quiet", "--clear", str(folder)]
-        return _run(make, "virtualenv failed", env={**os.environ, "PYTHONPATH": aside})
+        return _run(make, "virtualenv failed", env={**os.environ, "PYTHONPATH": scratch})
 
 
-def _run(command: list[str], what: str, env: dict[str, str] | None = None) -> str:
+def _run(command: list[str], failure_message: str, env: dict[str, str] | None = None) -> str:
     """Run a command and return a one-line error, or an empty string on success."""
-    done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)  # noqa: S603
-    if done.returncode == 0:
+    result = subprocess.run(command, env=env, capture_output=True, text=True, check=False)  # noqa: S603
+    if result.returncode == 0:
         return ""
-    lines = [line.strip() for line in (done.stdout + done.stderr).splitlines() if line.strip()]
-    return f"{what} ({lines[0] if lines else f'exit status {done.returncode}'})"
+    lines = [line.strip() for line in (result.stdout + result.stderr).splitlines() if line.strip()]
+    return f"{failure_message} ({lines[0] if lines else f'exit status {result.returncode}'})"
 
 
 if __name__ == "__main__":

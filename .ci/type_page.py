@@ -11,4 +11,4 @@ from driftwarden.cli import type_facts
 TARGET: Final = Path(resources.__file__).with_name("TYPES.md")
 
 if __name__ == "__main__":
-    TARGET.write_text(type_facts.page(), encoding="utf-8")
+    TARGET.write_text(type_facts.render_types_page(), encoding="utf-8")

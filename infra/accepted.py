@@ -9,40 +9,44 @@ from aws_cdk import Acknowledgment, Stack, Validations
 from constructs import IConstruct
 
 
-def accept(construct: IConstruct, reason: str, *findings: str) -> None:
+def suppress_findings(construct: IConstruct, reason: str, *findings: str) -> None:
     """Suppress cdk-nag findings, such as `AwsSolutions-S1`, on a construct and its children."""
     for finding in findings:
         Validations.of(construct).acknowledge(Acknowledgment(id=finding, reason=reason))
 
 
-def accept_open(role: IConstruct, reasons: Mapping[str, str]) -> None:
+def suppress_all_resources(role: IConstruct, reasons: Mapping[str, str]) -> None:
     """Suppress the cdk-nag finding for `Resource: *` statements.
 
     Args:
         role: Role or policy that contains the statements.
         reasons: Justification per statement, keyed by Sid prefix, or by first action if it has no Sid.
     """
-    told = " ".join(f"[{statement}] {reason}" for statement, reason in reasons.items())
-    accept(role, told, "AwsSolutions-IAM5[Resource::*]")
+    justification = " ".join(f"[{statement}] {reason}" for statement, reason in reasons.items())
+    suppress_findings(role, justification, "AwsSolutions-IAM5[Resource::*]")
 
 
-TRACING = {"xray:PutTelemetryRecords": "X-Ray does not support resource-level permissions."}
+XRAY_JUSTIFICATION = {"xray:PutTelemetryRecords": "X-Ray does not support resource-level permissions."}
 """Justification for the statement that the CDK adds when tracing is enabled."""
 
 
-def accept_wildcards(construct: IConstruct, reason: str, *arns: str) -> None:
+def suppress_wildcard_arns(construct: IConstruct, reason: str, *arns: str) -> None:
     """Suppress the cdk-nag wildcard finding for exactly these ARN patterns."""
     stack = Stack.of(construct)
-    accept(construct, reason, *(f"AwsSolutions-IAM5[Resource::{_spelt(stack.resolve(arn))}]" for arn in arns))
+    suppress_findings(
+        construct,
+        reason,
+        *(f"AwsSolutions-IAM5[Resource::{_format_nag_arn(stack.resolve(arn))}]" for arn in arns),
+    )
 
 
-def _spelt(value: Any) -> str:
+def _format_nag_arn(value: Any) -> str:
     """Format an ARN as cdk-nag does, with placeholders such as `<LogicalId.Arn>` for intrinsics."""
     if isinstance(value, str):
         return value
     if "Fn::Join" in value:
         separator, parts = value["Fn::Join"]
-        return str(separator).join(_spelt(part) for part in parts)
+        return str(separator).join(_format_nag_arn(part) for part in parts)
     if "Fn::ImportValue" in value:
         return str(value["Fn::ImportValue"])
     if "Fn::GetAtt" in value:

@@ -12,12 +12,12 @@ from aws_cdk import aws_sns_subscriptions as subscriptions
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.delivery.topic import owner_topic
-from infra.config import Defaults
-from infra.permissions import chat_topic_name, owner_topics
+from driftwarden.delivery.topic import get_owner_topic_name
+from infra.config import DeploymentDefaults
+from infra.permissions import build_owner_topic_environment, get_chat_topic_name
 
 
-class Alerts(Construct):
+class NotificationTopic(Construct):
     """Encrypted SNS topic with email, HTTPS and SQS subscriptions.
 
     Subscribed queues are not managed here; their own policy must allow `sqs:SendMessage` from the topic.
@@ -33,10 +33,10 @@ class Alerts(Construct):
     ) -> None:
         super().__init__(scope, construct_id)
         self.topic = sns.Topic(self, "Topic", display_name="Driftwarden", master_key=key, enforce_ssl=True)
-        self._let_alarms_publish()
+        self._allow_alarms()
         self._subscribe(subscribers, "Subscriber")
 
-    def tell_also(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
+    def add_filtered_subscriptions(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
         """Add SNS subscriptions filtered on the `kind` attribute.
 
         `subscribers` must not already have an unfiltered subscription.
@@ -44,12 +44,17 @@ class Alerts(Construct):
         self._subscribe(subscribers, "Also", {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
 
     def _subscribe(
-        self, subscribers: Iterable[str], name: str, only: Mapping[str, sns.SubscriptionFilter] | None = None
+        self,
+        subscribers: Iterable[str],
+        name: str,
+        filter_policy: Mapping[str, sns.SubscriptionFilter] | None = None,
     ) -> None:
         for number, subscriber in enumerate(subscribers):
-            self.topic.add_subscription(_subscription(self, f"{name}{number}", subscriber, only))
+            self.topic.add_subscription(
+                _create_subscription(self, f"{name}{number}", subscriber, filter_policy)
+            )
 
-    def _let_alarms_publish(self) -> None:
+    def _allow_alarms(self) -> None:
         """Restore CloudWatch's publish access, which is lost when the default topic policy is replaced."""
         self.topic.add_to_resource_policy(
             iam.PolicyStatement(
@@ -69,16 +74,18 @@ class OwnerTopics(Construct):
     without a redeployment.
     """
 
-    def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: Defaults) -> None:
+    def __init__(
+        self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: DeploymentDefaults
+    ) -> None:
         super().__init__(scope, construct_id)
-        for prefix in owner_topics(defaults).values():
+        for prefix in build_owner_topic_environment(defaults).values():
             for owner, subscribers in defaults.alert_owners.items():
-                name = owner_topic(prefix, owner)
+                name = get_owner_topic_name(prefix, owner)
                 topic = sns.Topic(
                     self, name, topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
                 )
                 for number, subscriber in enumerate(subscribers):
-                    topic.add_subscription(_subscription(self, f"{name}-{number}", subscriber))
+                    topic.add_subscription(_create_subscription(self, f"{name}-{number}", subscriber))
 
 
 class ChatTopic(Construct):
@@ -88,24 +95,29 @@ class ChatTopic(Construct):
     rather than exported, so the topic and its last publisher can be removed in one deployment.
     """
 
-    def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: Defaults) -> None:
+    def __init__(
+        self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: DeploymentDefaults
+    ) -> None:
         super().__init__(scope, construct_id)
         self.topic = sns.Topic(
             self,
             "Topic",
-            topic_name=chat_topic_name(defaults),
+            topic_name=get_chat_topic_name(defaults),
             display_name="Driftwarden chat",
             master_key=key,
             enforce_ssl=True,
         )
 
 
-def _subscription(
-    scope: Construct, name: str, subscriber: str, only: Mapping[str, sns.SubscriptionFilter] | None = None
+def _create_subscription(
+    scope: Construct,
+    name: str,
+    subscriber: str,
+    filter_policy: Mapping[str, sns.SubscriptionFilter] | None = None,
 ) -> sns.ITopicSubscription:
     if subscriber.startswith("https://"):
-        return subscriptions.UrlSubscription(subscriber, filter_policy=only)
+        return subscriptions.UrlSubscription(subscriber, filter_policy=filter_policy)
     if ":sqs:" in subscriber:
         queue = sqs.Queue.from_queue_arn(scope, name, subscriber)
-        return subscriptions.SqsSubscription(queue, filter_policy=only)
-    return subscriptions.EmailSubscription(subscriber, filter_policy=only)
+        return subscriptions.SqsSubscription(queue, filter_policy=filter_policy)
+    return subscriptions.EmailSubscription(subscriber, filter_policy=filter_policy)

@@ -13,19 +13,19 @@ import aws_cdk as cdk
 from cdk_nag import AwsSolutionsChecks
 
 from driftwarden.errors import ConfigurationError
-from infra.bundling import HERE, LAMBDA
-from infra.config import load
+from infra.bundling import LAMBDA_TARGET, LOCAL_TARGET
+from infra.config import load_config
 from infra.fleets import FleetsStack
-from infra.limits import check
-from infra.member import member_template
-from infra.scanners import ScannersStack, assigned
+from infra.limits import check_quotas
+from infra.member import add_member_template
+from infra.scanners import ScannersStack, assign_scanner_stacks
 from infra.stack import DriftwardenStack
 
-TARGETS = {"lambda": LAMBDA, "local": HERE}
+TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"
 
 
-def build(app: cdk.App) -> DriftwardenStack:
+def build_app(app: cdk.App) -> DriftwardenStack:
     """Add all configured stacks to the app and return the main stack. Makes no AWS calls.
 
     Raises:
@@ -34,23 +34,23 @@ def build(app: cdk.App) -> DriftwardenStack:
     name = app.node.try_get_context("target") or "lambda"
     if name not in TARGETS:
         raise ConfigurationError(f"context target={name}: expected one of {', '.join(TARGETS)}")
-    watch = load(Path(app.node.try_get_context("config") or DEFAULT_CONFIG))
+    config = load_config(Path(app.node.try_get_context("config") or DEFAULT_CONFIG))
     cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
-    shared = DriftwardenStack(app, watch=watch, target=TARGETS[name])
-    for number, stacks in assigned(watch).items():
-        ScannersStack(app, number=number, stacks=stacks, watch=watch, shared=shared)
-    if watch.fleets:
-        FleetsStack(app, watch=watch, shared=shared)
-    if watch.has_members:
-        member_template(app, watch.defaults)
-    return shared
+    main_stack = DriftwardenStack(app, config=config, target=TARGETS[name])
+    for number, stacks in assign_scanner_stacks(config).items():
+        ScannersStack(app, number=number, stacks=stacks, config=config, shared=main_stack)
+    if config.fleets:
+        FleetsStack(app, config=config, shared=main_stack)
+    if config.has_member_accounts:
+        add_member_template(app, config.defaults)
+    return main_stack
 
 
 def main() -> None:
     app = cdk.App()
     try:
-        build(app)
-        check(Path(app.synth().directory))
+        build_app(app)
+        check_quotas(Path(app.synth().directory))
     except ConfigurationError as error:
         sys.exit(str(error))
 

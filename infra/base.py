@@ -15,10 +15,10 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.accepted import accept
-from infra.bundling import Dependencies, Sources, code
-from infra.config import Defaults
-from infra.scanner import Common, Shared
+from infra.accepted import suppress_findings
+from infra.bundling import DependencyBundler, SourceBundler, create_code_asset
+from infra.config import DeploymentDefaults
+from infra.scanner import DeploymentResources, FunctionResources
 
 
 class DeploymentStack(cdk.Stack):
@@ -27,63 +27,67 @@ class DeploymentStack(cdk.Stack):
     The CDK's resource limit is disabled because `infra.stacks.quotas` gives a more useful error.
     """
 
-    def __init__(self, scope: cdk.App, construct_id: str, *, defaults: Defaults, description: str) -> None:
+    def __init__(
+        self, scope: cdk.App, construct_id: str, *, defaults: DeploymentDefaults, description: str
+    ) -> None:
         super().__init__(
             scope,
             construct_id,
             description=description,
             termination_protection=True,
             suppress_template_indentation=True,
-            tags=defaults.tags_of_everything,
+            tags=defaults.resource_tags,
         )
-        accept(
+        suppress_findings(
             self,
             "Driftwarden checks this quota itself and names the setting to change.",
             "CloudFormation-Validate::F0007",
         )
         self.node.set_context("@aws-cdk/core:stackResourceLimit", 0)
-        tag_and_bound(self, defaults)
+        apply_tags_and_boundary(self, defaults)
 
-    def by_name(self, common: Common, arns: Mapping[str, str]) -> Common:
+    def import_shared_resources(
+        self, common: DeploymentResources, arns: Mapping[str, str]
+    ) -> DeploymentResources:
         """Import the main stack's resources by ARN, so that grants here cannot modify their policies."""
         return replace(
             common,
             key=kms.Key.from_key_arn(self, "Key", arns["Key"]),
             reports=s3.Bucket.from_bucket_arn(self, "Reports", arns["Reports"]),
             alerts=sns.Topic.from_topic_arn(self, "Alerts", arns["Alerts"]),
-            failures=sqs.Queue.from_queue_arn(self, "Failures", arns["Failures"]),
+            dead_letter_queue=sqs.Queue.from_queue_arn(self, "Failures", arns["Failures"]),
         )
 
 
-def tag_and_bound(scope: Construct, defaults: Defaults) -> None:
+def apply_tags_and_boundary(scope: Construct, defaults: DeploymentDefaults) -> None:
     """Apply the configured tags and permissions boundary to everything in `scope`."""
-    for name, value in defaults.tags_of_everything.items():
+    for name, value in defaults.resource_tags.items():
         cdk.Tags.of(scope).add(name, value)
     if defaults.permissions_boundary:
         boundary = iam.ManagedPolicy.from_managed_policy_arn(scope, "Boundary", defaults.permissions_boundary)
         iam.PermissionsBoundary.of(scope).apply(boundary)
 
 
-def within(scope: Construct) -> str:
+def get_logical_id_prefix(scope: Construct) -> str:
     """Return the prefix of the logical ids in `scope`, which also appears in generated resource names."""
     parts: list[str] = []
-    for each in scope.node.path[len(cdk.Stack.of(scope).node.path) :].split("/"):
-        part = re.sub(r"[^A-Za-z0-9]", "", each)
+    for segment in scope.node.path[len(cdk.Stack.of(scope).node.path) :].split("/"):
+        part = re.sub(r"[^A-Za-z0-9]", "", segment)
         if part != "Default" and not (parts and parts[-1].endswith(part)):
             parts.append(part)
     return "".join(parts)
 
 
-def with_code(scope: Construct, common: Common) -> Shared:
+def add_code_assets(scope: Construct, common: DeploymentResources) -> FunctionResources:
     """Add the code asset and dependency layer to the stack of `scope`; stacks cannot share assets."""
     target = common.target
     layer = lambda_.LayerVersion(
         scope,
         "Dependencies",
         description="Driftwarden: locked dependencies",
-        code=code(Dependencies(target)),
+        code=create_code_asset(DependencyBundler(target)),
         compatible_runtimes=[target.runtime],
-        compatible_architectures=[target.processor],
+        compatible_architectures=[target.lambda_architecture],
     )
-    shared = {field.name: getattr(common, field.name) for field in fields(Common)}
-    return Shared(**shared, sources=code(Sources(target)), dependencies=layer)
+    shared = {field.name: getattr(common, field.name) for field in fields(DeploymentResources)}
+    return FunctionResources(**shared, sources=create_code_asset(SourceBundler(target)), dependencies=layer)

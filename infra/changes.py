@@ -12,25 +12,25 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.attribution.events import event_source
-from driftwarden.reports_bucket.keys import names_key
-from infra.accepted import TRACING, accept_open
-from infra.config import Defaults, WatchedStack
-from infra.gate import MOST_ENVIRONMENT
-from infra.gate_function import GateFunction
-from infra.permissions import changes_queue, stack_id, types_of
-from infra.scanner import Shared
-from infra.settings import settings_layer
-from infra.trust import with_key
+from driftwarden.attribution.events import get_event_source
+from driftwarden.reports_bucket.keys import build_resource_index_key
+from infra.accepted import XRAY_JUSTIFICATION, suppress_all_resources
+from infra.config import DeploymentDefaults, WatchedStack
+from infra.gate import MAX_ENV_SETTINGS_CHARS
+from infra.gate_function import HandlerFunction
+from infra.permissions import get_changes_queue_name, get_resource_types, get_stack_id
+from infra.scanner import FunctionResources
+from infra.settings import create_settings_layer
+from infra.trust import allow_key_use
 
-MOST_SOURCES = 40
+MAX_SOURCES_PER_RULE = 40
 """Keeps an event pattern within EventBridge's limit of 2,048 characters."""
-MINUTES = 1
-_BATCH = 1000
-_TRIES = 5
+TIMEOUT_MINUTES = 1
+_BATCH_SIZE = 1000
+_MAX_RECEIVE_COUNT = 5
 
 
-class Changes(Construct):
+class ChangeEventPipeline(Construct):
     """EventBridge rules, SQS queue and Lambda function that rescan a resource after a write event.
 
     Applies to stacks with `watch_events = true`.
@@ -42,7 +42,7 @@ class Changes(Construct):
         construct_id: str,
         *,
         stacks: Sequence[WatchedStack],
-        shared: Shared,
+        shared: FunctionResources,
         scanners: Sequence[str],
     ) -> None:
         """Create the pipeline. `scanners` are ARNs or ARN patterns of the scanner functions."""
@@ -50,49 +50,53 @@ class Changes(Construct):
         self._stacks = stacks
         self._shared = shared
         self._scanners = scanners
-        self.queue = self._queue()
-        self._rules()
-        self.watcher = self._watcher()
-        self.leave_out([])
-        self._feed()
+        self.queue = self._create_queue()
+        self._create_rules()
+        self.watcher = self._create_watcher()
+        self.ignore_revert_roles([])
+        self._add_event_source()
 
-    def leave_out(self, writers: Sequence[str]) -> None:
+    def ignore_revert_roles(self, role_arns: Sequence[str]) -> None:
         """Ignore events from these roles and from the configured cross-account revert roles."""
-        own = cdk.Stack.of(self).to_json_string([*writers, *_writers_elsewhere(self._stacks)])
-        self.watcher.function.add_environment("OWN_ROLES", own)
+        roles_json = cdk.Stack.of(self).to_json_string(
+            [*role_arns, *_list_cross_account_revert_roles(self._stacks)]
+        )
+        self.watcher.function.add_environment("OWN_ROLES", roles_json)
 
-    def _queue(self) -> sqs.Queue:
+    def _create_queue(self) -> sqs.Queue:
         """Create the queue with a fixed name, so that scanners in other stacks can requeue events."""
         return sqs.Queue(
             self,
             "Queue",
-            queue_name=changes_queue(self._shared.defaults),
+            queue_name=get_changes_queue_name(self._shared.defaults),
             encryption=sqs.QueueEncryption.KMS,
             encryption_master_key=self._shared.key,
             enforce_ssl=True,
             retention_period=cdk.Duration.days(1),
             # Six times the function's timeout (Lambda Developer Guide, "Using Lambda with Amazon SQS").
-            visibility_timeout=cdk.Duration.minutes(6 * MINUTES),
-            dead_letter_queue=sqs.DeadLetterQueue(queue=self._failures, max_receive_count=_TRIES),
+            visibility_timeout=cdk.Duration.minutes(6 * TIMEOUT_MINUTES),
+            dead_letter_queue=sqs.DeadLetterQueue(
+                queue=self._dead_letter_queue, max_receive_count=_MAX_RECEIVE_COUNT
+            ),
         )
 
     @property
-    def _failures(self) -> sqs.IQueue:
-        return self._shared.failures
+    def _dead_letter_queue(self) -> sqs.IQueue:
+        return self._shared.dead_letter_queue
 
-    def _rules(self) -> None:
-        for number, sources in enumerate(_chunks(sources_of(self._stacks)), 1):
+    def _create_rules(self) -> None:
+        for number, sources in enumerate(_split_sources(list_event_sources(self._stacks)), 1):
             rule = events.CfnRule(
                 self,
                 f"Rule{number}",
                 description="Driftwarden: CloudTrail write events",
-                event_pattern=pattern(sources),
+                event_pattern=build_event_pattern(sources),
                 targets=[
                     events.CfnRule.TargetProperty(
                         id="Changes",
                         arn=self.queue.queue_arn,
                         dead_letter_config=events.CfnRule.DeadLetterConfigProperty(
-                            arn=self._failures.queue_arn
+                            arn=self._dead_letter_queue.queue_arn
                         ),
                         retry_policy=events.CfnRule.RetryPolicyProperty(
                             maximum_event_age_in_seconds=3600, maximum_retry_attempts=10
@@ -100,8 +104,8 @@ class Changes(Construct):
                     )
                 ],
             )
-            for queue in (self.queue, self._failures):
-                queue.add_to_resource_policy(_delivering(queue, rule, number))
+            for queue in (self.queue, self._dead_letter_queue):
+                queue.add_to_resource_policy(_allow_rule_delivery(queue, rule, number))
         self._shared.key.add_to_resource_policy(
             iam.PolicyStatement(
                 sid="EventsToQueue",
@@ -112,29 +116,31 @@ class Changes(Construct):
             )
         )
 
-    def _watcher(self) -> GateFunction:
-        text = json.dumps(settings(self._stacks, self._shared.defaults), separators=(",", ":"))
-        made = GateFunction(
+    def _create_watcher(self) -> HandlerFunction:
+        text = json.dumps(build_watcher_settings(self._stacks, self._shared.defaults), separators=(",", ":"))
+        watcher = HandlerFunction(
             self,
             "Watcher",
             module="notice_changes",
-            what="starts scans of changed resources",
+            description="starts scans of changed resources",
             shared=self._shared,
-            statements=self._statements(),
+            statements=self._build_statements(),
             environment={
-                **({"WATCHED_STACKS": text} if len(text) <= MOST_ENVIRONMENT else {}),
+                **({"WATCHED_STACKS": text} if len(text) <= MAX_ENV_SETTINGS_CHARS else {}),
                 "DEPLOYERS": json.dumps(self._shared.defaults.deployers),
             },
-            minutes=MINUTES,
+            timeout_minutes=TIMEOUT_MINUTES,
         )
-        if len(text) > MOST_ENVIRONMENT:
-            made.function.add_layers(settings_layer(self, "Settings", text))
-        accept_open(made.role, TRACING)
-        return made
+        if len(text) > MAX_ENV_SETTINGS_CHARS:
+            watcher.function.add_layers(create_settings_layer(self, "Settings", text))
+        suppress_all_resources(watcher.role, XRAY_JUSTIFICATION)
+        return watcher
 
-    def _statements(self) -> Iterator[iam.PolicyStatement]:
+    def _build_statements(self) -> Iterator[iam.PolicyStatement]:
         reports = self._shared.reports.bucket_arn
-        names = sorted(f"{reports}/{names_key(stack_id(watched))}" for watched in self._stacks)
+        names = sorted(
+            f"{reports}/{build_resource_index_key(get_stack_id(watched))}" for watched in self._stacks
+        )
         yield iam.PolicyStatement(
             sid="TakeChanges",
             actions=["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"],
@@ -144,26 +150,26 @@ class Changes(Construct):
         yield iam.PolicyStatement(
             sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
         )
-        yield with_key(self._shared.key.key_arn, "s3", "sqs", write=False, sid="DecryptInput")
+        yield allow_key_use(self._shared.key.key_arn, "s3", "sqs", write=False, sid="DecryptInput")
 
-    def _feed(self) -> None:
+    def _add_event_source(self) -> None:
         lambda_.EventSourceMapping(
             self,
             "Feed",
             target=self.watcher.function,
             event_source_arn=self.queue.queue_arn,
-            batch_size=_BATCH,
+            batch_size=_BATCH_SIZE,
             max_batching_window=cdk.Duration.seconds(self._shared.defaults.fold_seconds),
             max_concurrency=2,
         )
 
 
-def sources_of(stacks: Sequence[WatchedStack]) -> list[str]:
+def list_event_sources(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the sorted CloudTrail `eventSource` values for the resource types of the stacks."""
-    return sorted({event_source(name) for watched in stacks for name in types_of(watched)})
+    return sorted({get_event_source(name) for watched in stacks for name in get_resource_types(watched)})
 
 
-def pattern(sources: Sequence[str]) -> dict[str, object]:
+def build_event_pattern(sources: Sequence[str]) -> dict[str, object]:
     """Build the EventBridge pattern for successful management writes in any account and region.
 
     Only AWS can publish events whose source starts with `aws.`.
@@ -180,16 +186,16 @@ def pattern(sources: Sequence[str]) -> dict[str, object]:
     }
 
 
-def settings(stacks: Sequence[WatchedStack], defaults: Defaults) -> dict[str, str]:
+def build_watcher_settings(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> dict[str, str]:
     """Map each `account/region/stack` to its `undeclared` mode."""
     return {"/".join(watched.identity): watched.undeclared or defaults.undeclared for watched in stacks}
 
 
-def _writers_elsewhere(stacks: Sequence[WatchedStack]) -> list[str]:
+def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str]:
     return sorted({watched.revert_role_arn for watched in stacks if watched.revert_role_arn})
 
 
-def _delivering(queue: sqs.IQueue, rule: events.CfnRule, number: int) -> iam.PolicyStatement:
+def _allow_rule_delivery(queue: sqs.IQueue, rule: events.CfnRule, number: int) -> iam.PolicyStatement:
     return iam.PolicyStatement(
         sid=f"Events{number}",
         principals=[iam.ServicePrincipal("events.amazonaws.com")],
@@ -199,6 +205,6 @@ def _delivering(queue: sqs.IQueue, rule: events.CfnRule, number: int) -> iam.Pol
     )
 
 
-def _chunks(sources: Sequence[str]) -> Iterator[Sequence[str]]:
-    for start in range(0, len(sources), MOST_SOURCES):
-        yield sources[start : start + MOST_SOURCES]
+def _split_sources(sources: Sequence[str]) -> Iterator[Sequence[str]]:
+    for start in range(0, len(sources), MAX_SOURCES_PER_RULE):
+        yield sources[start : start + MAX_SOURCES_PER_RULE]

@@ -17,28 +17,35 @@ from pydantic import (
     model_validator,
 )
 
-from driftwarden.fleet.places import RUN_BY, Fleet
+from driftwarden.fleet.places import DEPLOYMENT_ONLY_KEYS, FleetDefinition
 from driftwarden.fleet.toml_file import read_toml
-from infra.checks import SECONDS, known_region, known_timezone, not_reserved, possible_schedule, possible_wait
-from infra.recorded import ROLE, recorded
+from infra.checks import (
+    SECONDS_PER_UNIT,
+    validate_approval_timeout,
+    validate_region,
+    validate_schedule,
+    validate_tag_key,
+    validate_timezone,
+)
+from infra.recorded import ROLE_ARN_PATTERN, read_state_file
 
 ACCOUNT = r"\d{12}"
 PARTITION = r"arn:aws[a-z-]*"
 
 DeploymentName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,19}$")]
 Region = Annotated[
-    str, StringConstraints(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$"), AfterValidator(known_region)
+    str, StringConstraints(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$"), AfterValidator(validate_region)
 ]
 StackName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9~-]{0,254}$")]
 BucketName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$")]
 Prefix = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9!_.()'-]+(/[A-Za-z0-9!_.()'-]+)*$")]
-ScheduleText = Annotated[
-    str, StringConstraints(pattern=r"^(rate|cron)\([^()]+\)$"), AfterValidator(possible_schedule)
+ScheduleExpression = Annotated[
+    str, StringConstraints(pattern=r"^(rate|cron)\([^()]+\)$"), AfterValidator(validate_schedule)
 ]
 TimeZone = Annotated[
-    str, StringConstraints(pattern=r"^[A-Za-z]+(/[\w+-]+)*$"), AfterValidator(known_timezone)
+    str, StringConstraints(pattern=r"^[A-Za-z]+(/[\w+-]+)*$"), AfterValidator(validate_timezone)
 ]
-RoleArn = Annotated[str, StringConstraints(pattern=ROLE)]
+RoleArn = Annotated[str, StringConstraints(pattern=ROLE_ARN_PATTERN)]
 KeyArn = Annotated[str, StringConstraints(pattern=f"^{PARTITION}:kms:[a-z0-9-]+:{ACCOUNT}:key/[\\w-]+$")]
 SecretArn = Annotated[
     str,
@@ -57,12 +64,14 @@ PolicyArn = Annotated[
 ]
 ExternalId = Annotated[str, StringConstraints(pattern=r"^[\w+=,.@:/-]{2,64}$")]
 FleetName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9-]{0,39}$")]
-TimeSpan = Annotated[str, StringConstraints(pattern=r"^[1-9]\d{0,5}[smhd]$"), AfterValidator(possible_wait)]
+TimeSpan = Annotated[
+    str, StringConstraints(pattern=r"^[1-9]\d{0,5}[smhd]$"), AfterValidator(validate_approval_timeout)
+]
 TypeName = Annotated[str, StringConstraints(pattern=r"^\w+::\w+::\w+(::\w+)?$")]
 TagKey = Annotated[
     str,
     StringConstraints(min_length=1, max_length=128, pattern=r"^[\w .:/=+@-]+$"),
-    AfterValidator(not_reserved),
+    AfterValidator(validate_tag_key),
 ]
 TagValue = Annotated[str, StringConstraints(max_length=256, pattern=r"^[\w .:/=+@-]*$")]
 CallerPattern = Annotated[
@@ -83,16 +92,23 @@ Subscriber = Annotated[
     ),
 ]
 
-OF_REVERTS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
-OF_OWN_ROLE = ("state_key", "secrets", "secret_keys", "resource_types", "extra_read_actions", "state_file")
+REVERT_SETTINGS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
+SCANNER_ROLE_SETTINGS = (
+    "state_key",
+    "secrets",
+    "secret_keys",
+    "resource_types",
+    "extra_read_actions",
+    "state_file",
+)
 """Settings of the scanner's execution role. They have no effect with `role_arn`."""
 
 
-class _Table(BaseModel):
+class _ConfigTable(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
 
 
-class Defaults(_Table):
+class DeploymentDefaults(_ConfigTable):
     """The `[defaults]` table: deployment-wide settings and defaults for watched stacks."""
 
     deployment: DeploymentName = "Driftwarden"
@@ -104,7 +120,7 @@ class Defaults(_Table):
     state_prefix: Prefix = "cdkd"
     state_key: KeyArn | None = None
     """Customer managed KMS key of the state bucket, if any."""
-    schedule: ScheduleText = "rate(1 hour)"
+    schedule: ScheduleExpression = "rate(1 hour)"
     timezone: TimeZone = "UTC"
     undeclared: Literal["report", "drift", "ignore"] = "drift"
     alert_subscriptions: list[Subscriber] = []
@@ -161,35 +177,35 @@ class Defaults(_Table):
     """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
 
     @model_validator(mode="after")
-    def _approvers_are_known(self) -> Defaults:
-        wanted = {
+    def _validate_approver_settings(self) -> DeploymentDefaults:
+        settings = {
             "approvers": bool(self.approvers),
             "approvals": self.approvals > 1,
             "approver_groups": bool(self.approver_groups),
             "personal_identities": bool(self.personal_identities),
         }
-        named = [name for name, is_set in wanted.items() if is_set]
-        if named and not self.four_eyes:
-            raise ValueError(f"{', '.join(named)}: not used with four_eyes = false; remove one")
+        configured = [name for name, is_set in settings.items() if is_set]
+        if configured and not self.four_eyes:
+            raise ValueError(f"{', '.join(configured)}: not used with four_eyes = false; remove one")
         return self
 
     @property
-    def tags_of_everything(self) -> dict[str, str]:
+    def resource_tags(self) -> dict[str, str]:
         """Tags applied to every resource of the deployment."""
         return {"application": "driftwarden", **self.tags}
 
     @property
     def approval_seconds(self) -> int:
         """The approval timeout in seconds."""
-        return int(self.approval_timeout[:-1]) * SECONDS[self.approval_timeout[-1]]
+        return int(self.approval_timeout[:-1]) * SECONDS_PER_UNIT[self.approval_timeout[-1]]
 
 
-class WatchedStack(_Table):
+class WatchedStack(_ConfigTable):
     """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
 
     name: StackName
     region: Region
-    schedule: ScheduleText | None = None
+    schedule: ScheduleExpression | None = None
     timezone: TimeZone | None = None
     state_bucket: BucketName | None = None
     state_prefix: Prefix | None = None
@@ -235,41 +251,43 @@ class WatchedStack(_Table):
 
     @field_validator("state_file")
     @classmethod
-    def _state_file_is_readable(cls, value: str | None, info: ValidationInfo) -> str | None:
+    def _validate_state_file(cls, value: str | None, info: ValidationInfo) -> str | None:
         if value is None:
             return None
         path = Path((info.context or {}).get("folder", "."), value)
-        recorded(path)
+        read_state_file(path)
         return str(path)
 
     @model_validator(mode="after")
-    def _one_source_of_types(self) -> WatchedStack:
+    def _validate_type_source(self) -> WatchedStack:
         if self.resource_types is not None and self.state_file is not None:
             raise ValueError("give resource_types or state_file, not both")
         return self
 
     @model_validator(mode="after")
-    def _reverts_are_whole(self) -> WatchedStack:
+    def _validate_revert_settings(self) -> WatchedStack:
         if self.revert and self.role_arn and not self.revert_role_arn:
             raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
-        unused = [name for name in OF_REVERTS if getattr(self, name)]
+        unused = [name for name in REVERT_SETTINGS if getattr(self, name)]
         if unused and not self.revert:
             raise ValueError(f"{', '.join(unused)}: not used without revert = true")
         if self.revert_role_arn and not self.role_arn:
             raise ValueError("revert_role_arn: not used without role_arn")
         if self.role_arn and self.extra_write_actions:
             raise ValueError("extra_write_actions: not used with role_arn; grant them to revert_role_arn")
-        passing = [name for name in ("pass_roles", "pass_roles_to") if getattr(self, name)]
-        if passing and "iam:PassRole" not in self.extra_write_actions:
-            raise ValueError(f"{', '.join(passing)}: not used without iam:PassRole in extra_write_actions")
+        pass_role_settings = [name for name in ("pass_roles", "pass_roles_to") if getattr(self, name)]
+        if pass_role_settings and "iam:PassRole" not in self.extra_write_actions:
+            raise ValueError(
+                f"{', '.join(pass_role_settings)}: not used without iam:PassRole in extra_write_actions"
+            )
         return self
 
     @model_validator(mode="after")
-    def _one_role(self) -> WatchedStack:
-        theirs = [name for name in OF_OWN_ROLE if getattr(self, name)]
-        if self.role_arn and theirs:
+    def _validate_role_settings(self) -> WatchedStack:
+        configured = [name for name in SCANNER_ROLE_SETTINGS if getattr(self, name)]
+        if self.role_arn and configured:
             raise ValueError(
-                f"{', '.join(theirs)}: not used with role_arn; grant it to that role in its account"
+                f"{', '.join(configured)}: not used with role_arn; grant it to that role in its account"
             )
         return self
 
@@ -281,23 +299,23 @@ class WatchedStack(_Table):
     @property
     def passes_any_role(self) -> bool:
         """Whether reverts have `iam:PassRole` without a list of roles."""
-        known = self.pass_roles or (self.state_file and recorded(Path(self.state_file)).roles)
+        known = self.pass_roles or (self.state_file and read_state_file(Path(self.state_file)).roles)
         return "iam:PassRole" in self.extra_write_actions and not known
 
 
-class FleetTable(Fleet):
+class ScheduledFleet(FleetDefinition):
     """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
 
     name: FleetName
     role_arns: list[RoleArn] = Field(default=[])
     """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
     state_bucket: BucketName | None = None
-    schedule: ScheduleText | None = None
+    schedule: ScheduleExpression | None = None
     timezone: TimeZone | None = None
     event_bus: EventBus | None = None
 
     @model_validator(mode="after")
-    def _runs_without_a_profile(self) -> FleetTable:
+    def _validate_supported_settings(self) -> ScheduledFleet:
         if self.profile:
             raise ValueError("profile: only the command line has profiles; remove it")
         if self.digest and self.chat:
@@ -305,39 +323,39 @@ class FleetTable(Fleet):
         return self
 
     @property
-    def places(self) -> dict[str, Any]:
+    def discovery_settings(self) -> dict[str, Any]:
         """The non-default settings that stack discovery needs, as JSON values."""
-        return self.model_dump(mode="json", exclude_defaults=True, exclude={*RUN_BY})
+        return self.model_dump(mode="json", exclude_defaults=True, exclude={*DEPLOYMENT_ONLY_KEYS})
 
 
-class Watch(_Table):
+class DeploymentConfig(_ConfigTable):
     """The defaults, watched stacks and fleets of a deployment."""
 
-    defaults: Defaults = Defaults()
+    defaults: DeploymentDefaults = DeploymentDefaults()
     stacks: list[WatchedStack] = []
-    fleets: list[FleetTable] = []
+    fleets: list[ScheduledFleet] = []
 
     @model_validator(mode="after")
-    def _each_fleet_once(self) -> Watch:
-        for name, times in Counter(fleet.name for fleet in self.fleets).items():
-            if times > 1:
-                raise ValueError(f"fleets: {name} is used {times} times; fleet names must be unique")
+    def _validate_unique_fleets(self) -> DeploymentConfig:
+        for name, count in Counter(fleet.name for fleet in self.fleets).items():
+            if count > 1:
+                raise ValueError(f"fleets: {name} is used {count} times; fleet names must be unique")
         return self
 
     @model_validator(mode="after")
-    def _each_stack_once(self) -> Watch:
-        for (account, region, name), times in Counter(stack.identity for stack in self.stacks).items():
-            if times > 1:
-                where = f"{region} of account {account}" if account else region
-                raise ValueError(f"stack {name} in {where} is listed twice")
+    def _validate_unique_stacks(self) -> DeploymentConfig:
+        for (account, region, name), count in Counter(stack.identity for stack in self.stacks).items():
+            if count > 1:
+                location = f"{region} of account {account}" if account else region
+                raise ValueError(f"stack {name} in {location} is listed twice")
         return self
 
     @model_validator(mode="after")
-    def _requests_name_one_stack(self) -> Watch:
+    def _validate_unique_revert_targets(self) -> DeploymentConfig:
         """Reject ambiguous targets: a revert request names a stack and region, but no account."""
         revertible = Counter((stack.name, stack.region) for stack in self.stacks if stack.revert)
-        for (name, region), times in revertible.items():
-            if times > 1:
+        for (name, region), count in revertible.items():
+            if count > 1:
                 raise ValueError(
                     f"revert: stack {name} in {region} allows it in several accounts; "
                     "use a separate deployment for one of them"
@@ -345,41 +363,41 @@ class Watch(_Table):
         return self
 
     @model_validator(mode="after")
-    def _deployers_are_looked_at(self) -> Watch:
-        if self.defaults.deployers and not self.watching:
+    def _validate_deployers(self) -> DeploymentConfig:
+        if self.defaults.deployers and not self.event_watched_stacks:
             raise ValueError("deployers: not used unless a stack has watch_events = true")
         return self
 
     @property
-    def has_members(self) -> bool:
+    def has_member_accounts(self) -> bool:
         """Whether any stack or fleet is in another account."""
         return any(stack.role_arn for stack in self.stacks) or any(fleet.role_arns for fleet in self.fleets)
 
     @property
-    def chats(self) -> bool:
+    def uses_chat(self) -> bool:
         """Whether alerts go to chat channels."""
         return any(stack.chat for stack in self.stacks) or any(fleet.chat for fleet in self.fleets)
 
     @property
-    def watching(self) -> list[WatchedStack]:
+    def event_watched_stacks(self) -> list[WatchedStack]:
         """The stacks with `watch_events` enabled."""
         return [stack for stack in self.stacks if stack.watch_events]
 
 
-class _File(Watch):
+class _ConfigFile(DeploymentConfig):
     """The whole configuration file."""
 
     @model_validator(mode="after")
-    def _watches_something(self) -> _File:
+    def _validate_not_empty(self) -> _ConfigFile:
         if not self.stacks and not self.fleets:
             raise ValueError("stacks: add at least one [[stacks]] or [[fleets]] table")
         return self
 
 
-def load(path: Path) -> Watch:
+def load_config(path: Path) -> DeploymentConfig:
     """Read and validate a configuration file.
 
     Raises:
         ConfigurationError: The file is invalid. The message gives the file, line and key of each error.
     """
-    return read_toml(path, _File, example="infra/watched-stacks.example.toml")
+    return read_toml(path, _ConfigFile, example="infra/watched-stacks.example.toml")

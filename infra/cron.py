@@ -15,18 +15,18 @@ from functools import cache
 from itertools import pairwise
 from typing import Final
 
-_MINUTES: Final = {"minute": 1, "hour": 60, "day": 24 * 60}
-_DAY: Final = 24 * 60
+_MINUTES_PER_UNIT: Final = {"minute": 1, "hour": 60, "day": 24 * 60}
+_MINUTES_PER_DAY: Final = 24 * 60
 _MONTHS: Final = {name.upper(): n for n, name in enumerate(calendar.month_abbr) if name}
 _WEEKDAYS: Final = {name: n for n, name in enumerate(("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"), 1)}
-_OBSERVED: Final = (date(2027, 1, 1), 8 * 366)
+_SAMPLE_PERIOD: Final = (date(2027, 1, 1), 8 * 366)
 """Start date and length in days of the simulated period, which includes leap years."""
 
-DayTest = Callable[[date], bool]
+DayPredicate = Callable[[date], bool]
 
 
 @dataclass(frozen=True, slots=True)
-class _Field:
+class _CronField:
     name: str
     low: int
     high: int
@@ -34,17 +34,17 @@ class _Field:
 
 
 _FIELDS: Final = (
-    _Field("minutes", 0, 59, {}),
-    _Field("hours", 0, 23, {}),
-    _Field("day of month", 1, 31, {}),
-    _Field("month", 1, 12, _MONTHS),
-    _Field("day of week", 1, 7, _WEEKDAYS),
-    _Field("year", 1970, 2199, {}),
+    _CronField("minutes", 0, 59, {}),
+    _CronField("hours", 0, 23, {}),
+    _CronField("day of month", 1, 31, {}),
+    _CronField("month", 1, 12, _MONTHS),
+    _CronField("day of week", 1, 7, _WEEKDAYS),
+    _CronField("year", 1970, 2199, {}),
 )
 
 
 @cache
-def longest_gap(expression: str) -> int:
+def compute_max_interval(expression: str) -> int:
     """Return the longest interval in minutes between runs of a `rate(...)` or `cron(...)` expression.
 
     Raises:
@@ -52,57 +52,57 @@ def longest_gap(expression: str) -> int:
     """
     rate = re.fullmatch(r"rate\(([1-9]\d{0,5}) (minute|hour|day)s?\)", expression)
     if rate:
-        return int(rate[1]) * _MINUTES[rate[2]]
+        return int(rate[1]) * _MINUTES_PER_UNIT[rate[2]]
     cron = re.fullmatch(r"cron\((.+)\)", expression)
     if not cron:
         raise ValueError("write rate(5 minutes), rate(1 hour), rate(2 days) or cron(...) with six fields")
-    return _gap_of(cron[1].split(" "))
+    return _compute_cron_interval(cron[1].split(" "))
 
 
-def _gap_of(fields: list[str]) -> int:
+def _compute_cron_interval(fields: list[str]) -> int:
     if len(fields) != len(_FIELDS):
         raise ValueError(
             f"a cron expression has six fields, not {len(fields)}: minutes, hours, day of month, month, "
             "day of week, year"
         )
     minutes, hours, _, months, _, years = (
-        set() if n in (2, 4) else _numbers(text, _FIELDS[n]) for n, text in enumerate(fields)
+        set() if n in (2, 4) else _parse_field(text, _FIELDS[n]) for n, text in enumerate(fields)
     )
-    on_day = _day_test(fields[2], fields[4])
+    on_day = _parse_day_fields(fields[2], fields[4])
     starts = sorted(hour * 60 + minute for hour in hours for minute in minutes)
-    first, count = _OBSERVED
+    first, count = _SAMPLE_PERIOD
     days = (first + timedelta(days=n) for n in range(count))
-    chosen = [day for day in days if day.month in months and day.year in years and on_day(day)]
-    if len(chosen) * len(starts) <= 1:
+    run_days = [day for day in days if day.month in months and day.year in years and on_day(day)]
+    if len(run_days) * len(starts) <= 1:
         raise ValueError("the schedule runs never or only once in the coming years")
-    within = max((later - earlier for earlier, later in pairwise(starts)), default=0)
-    if len(chosen) == 1:
-        return within
+    max_same_day_gap = max((later - earlier for earlier, later in pairwise(starts)), default=0)
+    if len(run_days) == 1:
+        return max_same_day_gap
     overnight = starts[0] - starts[-1]
-    pause = max((later - earlier).days for earlier, later in pairwise(chosen))
-    return max(within, pause * _DAY + overnight)
+    max_gap_days = max((later - earlier).days for earlier, later in pairwise(run_days))
+    return max(max_same_day_gap, max_gap_days * _MINUTES_PER_DAY + overnight)
 
 
-def _numbers(text: str, field: _Field) -> set[int]:
+def _parse_field(text: str, field: _CronField) -> set[int]:
     """Expand a field that may contain `,`, `-`, `*` and `/`."""
-    return {number for part in text.split(",") for number in _range(part, field)}
+    return {number for part in text.split(",") for number in _parse_range(part, field)}
 
 
-def _range(part: str, field: _Field) -> Iterable[int]:
-    whole, slash, step = part.partition("/")
-    every = _number(step, _Field(field.name, 1, field.high, {})) if slash else 1
-    if whole == "*":
+def _parse_range(part: str, field: _CronField) -> Iterable[int]:
+    span, slash, step = part.partition("/")
+    step_size = _parse_number(step, _CronField(field.name, 1, field.high, {})) if slash else 1
+    if span == "*":
         low, high = field.low, field.high
     else:
-        start, dash, end = whole.partition("-")
-        low = _number(start, field)
-        high = _number(end, field) if dash else field.high if slash else low
+        start, dash, end = span.partition("-")
+        low = _parse_number(start, field)
+        high = _parse_number(end, field) if dash else field.high if slash else low
     if high < low:
         raise ValueError(f"{field.name}: {part!r} runs backwards")
-    return range(low, high + 1, every)
+    return range(low, high + 1, step_size)
 
 
-def _number(text: str, field: _Field) -> int:
+def _parse_number(text: str, field: _CronField) -> int:
     value = field.names.get(text.upper())
     if value is None and text.isdecimal() and text.isascii():
         value = int(text)
@@ -112,48 +112,51 @@ def _number(text: str, field: _Field) -> int:
     return value
 
 
-def _day_test(of_month: str, of_week: str) -> DayTest:
-    if (of_month == "?") == (of_week == "?"):
+def _parse_day_fields(day_of_month: str, day_of_week: str) -> DayPredicate:
+    if (day_of_month == "?") == (day_of_week == "?"):
         raise ValueError("exactly one of day of month and day of week has to be '?'")
-    return _by_weekday(of_week) if of_month == "?" else _by_date(of_month)
+    return _parse_day_of_week(day_of_week) if day_of_month == "?" else _parse_day_of_month(day_of_month)
 
 
-def _by_date(text: str) -> DayTest:
+def _parse_day_of_month(text: str) -> DayPredicate:
     if text == "L":
         return lambda day: day.day == calendar.monthrange(day.year, day.month)[1]
     if text == "LW":
-        return lambda day: day == _nearest_weekday(day, calendar.monthrange(day.year, day.month)[1])
+        return lambda day: day == _find_nearest_weekday(day, calendar.monthrange(day.year, day.month)[1])
     if text.endswith("W"):
-        wanted = _number(text[:-1], _FIELDS[2])
-        return lambda day: day == _nearest_weekday(day, wanted)
-    days = _numbers(text, _FIELDS[2])
+        day_number = _parse_number(text[:-1], _FIELDS[2])
+        return lambda day: day == _find_nearest_weekday(day, day_number)
+    days = _parse_field(text, _FIELDS[2])
     return lambda day: day.day in days
 
 
-def _by_weekday(text: str) -> DayTest:
+def _parse_day_of_week(text: str) -> DayPredicate:
     if "#" in text:
         name, _, nth = text.partition("#")
-        weekday, which = _number(name, _FIELDS[4]), _number(nth, _Field("week of the month", 1, 5, {}))
-        return lambda day: _weekday(day) == weekday and (day.day - 1) // 7 + 1 == which
+        weekday, occurrence = (
+            _parse_number(name, _FIELDS[4]),
+            _parse_number(nth, _CronField("week of the month", 1, 5, {})),
+        )
+        return lambda day: _get_aws_weekday(day) == weekday and (day.day - 1) // 7 + 1 == occurrence
     if text != "L" and text.endswith("L"):
-        weekday = _number(text[:-1], _FIELDS[4])
-        return lambda day: _weekday(day) == weekday and (day + timedelta(days=7)).month != day.month
-    days = {7} if text == "L" else _numbers(text, _FIELDS[4])
-    return lambda day: _weekday(day) in days
+        weekday = _parse_number(text[:-1], _FIELDS[4])
+        return lambda day: _get_aws_weekday(day) == weekday and (day + timedelta(days=7)).month != day.month
+    days = {7} if text == "L" else _parse_field(text, _FIELDS[4])
+    return lambda day: _get_aws_weekday(day) in days
 
 
-def _weekday(day: date) -> int:
+def _get_aws_weekday(day: date) -> int:
     """Return the day of the week, where Sunday is 1."""
     return day.isoweekday() % 7 + 1
 
 
-def _nearest_weekday(day: date, wanted: int) -> date | None:
+def _find_nearest_weekday(day: date, day_number: int) -> date | None:
     """Return the working day nearest to `day_number` in the month of `day`; None if out of range."""
     last = calendar.monthrange(day.year, day.month)[1]
-    if wanted > last:
+    if day_number > last:
         return None
-    aim = day.replace(day=wanted)
-    shift = {6: -1, 7: 1}.get(aim.isoweekday(), 0)
-    if not 1 <= wanted + shift <= last:
+    target = day.replace(day=day_number)
+    shift = {6: -1, 7: 1}.get(target.isoweekday(), 0)
+    if not 1 <= day_number + shift <= last:
         shift = 2 if shift < 0 else -2
-    return aim + timedelta(days=shift)
+    return target + timedelta(days=shift)

@@ -8,7 +8,7 @@ from aws_cdk import aws_kms as kms
 from constructs import Construct
 
 
-class Encryption(Construct):
+class EncryptionKey(Construct):
     """Customer managed KMS key with yearly rotation, usable by CloudWatch Logs and alarms."""
 
     def __init__(self, scope: Construct, construct_id: str) -> None:
@@ -25,8 +25,8 @@ class Encryption(Construct):
 
     def _allow_logs(self) -> None:
         """CloudWatch Logs User Guide, "Encrypt log data in CloudWatch Logs using AWS KMS"."""
-        here = cdk.Stack.of(self)
-        log_groups = here.format_arn(
+        stack = cdk.Stack.of(self)
+        log_groups = stack.format_arn(
             service="logs",
             resource="log-group",
             resource_name="*",

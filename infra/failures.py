@@ -7,10 +7,10 @@ from aws_cdk import aws_kms as kms
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.accepted import accept
+from infra.accepted import suppress_findings
 
 
-class Failures(Construct):
+class DeadLetterQueue(Construct):
     """SQS queue that retains failed schedule and scanner events for 14 days."""
 
     def __init__(self, scope: Construct, construct_id: str, *, key: kms.IKey) -> None:
@@ -23,4 +23,4 @@ class Failures(Construct):
             enforce_ssl=True,
             retention_period=cdk.Duration.days(14),
         )
-        accept(self.queue, "This queue is the dead-letter queue.", "AwsSolutions-SQS3")
+        suppress_findings(self.queue, "This queue is the dead-letter queue.", "AwsSolutions-SQS3")

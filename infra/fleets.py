@@ -11,27 +11,39 @@ from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
 from driftwarden.reports_bucket.keys import FLEETS, RUNS
-from infra.accepted import TRACING, accept_open, accept_wildcards
-from infra.base import DeploymentStack, with_code, within
-from infra.config import FleetTable, Watch
-from infra.cron import longest_gap
-from infra.fleet_machine import FleetRun, fleet_definition
-from infra.gate_function import GateFunction, log_group
-from infra.machine import state_machine
-from infra.monitoring import alarm, graph, no_scan, search, silence
-from infra.permissions import OWNERS_ARE_FOUND, bus_arn, chat_topic, owner_topics, topics_of_owners
-from infra.reader import allow_importing, allow_reading, reading_policies
-from infra.scanner import METRICS_NAMESPACE, Shared
-from infra.schedule import expression, repeat, starting_role
+from infra.accepted import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.base import DeploymentStack, add_code_assets, get_logical_id_prefix
+from infra.config import DeploymentConfig, ScheduledFleet
+from infra.cron import compute_max_interval
+from infra.fleet_machine import FleetMachineProps, build_fleet_definition
+from infra.gate_function import HandlerFunction, create_log_group
+from infra.machine import create_state_machine
+from infra.monitoring import (
+    compute_evaluation_periods,
+    create_alarm,
+    create_graph,
+    create_missed_scan_alarm,
+    create_search_expression,
+)
+from infra.permissions import (
+    OWNER_TOPIC_JUSTIFICATION,
+    build_owner_topic_environment,
+    get_chat_topic_arn,
+    get_event_bus_arn,
+    get_owner_topic_arns,
+)
+from infra.reader import create_read_policies, grant_account_read, grant_security_hub_import
+from infra.scanner import METRICS_NAMESPACE, FunctionResources
+from infra.schedule import create_schedule, create_scheduler_role, get_schedule_expression
 from infra.stack import DriftwardenStack
-from infra.trust import on_our_behalf, with_key
+from infra.trust import allow_key_use, create_service_principal
 
-WRITTEN = ("reports", "pages", "latest", "running", "findings", "memory", "accounts")
+SCANNER_WRITE_PREFIXES = ("reports", "pages", "latest", "running", "findings", "memory", "accounts")
 """Reports bucket prefixes that the fleet scanner writes to."""
 
 
-DAY = 86_400
-FIGURES = {
+SECONDS_PER_DAY = 86_400
+DASHBOARD_METRICS = {
     "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
     "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
     "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
@@ -45,33 +57,39 @@ FIGURES = {
 class FleetsStack(DeploymentStack):
     """CloudFormation stack that contains all fleets."""
 
-    def __init__(self, scope: cdk.App, *, watch: Watch, shared: DriftwardenStack) -> None:
+    def __init__(self, scope: cdk.App, *, config: DeploymentConfig, shared: DriftwardenStack) -> None:
         super().__init__(
             scope,
-            f"{watch.defaults.deployment}-fleets",
-            defaults=watch.defaults,
+            f"{config.defaults.deployment}-fleets",
+            defaults=config.defaults,
             description="Driftwarden: fleet discovery and scanning",
         )
-        here = with_code(self, self.by_name(shared.common, shared.exported_arns))
+        resources = add_code_assets(self, self.import_shared_resources(shared.common, shared.exported_arns))
         # The CDK omits the id "Default" from logical ids.
-        Fleets(self, "Default", watch=watch, shared=here, name=self.stack_name)
+        FleetInfrastructure(self, "Default", config=config, shared=resources, name=self.stack_name)
 
 
-class Fleets(Construct):
+class FleetInfrastructure(Construct):
     """Functions, state machines, schedules and alarms that discover and scan all fleets.
 
     The resource count is independent of the number of stacks. `name` prefixes the state machine names.
     """
 
     def __init__(
-        self, scope: Construct, construct_id: str, *, watch: Watch, shared: Shared, name: str
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        config: DeploymentConfig,
+        shared: FunctionResources,
+        name: str,
     ) -> None:
         super().__init__(scope, construct_id)
         self._name = name
         self._shared = shared
         self._reports = self._shared.reports.bucket_arn
-        self._fleets = watch.fleets
-        readers = sorted({role for fleet in watch.fleets for role in fleet.role_arns})
+        self._fleets = config.fleets
+        readers = sorted({role for fleet in config.fleets for role in fleet.role_arns})
         self._reader = iam.Role(
             self,
             "Reader",
@@ -80,131 +98,149 @@ class Fleets(Construct):
                 {
                     "ArnLike": {
                         "aws:PrincipalArn": f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/"
-                        f"{cdk.Stack.of(self).stack_name}-{within(self)}*"
+                        f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self)}*"
                     }
                 }
             ),
         )
         self._readers = [*readers, self._reader.role_arn]
-        self._scanner = self._function("Scanner", "scan_stack", "scans the stacks of fleets", self._scans())
-        self._overseer = self._function(
-            "Overseer", "oversee_fleet", "discovers fleet stacks and summarizes runs", self._oversees()
+        self._scanner = self._create_function(
+            "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
         )
-        self._let_read(watch)
-        self._accept()
-        self._watched = _watched(watch)
-        for fleet in watch.fleets:
-            self._run(fleet)
-        self._dashboard()
+        self._coordinator = self._create_function(
+            "Overseer",
+            "oversee_fleet",
+            "discovers fleet stacks and summarizes runs",
+            self._build_coordinator_statements(),
+        )
+        self._grant_reader_access(config)
+        self._suppress_nag_findings()
+        self._watched = _list_watched_buckets_and_accounts(config)
+        for fleet in config.fleets:
+            self._add_fleet(fleet)
+        self._create_dashboard()
 
-    def _function(
-        self, name: str, module: str, what: str, statements: Iterator[iam.PolicyStatement]
-    ) -> GateFunction:
-        return GateFunction(
+    def _create_function(
+        self, name: str, module: str, description: str, statements: Iterator[iam.PolicyStatement]
+    ) -> HandlerFunction:
+        return HandlerFunction(
             self,
             name,
             module=module,
-            what=what,
+            description=description,
             shared=self._shared,
             statements=statements,
             environment={
                 "ALERTS_TOPIC_ARN": self._shared.alerts.topic_arn,
                 "OWN_READER_ARN": self._reader.role_arn,
                 "MEMORY_KEY": self._shared.key.key_arn,
-                **owner_topics(self._shared.defaults),
+                **build_owner_topic_environment(self._shared.defaults),
                 # Per-stack metrics would dominate the cost.
                 "METRICS": "none",
             },
         )
 
-    def _scans(self) -> Iterator[iam.PolicyStatement]:
+    def _build_scanner_statements(self) -> Iterator[iam.PolicyStatement]:
         """Yield the scanner's statements. It reads stacks only through an assumed reader role."""
         yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
-            resources=self._documents("running", "accounts"),
+            resources=self._get_document_arns("running", "accounts"),
         )
         yield iam.PolicyStatement(
-            actions=["s3:GetObject", "s3:PutObject"], resources=self._documents("findings", "memory")
+            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings", "memory")
         )
         yield iam.PolicyStatement(
-            actions=["s3:PutObject"], resources=self._documents("reports", "pages", "latest")
+            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "latest")
         )
         yield iam.PolicyStatement(
             actions=["kms:Decrypt", "kms:GenerateDataKey"],
             resources=[self._shared.key.key_arn],
             conditions={"StringEquals": {"kms:EncryptionContext:driftwarden": "memory"}},
         )
-        yield iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[self._itself])
-        if buses := sorted({bus_arn(fleet.event_bus) for fleet in self._fleets if fleet.event_bus}):
+        yield iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[self._scanner_arn_pattern])
+        if buses := sorted({get_event_bus_arn(fleet.event_bus) for fleet in self._fleets if fleet.event_bus}):
             yield iam.PolicyStatement(actions=["events:PutEvents"], resources=buses)
-        chat = [chat_topic(self._shared.defaults)] if any(fleet.chat for fleet in self._fleets) else []
-        if topics := [*topics_of_owners(self._shared.defaults), *chat]:
+        chat = (
+            [get_chat_topic_arn(self._shared.defaults)] if any(fleet.chat for fleet in self._fleets) else []
+        )
+        if topics := [*get_owner_topic_arns(self._shared.defaults), *chat]:
             yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
-        yield from self._tells()
+        yield from self._build_alert_statements()
 
-    def _oversees(self) -> Iterator[iam.PolicyStatement]:
+    def _build_coordinator_statements(self) -> Iterator[iam.PolicyStatement]:
         yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
         yield iam.PolicyStatement(
             actions=["s3:GetObject", "s3:PutObject"],
             resources=[f"{self._reports}/{FLEETS}*", f"{self._reports}/{RUNS}*"],
         )
-        yield iam.PolicyStatement(actions=["s3:GetObject"], resources=self._documents("latest", "findings"))
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject"], resources=self._get_document_arns("latest", "findings")
+        )
         if any(fleet.digest for fleet in self._fleets):
-            yield iam.PolicyStatement(actions=["s3:PutObject"], resources=self._documents("findings"))
-            if topics := topics_of_owners(self._shared.defaults):
+            yield iam.PolicyStatement(actions=["s3:PutObject"], resources=self._get_document_arns("findings"))
+            if topics := get_owner_topic_arns(self._shared.defaults):
                 yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
-        yield from self._tells()
+        yield from self._build_alert_statements()
 
-    def _tells(self) -> Iterator[iam.PolicyStatement]:
+    def _build_alert_statements(self) -> Iterator[iam.PolicyStatement]:
         yield iam.PolicyStatement(actions=["sns:Publish"], resources=[self._shared.alerts.topic_arn])
-        yield with_key(self._shared.key.key_arn, "s3", "sns")
+        yield allow_key_use(self._shared.key.key_arn, "s3", "sns")
 
     @property
-    def _itself(self) -> str:
+    def _scanner_arn_pattern(self) -> str:
         """ARN pattern of the scanner, which invokes itself for shards.
 
         When used as a library construct, the pattern also matches the coordinator.
         """
-        here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-        name = f"{cdk.Stack.of(self).stack_name}-{within(self) or 'Scanner'}*"
-        return f"arn:{cdk.Aws.PARTITION}:lambda:{here}:function:{name}"
+        region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        name = f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self) or 'Scanner'}*"
+        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{name}"
 
-    def _documents(self, *kinds: str) -> list[str]:
+    def _get_document_arns(self, *kinds: str) -> list[str]:
         return [f"{self._reports}/{kind}/*" for kind in kinds]
 
-    def _let_read(self, watch: Watch) -> None:
+    def _grant_reader_access(self, config: DeploymentConfig) -> None:
         self._reader.add_to_policy(
             iam.PolicyStatement(sid="FindAccounts", actions=["organizations:ListAccounts"], resources=["*"])
         )
-        accept_open(self._reader, {"FindAccounts": "ListAccounts has no resource-level permissions."})
-        here = [fleet for fleet in watch.fleets if not fleet.role_arns]
-        if here:
-            default = watch.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
-            buckets = sorted({fleet.state_bucket or default for fleet in here})
+        suppress_all_resources(
+            self._reader, {"FindAccounts": "ListAccounts has no resource-level permissions."}
+        )
+        local_fleets = [fleet for fleet in config.fleets if not fleet.role_arns]
+        if local_fleets:
+            default = config.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+            buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
             arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
-            allow_reading(self._reader, reading_policies(self, watch.defaults.extra_types), *arns)
-            if any(fleet.security_hub for fleet in here):
-                allow_importing(self, self._reader)
+            grant_account_read(self._reader, create_read_policies(self, config.defaults.extra_types), *arns)
+            if any(fleet.security_hub for fleet in local_fleets):
+                grant_security_hub_import(self, self._reader)
 
-    def _run(self, fleet: FleetTable) -> None:
-        machine = self._machine(fleet)
-        self._schedule(fleet, machine)
-        alarm(
+    def _add_fleet(self, fleet: ScheduledFleet) -> None:
+        machine = self._create_state_machine(fleet)
+        self._create_schedule(fleet, machine)
+        create_alarm(
             self,
             f"Failed-{fleet.name}",
             metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
             description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
             alerts=self._shared.alerts,
         )
-        shape = silence(longest_gap(expression(fleet, self._shared.defaults)))
-        if shape:
-            what = f"of fleet {fleet.name} "
-            no_scan(
-                self, f"Silent-{fleet.name}", machine.metric_succeeded(), shape, what, self._shared.alerts
+        evaluation = compute_evaluation_periods(
+            compute_max_interval(get_schedule_expression(fleet, self._shared.defaults))
+        )
+        if evaluation:
+            description = f"of fleet {fleet.name} "
+            create_missed_scan_alarm(
+                self,
+                f"Silent-{fleet.name}",
+                machine.metric_succeeded(),
+                evaluation,
+                description,
+                self._shared.alerts,
             )
 
-        alarm(
+        create_alarm(
             self,
             f"Incomplete-{fleet.name}",
             metric=cloudwatch.Metric(
@@ -219,25 +255,28 @@ class Fleets(Construct):
             alerts=self._shared.alerts,
         )
 
-    def _dashboard(self) -> None:
+    def _create_dashboard(self) -> None:
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(30))
-        for title, names in FIGURES.items():
+        for title, names in DASHBOARD_METRICS.items():
             metrics = [
-                search(f'{{{METRICS_NAMESPACE},fleet}} MetricName="{name}"', "Maximum", DAY) for name in names
+                create_search_expression(
+                    f'{{{METRICS_NAMESPACE},fleet}} MetricName="{name}"', "Maximum", SECONDS_PER_DAY
+                )
+                for name in names
             ]
-            dashboard.add_widgets(graph(title, 12, *metrics))
+            dashboard.add_widgets(create_graph(title, 12, *metrics))
 
-    def _machine(self, fleet: FleetTable) -> sfn.StateMachine:
+    def _create_state_machine(self, fleet: ScheduledFleet) -> sfn.StateMachine:
         name = f"{self._name}-{fleet.name}"
         role = iam.Role(
             self,
             f"Role-{fleet.name}",
             description=f"Driftwarden: runs the scans of fleet {fleet.name}",
-            assumed_by=on_our_behalf("states"),
+            assumed_by=create_service_principal("states"),
         )
-        own = f"{cdk.Aws.PARTITION}:states:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-        machine_arn, runs = f"arn:{own}:stateMachine:{name}", f"arn:{own}:execution:{name}/*"
-        functions = [each.function.function_arn for each in (self._scanner, self._overseer)]
+        arn_prefix = f"{cdk.Aws.PARTITION}:states:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        machine_arn, runs = f"arn:{arn_prefix}:stateMachine:{name}", f"arn:{arn_prefix}:execution:{name}/*"
+        functions = [function.function.function_arn for function in (self._scanner, self._coordinator)]
         documents = f"{self._reports}/{RUNS}{fleet.name}/*"
         for actions, resources in (
             (["lambda:InvokeFunction"], functions),
@@ -246,33 +285,33 @@ class Fleets(Construct):
             (["s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload"], [documents]),
         ):
             role.add_to_policy(iam.PolicyStatement(actions=actions, resources=resources))
-        role.add_to_policy(with_key(self._shared.key.key_arn, "s3"))
-        log = log_group(self, self._shared, f"Log-{fleet.name}", prefix="/aws/vendedlogs/states/")
-        definition = fleet_definition(self._of(fleet))
-        machine = state_machine(
+        role.add_to_policy(allow_key_use(self._shared.key.key_arn, "s3"))
+        log = create_log_group(self, self._shared, f"Log-{fleet.name}", prefix="/aws/vendedlogs/states/")
+        definition = build_fleet_definition(self._build_machine_props(fleet))
+        machine = create_state_machine(
             self, f"Machine-{fleet.name}", name=name, definition=definition, role=role, log=log
         )
-        accept_wildcards(
+        suppress_wildcard_arns(
             role, "A run's documents and child executions are named by Step Functions.", runs, documents
         )
         return machine
 
-    def _of(self, fleet: FleetTable) -> FleetRun:
+    def _build_machine_props(self, fleet: ScheduledFleet) -> FleetMachineProps:
         defaults = self._shared.defaults
         connections = {
             "attribution": fleet.attribution,
             "securityHub": fleet.security_hub,
             "eventBus": fleet.event_bus,
-            "chatTopicArn": chat_topic(defaults) if fleet.chat else None,
+            "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
         }
-        places = {"state_bucket": defaults.state_bucket, "state_prefix": defaults.state_prefix}
-        return FleetRun(
+        state_defaults = {"state_bucket": defaults.state_bucket, "state_prefix": defaults.state_prefix}
+        return FleetMachineProps(
             partition=cdk.Aws.PARTITION,
-            overseer=self._overseer.function.function_arn,
-            scanner=self._scanner.function.function_arn,
-            told={
-                "fleet": fleet.places,
-                "defaults": {key: value for key, value in places.items() if value},
+            coordinator_arn=self._coordinator.function.function_arn,
+            scanner_arn=self._scanner.function.function_arn,
+            coordinator_input={
+                "fleet": fleet.discovery_settings,
+                "defaults": {key: value for key, value in state_defaults.items() if value},
                 "undeclared": fleet.undeclared or defaults.undeclared,
                 "shardResources": fleet.shard_resources,
                 **({"digest": True} if fleet.digest else {}),
@@ -281,46 +320,52 @@ class Fleets(Construct):
                 **self._watched,
             },
             fleet=fleet.name,
-            at_once=fleet.scans_at_once,
-            tolerated=fleet.tolerated_failures,
+            max_concurrency=fleet.scans_at_once,
+            tolerated_failure_percentage=fleet.tolerated_failures,
         )
 
-    def _schedule(self, fleet: FleetTable, machine: sfn.StateMachine) -> None:
-        what = f"starts the runs of fleet {fleet.name}"
-        role = starting_role(self, f"Starter-{fleet.name}", what, self._shared)
+    def _create_schedule(self, fleet: ScheduledFleet, machine: sfn.StateMachine) -> None:
+        description = f"starts the runs of fleet {fleet.name}"
+        role = create_scheduler_role(self, f"Starter-{fleet.name}", description, self._shared)
         machine.grant_start_execution(role)
-        repeat(
+        create_schedule(
             self,
             f"Schedule-{fleet.name}",
-            what=f"Scans the stacks of fleet {fleet.name}",
-            timed=fleet,
+            description=f"Scans the stacks of fleet {fleet.name}",
+            settings=fleet,
             shared=self._shared,
             arn=machine.state_machine_arn,
-            given="{}",
+            input_json="{}",
             role=role,
         )
 
-    def _accept(self) -> None:
-        keyed = "Stacks are discovered at run time. Each pattern covers one document type."
-        accept_wildcards(self._scanner.role, keyed, *self._documents(*WRITTEN))
+    def _suppress_nag_findings(self) -> None:
+        reason = "Stacks are discovered at run time. Each pattern covers one document type."
+        suppress_wildcard_arns(self._scanner.role, reason, *self._get_document_arns(*SCANNER_WRITE_PREFIXES))
         digests = any(fleet.digest for fleet in self._fleets)
-        for function in (self._scanner, *([self._overseer] if digests else [])):
-            accept_wildcards(function.role, OWNERS_ARE_FOUND, *topics_of_owners(self._shared.defaults))
-        accept_wildcards(self._scanner.role, "CloudFormation generates the name suffix.", self._itself)
-        kept = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
-        accept_wildcards(self._overseer.role, keyed, *kept, *self._documents("latest", "findings"))
-        for function in (self._scanner, self._overseer):
-            accept_open(function.role, TRACING)
+        for function in (self._scanner, *([self._coordinator] if digests else [])):
+            suppress_wildcard_arns(
+                function.role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(self._shared.defaults)
+            )
+        suppress_wildcard_arns(
+            self._scanner.role, "CloudFormation generates the name suffix.", self._scanner_arn_pattern
+        )
+        fleet_documents = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
+        suppress_wildcard_arns(
+            self._coordinator.role, reason, *fleet_documents, *self._get_document_arns("latest", "findings")
+        )
+        for function in (self._scanner, self._coordinator):
+            suppress_all_resources(function.role, XRAY_JUSTIFICATION)
 
 
-def _watched(watch: Watch) -> dict[str, list[str]]:
-    default = watch.defaults.state_bucket
-    places: list[tuple[str | None, str | None]] = []
-    for fleet in watch.fleets:
-        places += [(role, fleet.state_bucket) for role in fleet.role_arns] or [(None, fleet.state_bucket)]
-    places += [(stack.role_arn, stack.state_bucket) for stack in watch.stacks]
-    accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in places}
-    buckets = {bucket or default or f"cdkd-state-{accounts[role]}" for role, bucket in places}
+def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, list[str]]:
+    default = config.defaults.state_bucket
+    sources: list[tuple[str | None, str | None]] = []
+    for fleet in config.fleets:
+        sources += [(role, fleet.state_bucket) for role in fleet.role_arns] or [(None, fleet.state_bucket)]
+    sources += [(stack.role_arn, stack.state_bucket) for stack in config.stacks]
+    accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in sources}
+    buckets = {bucket or default or f"cdkd-state-{accounts[role]}" for role, bucket in sources}
     return {
         "watchedBuckets": sorted(buckets),
         "watchedAccounts": sorted({*accounts.values(), cdk.Aws.ACCOUNT_ID}),

@@ -12,157 +12,173 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from driftwarden.gate.documents import Ending
-from driftwarden.gate.notice import WAITING
-from driftwarden.gate.witness import STOPPED
+from driftwarden.gate.documents import RunStatus
+from driftwarden.gate.notice import WAITING_KIND
+from driftwarden.gate.witness import STOPPED_STATUSES
 from infra import gate_permissions as approval_iam
-from infra.accepted import TRACING, accept_open, accept_wildcards
-from infra.alerts import Alerts
+from infra.accepted import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.alerts import NotificationTopic
 from infra.config import WatchedStack
 from infra.gate_alarms import GateAlarms
-from infra.gate_function import GateFunction, log_group
-from infra.gate_permissions import GateResources
-from infra.gate_writer import Writer
-from infra.machine import state_machine
-from infra.own import Deployment, hands_off
-from infra.permissions import OPEN_READS, state_records
+from infra.gate_function import HandlerFunction, create_log_group
+from infra.gate_permissions import GateArns
+from infra.gate_writer import RevertRole
+from infra.machine import create_state_machine
+from infra.own import ProtectedResources, deny_own_resources
+from infra.permissions import READ_JUSTIFICATIONS, get_state_arns
 from infra.revert_machines import (
-    Functions,
-    decide_definition,
-    remind_definition,
-    revert_definition,
-    run_definition,
+    WorkflowTargets,
+    build_decide_definition,
+    build_remind_definition,
+    build_revert_definition,
+    build_run_definition,
 )
-from infra.scanner import Shared
-from infra.settings import settings_layer
-from infra.trust import on_our_behalf
+from infra.scanner import FunctionResources
+from infra.settings import create_settings_layer
+from infra.trust import create_service_principal
 
-MOST_ENVIRONMENT = 2000
+MAX_ENV_SETTINGS_CHARS = 2000
 """Larger stack settings go into a layer, because Lambda limits the whole environment to 4 KB."""
 
 
-class Gate(Construct):
+class ApprovalWorkflow(Construct):
     """All resources needed to request, approve and execute reverts of the given stacks."""
 
     def __init__(
-        self, scope: Construct, construct_id: str, *, stacks: Sequence[WatchedStack], shared: Shared
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        stacks: Sequence[WatchedStack],
+        shared: FunctionResources,
     ) -> None:
         super().__init__(scope, construct_id)
         self._stacks = stacks
         self._shared = shared
         defaults = shared.defaults
         subscribers = defaults.approval_subscriptions or defaults.alert_subscriptions
-        approvals = Alerts(self, "Approvals", key=shared.key, subscribers=subscribers)
-        requesters = [one for one in defaults.outcome_subscriptions if one not in subscribers]
-        approvals.tell_also(requesters, [WAITING, *(ending.value for ending in Ending)])
+        approvals = NotificationTopic(self, "Approvals", key=shared.key, subscribers=subscribers)
+        requesters = [
+            subscriber for subscriber in defaults.outcome_subscriptions if subscriber not in subscribers
+        ]
+        approvals.add_filtered_subscriptions(
+            requesters, [WAITING_KIND, *(ending.value for ending in RunStatus)]
+        )
         self.topic = approvals.topic
-        self._of = self._resources()
-        self.recorder = self._function(
+        self._arns = self._build_arns()
+        self.recorder = self._create_function(
             "Recorder",
             "record_decision",
             "records the decision on a plan",
-            approval_iam.recorder_documents(self._of),
-            self._people(),
+            approval_iam.build_recorder_statements(self._arns),
+            self._build_approver_environment(),
         )
-        self.requester = self._function(
+        self.requester = self._create_function(
             "Requester",
             "request_approval",
             "publishes approval requests and outcomes",
-            approval_iam.requester_documents(self._of),
+            approval_iam.build_requester_statements(self._arns),
         )
-        reading = list(approval_iam.reading_statements(stacks, defaults))
-        self.planner = self._function(
+        read_statements = list(approval_iam.build_stack_read_statements(stacks, defaults))
+        self.planner = self._create_function(
             "Planner",
             "plan_revert",
             "plans reverts and verifies their results (read-only)",
-            [*reading, *approval_iam.planner_documents(self._of)],
-            self._settings("role_arn"),
+            [*read_statements, *approval_iam.build_planner_statements(self._arns)],
+            self._build_stack_environment("role_arn"),
         )
-        self.executor = self._function(
+        self.executor = self._create_function(
             "Executor",
             "execute_revert",
             "executes approved reverts",
-            [*self._executor_reads(), *approval_iam.executor_documents(self._of)],
-            self._settings("revert_role_arn") | self._people(),
+            [*self._build_executor_reads(), *approval_iam.build_executor_statements(self._arns)],
+            self._build_stack_environment("revert_role_arn") | self._build_approver_environment(),
         )
-        for function, role_of in ((self.planner, "role_arn"), (self.executor, "revert_role_arn")):
-            text = self._watched(role_of)
-            if len(text) > MOST_ENVIRONMENT:
-                layer = settings_layer(self, f"SettingsOf{function.node.id}", text)
+        for function, role_field in ((self.planner, "role_arn"), (self.executor, "revert_role_arn")):
+            text = self._serialize_stack_settings(role_field)
+            if len(text) > MAX_ENV_SETTINGS_CHARS:
+                layer = create_settings_layer(self, f"SettingsOf{function.node.id}", text)
                 function.function.add_layers(layer)
-        own = Deployment(name=cdk.Stack.of(self).stack_name, reports=self._of.reports, key=self._of.key)
-        for statement in (*approval_iam.locking_statements(stacks, defaults), *hands_off(own)):
-            self.executor.role.add_to_policy(statement)
-        here = [watched for watched in stacks if not watched.role_arn]
-        self.writer_arn: str | None = None
-        if here:
-            denied = hands_off(own)
-            writer = Writer(self, "Writer", executor=self.executor, stacks=here, denied=denied)
-            self.writer_arn = writer.role.role_arn
-        self.revert, self.run, self.remind, self.decide = self._machines()
-        self._tell_of_stopped_runs()
-        self.requesters = self._policy("RevertRequester", "request", approval_iam.request_statement(self._of))
-        self.approvers = self._policy(
-            "RevertApprover", "approve or reject", approval_iam.approve_statement(self._of)
+        protected = ProtectedResources(
+            name=cdk.Stack.of(self).stack_name, reports=self._arns.reports, key=self._arns.key
         )
-        self._keep_records()
+        for statement in (
+            *approval_iam.build_lock_statements(stacks, defaults),
+            *deny_own_resources(protected),
+        ):
+            self.executor.role.add_to_policy(statement)
+        local_stacks = [watched for watched in stacks if not watched.role_arn]
+        self.revert_role_arn: str | None = None
+        if local_stacks:
+            denied = deny_own_resources(protected)
+            writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
+            self.revert_role_arn = writer.role.role_arn
+        self.revert, self.run, self.remind, self.decide = self._create_state_machines()
+        self._add_stopped_execution_rule()
+        self.requesters = self._create_user_policy(
+            "RevertRequester", "request", approval_iam.build_request_statement(self._arns)
+        )
+        self.approvers = self._create_user_policy(
+            "RevertApprover", "approve or reject", approval_iam.build_approve_statement(self._arns)
+        )
+        self._protect_audit_records()
         GateAlarms(self, "Alarms", run=self.run, decide=self.decide, alerts=shared.alerts)
-        self._accept()
+        self._suppress_nag_findings()
 
-    def _resources(self) -> GateResources:
+    def _build_arns(self) -> GateArns:
         """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""
         stack = cdk.Stack.of(self)
 
-        def machine(name: str) -> str:
+        def format_machine_arn(name: str) -> str:
             return stack.format_arn(
                 service="states",
                 resource="stateMachine",
-                resource_name=self._name(name),
+                resource_name=self._get_machine_name(name),
                 arn_format=cdk.ArnFormat.COLON_RESOURCE_NAME,
             )
 
-        return GateResources(
+        return GateArns(
             reports=self._shared.reports.bucket_arn,
             topic=self.topic.topic_arn,
             key=self._shared.key.key_arn,
-            revert=machine("revert"),
-            run=machine("run"),
-            remind=machine("remind"),
-            decide=machine("decide"),
+            revert=format_machine_arn("revert"),
+            run=format_machine_arn("run"),
+            remind=format_machine_arn("remind"),
+            decide=format_machine_arn("decide"),
         )
 
-    def _name(self, machine: str) -> str:
+    def _get_machine_name(self, machine: str) -> str:
         return f"{cdk.Stack.of(self).stack_name}-{machine}"
 
-    def _function(
+    def _create_function(
         self,
         name: str,
         module: str,
-        what: str,
+        description: str,
         statements: Iterable[iam.PolicyStatement],
         environment: dict[str, str] | None = None,
-    ) -> GateFunction:
-        return GateFunction(
+    ) -> HandlerFunction:
+        return HandlerFunction(
             self,
             name,
             module=module,
-            what=what,
+            description=description,
             shared=self._shared,
             statements=statements,
-            environment=(environment or {}) | self._everybodys(),
+            environment=(environment or {}) | self._build_common_environment(),
         )
 
-    def _everybodys(self) -> dict[str, str]:
+    def _build_common_environment(self) -> dict[str, str]:
         return {
             "APPROVALS_TOPIC_ARN": self.topic.topic_arn,
             "APPROVAL_SECONDS": str(self._shared.defaults.approval_seconds),
             "APPROVALS": str(self._shared.defaults.approvals),
-            "REVERT_ARN": self._of.revert,
-            "RUN_ARN": self._of.run,
-            "DECIDE_ARN": self._of.decide,
+            "REVERT_ARN": self._arns.revert,
+            "RUN_ARN": self._arns.run,
+            "DECIDE_ARN": self._arns.decide,
         }
 
-    def _people(self) -> dict[str, str]:
+    def _build_approver_environment(self) -> dict[str, str]:
         """Return the approver policy, which both the recorder and the executor enforce."""
         defaults = self._shared.defaults
         return {
@@ -172,12 +188,12 @@ class Gate(Construct):
             "PERSONAL_IDENTITIES": json.dumps(defaults.personal_identities),
         }
 
-    def _executor_reads(self) -> Iterable[iam.PolicyStatement]:
+    def _build_executor_reads(self) -> Iterable[iam.PolicyStatement]:
         """Return read statements for this account. Elsewhere the executor reads with the revert role."""
-        here = [watched for watched in self._stacks if not watched.role_arn]
-        return approval_iam.reading_statements(here, self._shared.defaults)
+        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
+        return approval_iam.build_stack_read_statements(local_stacks, self._shared.defaults)
 
-    def _watched(self, role: str) -> str:
+    def _serialize_stack_settings(self, role: str) -> str:
         """Serialize the revertible stacks as JSON, omitting settings that are not overridden."""
         stacks = {
             f"{watched.region}/{watched.name}": {
@@ -195,44 +211,46 @@ class Gate(Construct):
         }
         return json.dumps(stacks, separators=(",", ":"))
 
-    def _settings(self, role: str) -> dict[str, str]:
+    def _build_stack_environment(self, role: str) -> dict[str, str]:
         defaults = self._shared.defaults
-        text = self._watched(role)
-        return ({"REVERTIBLE_STACKS": text} if len(text) <= MOST_ENVIRONMENT else {}) | {
+        text = self._serialize_stack_settings(role)
+        return ({"REVERTIBLE_STACKS": text} if len(text) <= MAX_ENV_SETTINGS_CHARS else {}) | {
             "STATE_BUCKET": defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}",
             "STATE_PREFIX": defaults.state_prefix,
             "UNDECLARED": defaults.undeclared,
         }
 
-    def _machines(self) -> tuple[sfn.StateMachine, ...]:
-        functions = Functions(
+    def _create_state_machines(self) -> tuple[sfn.StateMachine, ...]:
+        functions = WorkflowTargets(
             partition=cdk.Aws.PARTITION,
             plan=self.planner.function.function_arn,
             ask=self.requester.function.function_arn,
             decide=self.recorder.function.function_arn,
             execute=self.executor.function.function_arn,
-            run=self._of.run,
-            remind=self._of.remind,
+            run=self._arns.run,
+            remind=self._arns.remind,
         )
         seconds = self._shared.defaults.approval_seconds
         planner, requester, recorder, executor = self.planner, self.requester, self.recorder, self.executor
         return (
-            self._machine(
-                "revert", revert_definition(functions), (planner, requester, recorder), [self._of.run]
+            self._create_state_machine(
+                "revert", build_revert_definition(functions), (planner, requester, recorder), [self._arns.run]
             ),
-            self._machine(
+            self._create_state_machine(
                 "run",
-                run_definition(
+                build_run_definition(
                     functions, approval_seconds=seconds, four_eyes=self._shared.defaults.four_eyes
                 ),
                 (planner, requester, recorder, executor),
-                [self._of.remind],
+                [self._arns.remind],
             ),
-            self._machine("remind", remind_definition(functions, approval_seconds=seconds), (requester,), []),
-            self._machine("decide", decide_definition(functions), (recorder,), []),
+            self._create_state_machine(
+                "remind", build_remind_definition(functions, approval_seconds=seconds), (requester,), []
+            ),
+            self._create_state_machine("decide", build_decide_definition(functions), (recorder,), []),
         )
 
-    def _tell_of_stopped_runs(self) -> None:
+    def _add_stopped_execution_rule(self) -> None:
         """Notify through EventBridge, because a stopped execution cannot report its own outcome."""
         rule = events.Rule(
             self,
@@ -241,55 +259,62 @@ class Gate(Construct):
             event_pattern=events.EventPattern(
                 source=["aws.states"],
                 detail_type=["Step Functions Execution Status Change"],
-                detail={"stateMachineArn": [self._of.run], "status": sorted(STOPPED)},
+                detail={"stateMachineArn": [self._arns.run], "status": sorted(STOPPED_STATUSES)},
             ),
         )
-        told = {"step": "stopped", "execution": events.EventField.from_path("$.detail.executionArn")}
+        payload = {"step": "stopped", "execution": events.EventField.from_path("$.detail.executionArn")}
         rule.add_target(
             targets.LambdaFunction(
-                self.requester.function, event=events.RuleTargetInput.from_object(told), retry_attempts=5
+                self.requester.function, event=events.RuleTargetInput.from_object(payload), retry_attempts=5
             )
         )
 
-    def _machine(
-        self, name: str, definition: object, called: Sequence[GateFunction], started: list[str]
+    def _create_state_machine(
+        self, name: str, definition: object, functions: Sequence[HandlerFunction], machine_arns: list[str]
     ) -> sfn.StateMachine:
         title = name.capitalize()
         role = iam.Role(
             self,
             f"{title}Role",
             description=f"Driftwarden: runs the state machine {name}",
-            assumed_by=on_our_behalf("states"),
+            assumed_by=create_service_principal("states"),
         )
         role.add_to_policy(
             iam.PolicyStatement(
-                actions=["lambda:InvokeFunction"], resources=[each.function.function_arn for each in called]
+                actions=["lambda:InvokeFunction"],
+                resources=[function.function.function_arn for function in functions],
             )
         )
-        if started:
-            role.add_to_policy(iam.PolicyStatement(actions=["states:StartExecution"], resources=started))
-        log = log_group(self, self._shared, f"{title}Log", prefix="/aws/vendedlogs/states/")
-        return state_machine(self, title, name=self._name(name), definition=definition, role=role, log=log)
+        if machine_arns:
+            role.add_to_policy(iam.PolicyStatement(actions=["states:StartExecution"], resources=machine_arns))
+        log = create_log_group(self, self._shared, f"{title}Log", prefix="/aws/vendedlogs/states/")
+        return create_state_machine(
+            self, title, name=self._get_machine_name(name), definition=definition, role=role, log=log
+        )
 
-    def _policy(self, name: str, what: str, statement: iam.PolicyStatement) -> iam.ManagedPolicy:
+    def _create_user_policy(
+        self, name: str, description: str, statement: iam.PolicyStatement
+    ) -> iam.ManagedPolicy:
         policy = iam.ManagedPolicy(
             self,
             name,
-            description=f"Driftwarden: {what} reverts",
-            statements=[statement, *approval_iam.people_statements(self._of)],
+            description=f"Driftwarden: {description} reverts",
+            statements=[statement, *approval_iam.build_user_statements(self._arns)],
         )
-        accept_wildcards(
+        suppress_wildcard_arns(
             policy,
             "Documents and executions are named after plans; the patterns cover the gate's own.",
-            *self._of.documents("plans", "decisions", "results", "verifications", "outcomes"),
-            self._of.revert_runs,
-            self._of.run_runs,
-            self._of.decide_runs,
+            *self._arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes"),
+            self._arns.revert_executions,
+            self._arns.run_executions,
+            self._arns.decide_executions,
         )
-        accept_open(policy, {"states:ListStateMachines": "The action has no resource-level permissions."})
+        suppress_all_resources(
+            policy, {"states:ListStateMachines": "The action has no resource-level permissions."}
+        )
         return policy
 
-    def _keep_records(self) -> None:
+    def _protect_audit_records(self) -> None:
         """Deny writes and deletes of each document type to all roles except its owner."""
         owners = {
             "plans": self.planner,
@@ -300,12 +325,16 @@ class Gate(Construct):
             "results": self.executor,
         }
         roles = {kind: function.role.role_arn for kind, function in owners.items()}
-        for statement in approval_iam.record_statements(self._of, roles, reader=self.recorder.role.role_arn):
+        for statement in approval_iam.build_audit_bucket_statements(
+            self._arns, roles, reader=self.recorder.role.role_arn
+        ):
             self._shared.reports.add_to_resource_policy(statement)
 
-    def _accept(self) -> None:
-        keyed = "Documents are named after stacks and plans; the patterns cover one kind of document each."
-        of = self._of
+    def _suppress_nag_findings(self) -> None:
+        document_reason = (
+            "Documents are named after stacks and plans; the patterns cover one kind of document each."
+        )
+        arns = self._arns
         for function, kinds in (
             (self.planner, ("plans", "verifications", "decisions")),
             (
@@ -315,21 +344,33 @@ class Gate(Construct):
             (self.recorder, ("approvals", "plans", "decisions")),
             (self.executor, ("plans", "decisions", "results")),
         ):
-            accept_wildcards(function.role, keyed, *of.documents(*kinds))
-        named = "Executions are named after plans, or by whoever starts them."
+            suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))
+        execution_reason = "Executions are named after plans, or by whoever starts them."
         for function in (self.planner, self.requester, self.recorder, self.executor):
-            accept_wildcards(function.role, named, of.revert_runs, of.run_runs)
+            suppress_wildcard_arns(
+                function.role, execution_reason, arns.revert_executions, arns.run_executions
+            )
         for function in (self.recorder, self.executor):
-            accept_wildcards(function.role, named, of.decide_runs)
-        accept_open(self.planner.role, OPEN_READS | TRACING)
-        accept_open(self.requester.role, approval_iam.OPEN_CALLS | TRACING)
-        accept_open(self.recorder.role, approval_iam.OPEN_TOKENS | approval_iam.OPEN_CALLS | TRACING)
-        accept_open(self.executor.role, approval_iam.OPEN_CALLS | OPEN_READS | TRACING)
-        here = [watched for watched in self._stacks if not watched.role_arn]
-        for watched in here:
-            records = state_records(watched, self._shared.defaults)
+            suppress_wildcard_arns(function.role, execution_reason, arns.decide_executions)
+        suppress_all_resources(self.planner.role, READ_JUSTIFICATIONS | XRAY_JUSTIFICATION)
+        suppress_all_resources(
+            self.requester.role, approval_iam.CALLER_LOOKUP_JUSTIFICATION | XRAY_JUSTIFICATION
+        )
+        suppress_all_resources(
+            self.recorder.role,
+            approval_iam.TASK_TOKEN_JUSTIFICATION
+            | approval_iam.CALLER_LOOKUP_JUSTIFICATION
+            | XRAY_JUSTIFICATION,
+        )
+        suppress_all_resources(
+            self.executor.role,
+            approval_iam.CALLER_LOOKUP_JUSTIFICATION | READ_JUSTIFICATIONS | XRAY_JUSTIFICATION,
+        )
+        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
+        for watched in local_stacks:
+            records = get_state_arns(watched, self._shared.defaults)
             for function in (self.planner, self.executor):
-                accept_wildcards(
+                suppress_wildcard_arns(
                     function.role,
                     "The state record of a stack is stored under its name, in one of two layouts.",
                     *records,

@@ -7,7 +7,7 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.monitoring import alarm
+from infra.monitoring import create_alarm
 from infra.scanner import METRICS_NAMESPACE
 
 
@@ -32,7 +32,7 @@ class GateAlarms(Construct):
             ),
             (
                 "ApprovalWaiting",
-                _own("ApprovalsWanted"),
+                _create_metric("ApprovalsWanted"),
                 "A revert is awaiting approval. The approvals topic has the details.",
             ),
             (
@@ -42,11 +42,11 @@ class GateAlarms(Construct):
             ),
             (
                 "CallRefused",
-                _own("CallsRefused"),
+                _create_metric("CallsRefused"),
                 "An invocation that bypassed the approval gate was rejected. See CloudTrail for the caller.",
             ),
         ):
-            alarm(
+            create_alarm(
                 self,
                 name,
                 metric=metric,
@@ -56,5 +56,5 @@ class GateAlarms(Construct):
             )
 
 
-def _own(name: str) -> cloudwatch.Metric:
+def _create_metric(name: str) -> cloudwatch.Metric:
     return cloudwatch.Metric(namespace=METRICS_NAMESPACE, metric_name=name, statistic="Sum")

@@ -10,13 +10,13 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_logs as logs
 from constructs import Construct
 
-from driftwarden.clients import EXTERNAL_ID
-from infra.accepted import accept
-from infra.scanner import RETENTIONS, Shared
-from infra.trust import on_our_behalf
+from driftwarden.clients import EXTERNAL_ID_ENV_VAR
+from infra.accepted import suppress_findings
+from infra.scanner import LOG_RETENTION_BY_DAYS, FunctionResources
+from infra.trust import create_service_principal
 
 
-class GateFunction(Construct):
+class HandlerFunction(Construct):
     """Lambda function for one handler package, with its own role and log group."""
 
     def __init__(
@@ -25,19 +25,19 @@ class GateFunction(Construct):
         construct_id: str,
         *,
         module: str,
-        what: str,
-        shared: Shared,
+        description: str,
+        shared: FunctionResources,
         statements: Iterable[iam.PolicyStatement],
         environment: dict[str, str],
-        minutes: int = 15,
+        timeout_minutes: int = 15,
     ) -> None:
         super().__init__(scope, construct_id)
-        log = log_group(self, shared)
+        log = create_log_group(self, shared)
         self.role = iam.Role(
             self,
             "Role",
-            description=f"Driftwarden: {what}",
-            assumed_by=on_our_behalf("lambda"),
+            description=f"Driftwarden: {description}",
+            assumed_by=create_service_principal("lambda"),
         )
         log.grant_write(self.role)
         for statement in statements:
@@ -45,15 +45,15 @@ class GateFunction(Construct):
         self.function = lambda_.Function(
             self,
             "Function",
-            description=f"Driftwarden: {what}",
+            description=f"Driftwarden: {description}",
             runtime=shared.target.runtime,
-            architecture=shared.target.processor,
+            architecture=shared.target.lambda_architecture,
             handler=f"{module}.handler.handler",
             code=shared.sources,
             layers=[shared.dependencies],
             role=self.role,
             memory_size=1024,
-            timeout=cdk.Duration.minutes(minutes),
+            timeout=cdk.Duration.minutes(timeout_minutes),
             tracing=lambda_.Tracing.ACTIVE,
             log_group=log,
             logging_format=lambda_.LoggingFormat.JSON,
@@ -61,19 +61,21 @@ class GateFunction(Construct):
             | {
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
-                EXTERNAL_ID: shared.defaults.external_id,
+                EXTERNAL_ID_ENV_VAR: shared.defaults.external_id,
             },
             environment_encryption=shared.key,
         )
-        settle_for_the_cdk(self.function)
-        accept(
+        suppress_redundant_dependency_lint(self.function)
+        suppress_findings(
             self.function,
             "The bundled wheels and bytecode target this runtime; they are upgraded together.",
             "AwsSolutions-L1",
         )
 
 
-def log_group(scope: Construct, shared: Shared, name: str = "Log", *, prefix: str = "") -> logs.LogGroup:
+def create_log_group(
+    scope: Construct, shared: FunctionResources, name: str = "Log", *, prefix: str = ""
+) -> logs.LogGroup:
     """Create an encrypted log group with the configured retention."""
     return logs.LogGroup(
         scope,
@@ -81,13 +83,13 @@ def log_group(scope: Construct, shared: Shared, name: str = "Log", *, prefix: st
         log_group_name=f"{prefix}{cdk.Names.unique_resource_name(scope, max_length=60)}-{name}"
         if prefix
         else None,
-        retention=RETENTIONS[shared.defaults.log_retention_days],
+        retention=LOG_RETENTION_BY_DAYS[shared.defaults.log_retention_days],
         encryption_key=shared.key,
         removal_policy=cdk.RemovalPolicy.DESTROY,
     )
 
 
-def settle_for_the_cdk(construct: Construct) -> None:
+def suppress_redundant_dependency_lint(construct: Construct) -> None:
     """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
     resource = construct.node.default_child
     if isinstance(resource, cdk.CfnResource):

@@ -8,12 +8,12 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from infra import gate_writes as revert_iam
-from infra.accepted import accept_open, accept_wildcards
+from infra.accepted import suppress_all_resources, suppress_wildcard_arns
 from infra.config import WatchedStack
-from infra.gate_function import GateFunction
+from infra.gate_function import HandlerFunction
 
 
-class Writer(Construct):
+class RevertRole(Construct):
     """IAM role that only the executor can assume, with a session policy scoped to one resource.
 
     `denied` are explicit deny statements to add to the role.
@@ -24,7 +24,7 @@ class Writer(Construct):
         scope: Construct,
         construct_id: str,
         *,
-        executor: GateFunction,
+        executor: HandlerFunction,
         stacks: Sequence[WatchedStack],
         denied: Iterable[iam.PolicyStatement],
     ) -> None:
@@ -35,21 +35,21 @@ class Writer(Construct):
             description="Driftwarden: applies approved reverts, one session per resource",
             assumed_by=iam.ArnPrincipal(executor.role.role_arn),
         )
-        for statement in (*revert_iam.writing_statements(stacks), *denied):
+        for statement in (*revert_iam.build_write_statements(stacks), *denied):
             self.role.add_to_policy(statement)
         executor.role.add_to_policy(
             iam.PolicyStatement(actions=["sts:AssumeRole"], resources=[self.role.role_arn])
         )
         executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
-        accept_open(self.role, revert_iam.OPEN_WRITES)
-        accept_wildcards(
+        suppress_all_resources(self.role, revert_iam.WRITE_JUSTIFICATION)
+        suppress_wildcard_arns(
             self.role,
             "The action also requires access to the stack's own resource, which is named exactly, "
             "or the service generates the ARN suffix (log streams).",
-            *revert_iam.beside(stacks),
+            *revert_iam.list_wildcard_arns(stacks),
         )
         if any(watched.passes_any_role for watched in stacks):
-            accept_wildcards(
+            suppress_wildcard_arns(
                 self.role,
                 "The roles are unknown without state_file or pass_roles. They can be passed only to the "
                 "services of the stack's resource types, and Driftwarden's own roles are denied.",

@@ -12,17 +12,24 @@ from constructs import Construct
 
 from driftwarden.errors import ConfigurationError
 from infra.alerts import ChatTopic
-from infra.base import tag_and_bound, with_code
-from infra.bundling import LAMBDA
-from infra.changes import Changes
-from infra.config import Defaults, FleetTable, Watch, WatchedStack
-from infra.fleets import Fleets
-from infra.gate import Gate
-from infra.scanner import Scanner
-from infra.scanners import Scanners
-from infra.stack import shared_parts
+from infra.base import add_code_assets, apply_tags_and_boundary
+from infra.bundling import LAMBDA_TARGET
+from infra.changes import ChangeEventPipeline
+from infra.config import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from infra.fleets import FleetInfrastructure
+from infra.gate import ApprovalWorkflow
+from infra.scanner import ScannerFunction
+from infra.scanners import ScannerGroup
+from infra.stack import create_deployment_resources
 
-__all__ = ["ApprovalGate", "Defaults", "DriftScanner", "Fleet", "FleetTable", "WatchedStack"]
+__all__ = [
+    "ApprovalGate",
+    "DeploymentDefaults",
+    "DriftScanner",
+    "FleetScanner",
+    "ScheduledFleet",
+    "WatchedStack",
+]
 
 
 class DriftScanner(Construct):
@@ -43,34 +50,38 @@ class DriftScanner(Construct):
         construct_id: str,
         *,
         stacks: Sequence[WatchedStack] = (),
-        settings: Defaults | None = None,
+        settings: DeploymentDefaults | None = None,
     ) -> None:
         super().__init__(scope, construct_id)
         # The default in new CDK apps. Older apps deliver access logs through ACLs, which are disabled here.
         self.node.set_context("@aws-cdk/aws-s3:serverAccessLogsUseBucketPolicy", True)
-        watch = Watch(defaults=settings or Defaults(), stacks=list(stacks))
-        defaults = watch.defaults.model_copy(update={"deployment": cdk.Stack.of(self).stack_name})
-        tag_and_bound(self, defaults)
-        common = shared_parts(self, watch.model_copy(update={"defaults": defaults}), LAMBDA)
+        config = DeploymentConfig(defaults=settings or DeploymentDefaults(), stacks=list(stacks))
+        defaults = config.defaults.model_copy(update={"deployment": cdk.Stack.of(self).stack_name})
+        apply_tags_and_boundary(self, defaults)
+        common = create_deployment_resources(
+            self, config.model_copy(update={"defaults": defaults}), LAMBDA_TARGET
+        )
         self.reports = common.reports
         """The reports bucket."""
         self.alerts = common.alerts
         """The SNS topic for drift alerts."""
-        self.stacks = tuple(watch.stacks)
-        self.shared = with_code(self, common)
-        scanners = Scanners(self, self.shared) if stacks else None
-        made = [scanners.add(watched) for watched in stacks] if scanners else []
-        self.changes = self._changes([one for one in made if one.watched.watch_events])
+        self.stacks = tuple(config.stacks)
+        self.shared = add_code_assets(self, common)
+        scanners = ScannerGroup(self, self.shared) if stacks else None
+        created = [scanners.add(watched) for watched in stacks] if scanners else []
+        self.changes = self._create_change_pipeline(
+            [scanner for scanner in created if scanner.watched.watch_events]
+        )
 
-    def _changes(self, scanners: Sequence[Scanner]) -> Changes | None:
+    def _create_change_pipeline(self, scanners: Sequence[ScannerFunction]) -> ChangeEventPipeline | None:
         if not scanners:
             return None
-        return Changes(
+        return ChangeEventPipeline(
             self,
             "Changes",
-            stacks=[one.watched for one in scanners],
+            stacks=[scanner.watched for scanner in scanners],
             shared=self.shared,
-            scanners=[one.function.function_arn for one in scanners],
+            scanners=[scanner.function.function_arn for scanner in scanners],
         )
 
 
@@ -89,17 +100,17 @@ class ApprovalGate(Construct):
                 f"No stack of {scanner.node.path} allows reverts: set revert=True for one, or remove the "
                 "gate."
             )
-        tag_and_bound(self, scanner.shared.defaults)
-        gate = Gate(self, "Gate", stacks=stacks, shared=scanner.shared)
+        apply_tags_and_boundary(self, scanner.shared.defaults)
+        gate = ApprovalWorkflow(self, "Gate", stacks=stacks, shared=scanner.shared)
         self.approvals = gate.topic
         """The SNS topic for approval requests."""
         self.requesters, self.approvers = gate.requesters, gate.approvers
         """Managed policies to attach to requesters and approvers."""
-        if scanner.changes and gate.writer_arn:
-            scanner.changes.leave_out([gate.writer_arn])
+        if scanner.changes and gate.revert_role_arn:
+            scanner.changes.ignore_revert_roles([gate.revert_role_arn])
 
 
-class Fleet(Construct):
+class FleetScanner(Construct):
     """Scheduled discovery and scanning of all stacks in state buckets. Use one per CloudFormation stack.
 
     Args:
@@ -111,13 +122,13 @@ class Fleet(Construct):
     """
 
     def __init__(
-        self, scope: Construct, construct_id: str, *, scanner: DriftScanner, fleets: Sequence[FleetTable]
+        self, scope: Construct, construct_id: str, *, scanner: DriftScanner, fleets: Sequence[ScheduledFleet]
     ) -> None:
         super().__init__(scope, construct_id)
         defaults = scanner.shared.defaults
-        tag_and_bound(self, defaults)
-        watch = Watch(defaults=defaults, stacks=list(scanner.stacks), fleets=list(fleets))
-        if watch.chats and not any(watched.chat for watched in scanner.stacks):
+        apply_tags_and_boundary(self, defaults)
+        config = DeploymentConfig(defaults=defaults, stacks=list(scanner.stacks), fleets=list(fleets))
+        if config.uses_chat and not any(watched.chat for watched in scanner.stacks):
             ChatTopic(self, "Chat", key=scanner.shared.key, defaults=defaults)
         name = f"{cdk.Stack.of(self).stack_name}-fleets"
-        Fleets(self, "Default", watch=watch, shared=scanner.shared, name=name)
+        FleetInfrastructure(self, "Default", config=config, shared=scanner.shared, name=name)

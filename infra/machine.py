@@ -8,11 +8,11 @@ from aws_cdk import aws_logs as logs
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from infra.accepted import TRACING, accept_open
-from infra.gate_function import settle_for_the_cdk
+from infra.accepted import XRAY_JUSTIFICATION, suppress_all_resources
+from infra.gate_function import suppress_redundant_dependency_lint
 
 
-def state_machine(
+def create_state_machine(
     scope: Construct,
     construct_id: str,
     *,
@@ -36,9 +36,9 @@ def state_machine(
         # Execution data would expose task tokens.
         logs=sfn.LogOptions(destination=log, level=sfn.LogLevel.ALL, include_execution_data=False),
     )
-    settle_for_the_cdk(machine)
-    accept_open(
+    suppress_redundant_dependency_lint(machine)
+    suppress_all_resources(
         role,
-        TRACING | {"logs:CreateLogDelivery": "Log delivery has no resource-level permissions."},
+        XRAY_JUSTIFICATION | {"logs:CreateLogDelivery": "Log delivery has no resource-level permissions."},
     )
     return machine

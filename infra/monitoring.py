@@ -11,23 +11,23 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from infra.config import Defaults, WatchedStack
-from infra.cron import longest_gap
-from infra.permissions import stack_id
-from infra.scanner import METRICS_NAMESPACE, Scanner, finished_scans
-from infra.schedule import expression, window_minutes
+from infra.config import DeploymentDefaults, WatchedStack
+from infra.cron import compute_max_interval
+from infra.permissions import get_stack_id
+from infra.scanner import METRICS_NAMESPACE, ScannerFunction, create_scan_count_metric
+from infra.schedule import compute_window_minutes, get_schedule_expression
 
-HOUR, DAY = 60, 24 * 60
-LONGEST_WATCHED = 6 * DAY
+MINUTES_PER_HOUR, MINUTES_PER_DAY = 60, 24 * 60
+MAX_MONITORED_INTERVAL = 6 * MINUTES_PER_DAY
 """CloudWatch evaluates at most seven days, so longer intervals get no missed-scan alarm."""
 
-FIGURES = {
+DASHBOARD_METRICS = {
     "Drifted": "Drifted resources",
     "Deleted": "Deleted resources",
     "NotCompared": "Resources that could not be compared",
     "ScanSeconds": "Scan duration (seconds)",
 }
-IGNORE, UNKNOWN = cloudwatch.TreatMissingData.NOT_BREACHING, cloudwatch.TreatMissingData.MISSING
+NOT_BREACHING, MISSING = cloudwatch.TreatMissingData.NOT_BREACHING, cloudwatch.TreatMissingData.MISSING
 
 
 class ScannerAlarms(Construct):
@@ -38,25 +38,27 @@ class ScannerAlarms(Construct):
         scope: Construct,
         construct_id: str,
         *,
-        scanner: Scanner,
-        defaults: Defaults,
+        scanner: ScannerFunction,
+        defaults: DeploymentDefaults,
         alerts: sns.ITopic,
     ) -> None:
         super().__init__(scope, construct_id)
-        where = f"{scanner.watched.name} in {scanner.watched.region}"
-        alarm(
+        location = f"{scanner.watched.name} in {scanner.watched.region}"
+        create_alarm(
             self,
             "Failed",
             metric=scanner.function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description=f"A scan of {where} failed. The stack was not checked; see the scanner's log.",
+            description=f"A scan of {location} failed. The stack was not checked; see the scanner's log.",
             alerts=alerts,
         )
-        shape = silence(pause_minutes(scanner.watched, defaults))
-        if shape:
-            no_scan(self, "Silent", scanner.finished, shape, f"of {where} ", alerts)
+        evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched, defaults))
+        if evaluation:
+            create_missed_scan_alarm(
+                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", alerts
+            )
 
 
-class Monitoring(Construct):
+class DeploymentMonitoring(Construct):
     """Deployment-wide alarms and dashboard."""
 
     def __init__(
@@ -65,12 +67,12 @@ class Monitoring(Construct):
         construct_id: str,
         *,
         stacks: Sequence[WatchedStack],
-        defaults: Defaults,
+        defaults: DeploymentDefaults,
         alerts: sns.ITopic,
         failures: sqs.IQueue,
     ) -> None:
         super().__init__(scope, construct_id)
-        alarm(
+        create_alarm(
             self,
             "EventsLost",
             metric=failures.metric_approximate_number_of_messages_visible(
@@ -80,46 +82,53 @@ class Monitoring(Construct):
             alerts=alerts,
         )
         if defaults.alarms == "deployment" and defaults.metrics == "deployment":
-            self._silent_places(stacks, defaults, alerts)
-        self._dashboard(defaults, failures)
+            self._create_regional_alarms(stacks, defaults, alerts)
+        self._create_dashboard(defaults, failures)
 
-    def _silent_places(self, stacks: Sequence[WatchedStack], defaults: Defaults, alerts: sns.ITopic) -> None:
+    def _create_regional_alarms(
+        self, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults, alerts: sns.ITopic
+    ) -> None:
         """Create one missed-scan alarm per account and region, based on its most frequent schedule."""
-        pauses: dict[tuple[str, str], int] = {}
+        intervals: dict[tuple[str, str], int] = {}
         for watched in stacks:
-            place = stack_id(watched).account, watched.region
-            pause = pause_minutes(watched, defaults)
-            pauses[place] = min(pause, pauses.get(place, pause))
-        for (account, region), pause in pauses.items():
-            shape = silence(pause)
-            if shape:
+            location = get_stack_id(watched).account, watched.region
+            interval = compute_scan_interval(watched, defaults)
+            intervals[location] = min(interval, intervals.get(location, interval))
+        for (account, region), interval in intervals.items():
+            evaluation = compute_evaluation_periods(interval)
+            if evaluation:
                 name = f"Silent{'Here' if cdk.Token.is_unresolved(account) else account}-{region}"
-                no_scan(
-                    self, name, finished_scans(account=account, region=region), shape, f"in {region} ", alerts
+                create_missed_scan_alarm(
+                    self,
+                    name,
+                    create_scan_count_metric(account=account, region=region),
+                    evaluation,
+                    f"in {region} ",
+                    alerts,
                 )
 
-    def _dashboard(self, defaults: Defaults, failures: sqs.IQueue) -> None:
+    def _create_dashboard(self, defaults: DeploymentDefaults, failures: sqs.IQueue) -> None:
         """Create the dashboard from search expressions, because a graph can list only 500 metrics."""
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(7))
         dimensions = {"stack": "account,region,stack", "deployment": "account,region"}.get(defaults.metrics)
-        for name, title in FIGURES.items() if dimensions else ():
-            found = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
-            dashboard.add_widgets(graph(title, 24, search(found, "Maximum", 3600)))
+        for name, title in DASHBOARD_METRICS.items() if dimensions else ():
+            query = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
+            dashboard.add_widgets(create_graph(title, 24, create_search_expression(query, "Maximum", 3600)))
         functions = f'{{AWS/Lambda,FunctionName}} MetricName="Errors" FunctionName="{cdk.Aws.STACK_NAME}"'
-        waiting = failures.metric_approximate_number_of_messages_visible()
+        queue_depth = failures.metric_approximate_number_of_messages_visible()
         dashboard.add_widgets(
-            graph("Failed scans", 12, search(functions, "Sum", 300)),
-            graph("Waiting in the dead-letter queue", 12, waiting),
+            create_graph("Failed scans", 12, create_search_expression(functions, "Sum", 300)),
+            create_graph("Waiting in the dead-letter queue", 12, queue_depth),
         )
 
 
-def pause_minutes(watched: WatchedStack, defaults: Defaults) -> int:
+def compute_scan_interval(watched: WatchedStack, defaults: DeploymentDefaults) -> int:
     """Return the maximum minutes between two scans of a stack, including the flexible time window."""
-    when = expression(watched, defaults)
-    return longest_gap(when) + window_minutes(when, defaults)
+    schedule = get_schedule_expression(watched, defaults)
+    return compute_max_interval(schedule) + compute_window_minutes(schedule, defaults)
 
 
-def silence(pause: int) -> tuple[int, int] | None:
+def compute_evaluation_periods(interval: int) -> tuple[int, int] | None:
     """Choose the evaluation periods of a missed-scan alarm, covering two scan intervals.
 
     Periods are short because CloudWatch looks back extra periods before it treats data as missing (User
@@ -129,19 +138,19 @@ def silence(pause: int) -> tuple[int, int] | None:
     Returns:
         (period in minutes, number of periods), or None if `interval` minutes is too long to monitor.
     """
-    if pause > LONGEST_WATCHED:
+    if interval > MAX_MONITORED_INTERVAL:
         return None
-    period = min(max(pause // 2, 1), DAY)
-    most = (7 * DAY if period >= HOUR else DAY) // period
-    return period, min(-(-2 * pause // period), most)
+    period = min(max(interval // 2, 1), MINUTES_PER_DAY)
+    max_periods = (7 * MINUTES_PER_DAY if period >= MINUTES_PER_HOUR else MINUTES_PER_DAY) // period
+    return period, min(-(-2 * interval // period), max_periods)
 
 
-def no_scan(
+def create_missed_scan_alarm(
     scope: Construct,
     name: str,
     metric: cloudwatch.Metric,
-    shape: tuple[int, int],
-    what: str,
+    evaluation: tuple[int, int],
+    subject: str,
     alerts: sns.ITopic,
 ) -> None:
     """Create an alarm that notifies when the scan metric changes to INSUFFICIENT_DATA.
@@ -149,21 +158,21 @@ def no_scan(
     New alarms start in that state, so the first deployment does not notify, as it would if missing data were
     breaching. The error and dead-letter alarms cover a scanner that never completes its first scan.
     """
-    period, periods = shape
-    made = alarm(
+    period, periods = evaluation
+    new_alarm = create_alarm(
         scope,
         name,
         metric=metric.with_(period=cdk.Duration.minutes(period)),
-        description=f"No scan {what}finished within two schedule intervals. Is its schedule enabled?",
+        description=f"No scan {subject}finished within two schedule intervals. Is its schedule enabled?",
         alerts=alerts,
         comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
         periods=periods,
-        missing=UNKNOWN,
+        missing=MISSING,
     )
-    made.add_insufficient_data_action(actions.SnsAction(alerts))
+    new_alarm.add_insufficient_data_action(actions.SnsAction(alerts))
 
 
-def alarm(
+def create_alarm(
     scope: Construct,
     name: str,
     *,
@@ -174,13 +183,13 @@ def alarm(
         cloudwatch.ComparisonOperator.GREATER_THAN_OR_EQUAL_TO_THRESHOLD
     ),
     periods: int = 1,
-    missing: cloudwatch.TreatMissingData = IGNORE,
+    missing: cloudwatch.TreatMissingData = NOT_BREACHING,
 ) -> cloudwatch.Alarm:
     """Create an alarm with threshold 1 that notifies `alerts`.
 
     It has no OK action, which every new alarm would trigger once.
     """
-    made = cloudwatch.Alarm(
+    new_alarm = cloudwatch.Alarm(
         scope,
         name,
         metric=metric,
@@ -190,20 +199,20 @@ def alarm(
         treat_missing_data=missing,
         alarm_description=description,
     )
-    made.add_alarm_action(actions.SnsAction(alerts))
-    return made
+    new_alarm.add_alarm_action(actions.SnsAction(alerts))
+    return new_alarm
 
 
-def search(what: str, statistic: str, seconds: int) -> cloudwatch.MathExpression:
+def create_search_expression(query: str, statistic: str, seconds: int) -> cloudwatch.MathExpression:
     """Create a CloudWatch SEARCH expression with a period of `seconds`."""
     return cloudwatch.MathExpression(
-        expression=f"SEARCH('{what}', '{statistic}', {seconds})",
+        expression=f"SEARCH('{query}', '{statistic}', {seconds})",
         using_metrics={},
         label="",
         period=cdk.Duration.seconds(seconds),
     )
 
 
-def graph(title: str, width: int, *metrics: cloudwatch.IMetric) -> cloudwatch.GraphWidget:
+def create_graph(title: str, width: int, *metrics: cloudwatch.IMetric) -> cloudwatch.GraphWidget:
     """Create a graph widget. `width` is in grid units, of which a dashboard has 24."""
     return cloudwatch.GraphWidget(title=title, width=width, left=list(metrics))

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-_NAMED = (
+_OWN_ARN_PATTERNS = (
     "lambda:{here}:function:{name}-*",
     "lambda:{here}:layer:{name}*",
     "sqs:{here}:{name}-*",
@@ -22,7 +22,7 @@ _NAMED = (
 )
 """Generated resource names start with the stack name, which starts with the deployment name."""
 
-_OTHERS_DOCUMENTS = (
+_PROTECTED_PREFIXES = (
     "plans",
     "approvals",
     "decisions",
@@ -41,7 +41,7 @@ _OTHERS_DOCUMENTS = (
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Deployment:
+class ProtectedResources:
     """Name of the deployment, and ARNs of its bucket and key."""
 
     name: str
@@ -49,60 +49,64 @@ class Deployment:
     key: str
 
 
-def hands_off(own: Deployment) -> Iterator[iam.PolicyStatement]:
+def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStatement]:
     """Yield statements that deny access to the deployment's own resources.
 
     The exceptions are what the executor needs: its documents, logs and key, assuming the revert role,
     verifying the calling execution and notifying approvers.
     """
-    yield _deny("OwnResources", own, list(_NAMED), actions=["*"])
-    yield _deny("OwnTopics", own, ["sns:{here}:{name}-*"], but=["sns:Publish"])
-    yield _deny("OwnRoles", own, ["iam::{account}:role/{name}-*"], but=["sts:AssumeRole"])
+    yield _deny("OwnResources", protected, list(_OWN_ARN_PATTERNS), actions=["*"])
+    yield _deny("OwnTopics", protected, ["sns:{here}:{name}-*"], not_actions=["sns:Publish"])
+    yield _deny("OwnRoles", protected, ["iam::{account}:role/{name}-*"], not_actions=["sts:AssumeRole"])
     yield _deny(
         "OwnLogs",
-        own,
+        protected,
         ["logs:{here}:log-group:{name}-*", "logs:{here}:log-group:/aws/vendedlogs/states/{name}*"],
-        but=["logs:CreateLogStream", "logs:PutLogEvents"],
+        not_actions=["logs:CreateLogStream", "logs:PutLogEvents"],
     )
     yield _deny(
         "OwnMachines",
-        own,
+        protected,
         ["states:{here}:stateMachine:{name}-*", "states:{here}:execution:{name}-*:*"],
-        but=["states:DescribeExecution", "states:GetExecutionHistory"],
+        not_actions=["states:DescribeExecution", "states:GetExecutionHistory"],
     )
     yield iam.PolicyStatement(
         sid="OwnBuckets",
         effect=iam.Effect.DENY,
         not_actions=["s3:GetObject", "s3:GetObjectVersion", "s3:ListBucket", "s3:PutObject"],
-        resources=[own.reports, f"{own.reports}/*", f"arn:{cdk.Aws.PARTITION}:s3:::{own.name.lower()}-*"],
+        resources=[
+            protected.reports,
+            f"{protected.reports}/*",
+            f"arn:{cdk.Aws.PARTITION}:s3:::{protected.name.lower()}-*",
+        ],
     )
     yield iam.PolicyStatement(
         sid="OthersDocuments",
         effect=iam.Effect.DENY,
         actions=["s3:PutObject"],
-        resources=[f"{own.reports}/{kind}/*" for kind in _OTHERS_DOCUMENTS],
+        resources=[f"{protected.reports}/{kind}/*" for kind in _PROTECTED_PREFIXES],
     )
     yield iam.PolicyStatement(
         sid="OwnKey",
         effect=iam.Effect.DENY,
         not_actions=["kms:Decrypt", "kms:GenerateDataKey"],
-        resources=[own.key],
+        resources=[protected.key],
     )
 
 
 def _deny(
     sid: str,
-    own: Deployment,
+    protected: ProtectedResources,
     resources: list[str],
     *,
     actions: list[str] | None = None,
-    but: list[str] | None = None,
+    not_actions: list[str] | None = None,
 ) -> iam.PolicyStatement:
-    here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
     arns = [
-        f"arn:{cdk.Aws.PARTITION}:{pattern.format(here=here, account=cdk.Aws.ACCOUNT_ID, name=own.name)}"
+        f"arn:{cdk.Aws.PARTITION}:{pattern.format(here=region_account, account=cdk.Aws.ACCOUNT_ID, name=protected.name)}"
         for pattern in resources
     ]
     return iam.PolicyStatement(
-        sid=sid, effect=iam.Effect.DENY, actions=actions, not_actions=but, resources=arns
+        sid=sid, effect=iam.Effect.DENY, actions=actions, not_actions=not_actions, resources=arns
     )

@@ -29,12 +29,16 @@ _PRINCIPALS: Final = {
     "SES": ("ses",),
     "StepFunctions": ("states",),
 }
-_NEVER: Final = frozenset({"CloudFormation", "DynamoDB", "IAM", "KMS", "Route53", "SQS", "SecretsManager"})
+_SERVICES_WITHOUT_ROLES: Final = frozenset(
+    {"CloudFormation", "DynamoDB", "IAM", "KMS", "Route53", "SQS", "SecretsManager"}
+)
 
 
-def taken_by(resource_types: Iterable[str]) -> tuple[str, ...]:
+def list_service_principals(resource_types: Iterable[str]) -> tuple[str, ...]:
     """Return the sorted service principals that these resource types can pass a role to."""
-    services = {name.split("::")[1] for name in resource_types if name.startswith("AWS::")} - _NEVER
+    services = {
+        name.split("::")[1] for name in resource_types if name.startswith("AWS::")
+    } - _SERVICES_WITHOUT_ROLES
     return tuple(
         sorted(
             f"{principal}.amazonaws.com"

@@ -10,12 +10,12 @@ from aws_cdk import aws_s3 as s3
 from constructs import Construct
 
 from driftwarden.reports_bucket.keys import PAGES, REPORTS, RUNS
-from infra.accepted import accept
+from infra.accepted import suppress_findings
 
 LockMode: TypeAlias = Literal["governance", "compliance"]
-RECORDS: Final = ("plans", "approvals", "decisions", "results", "verifications", "outcomes")
+AUDIT_PREFIXES: Final = ("plans", "approvals", "decisions", "results", "verifications", "outcomes")
 """Prefixes of the approval gate's audit records."""
-_WRITTEN_BY_SCANS: Final = (
+_SCAN_PREFIXES: Final = (
     "reports",
     "pages",
     "latest",
@@ -26,10 +26,10 @@ _WRITTEN_BY_SCANS: Final = (
     "fleets",
     "accounts",
 )
-_REPLACED_DAYS: Final = 30
+_NONCURRENT_VERSION_DAYS: Final = 30
 
 
-class Reports(Construct):
+class ReportStorage(Construct):
     """The reports bucket: versioned, encrypted, TLS only, private, access-logged, with lifecycle rules."""
 
     def __init__(
@@ -53,14 +53,14 @@ class Reports(Construct):
             minimum_tls_version=1.2,
             block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
             object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
-            server_access_logs_bucket=self._access_logs(retention_days),
+            server_access_logs_bucket=self._create_access_log_bucket(retention_days),
             server_access_logs_prefix="reports/",
-            lifecycle_rules=_by_age(retention_days),
-            object_lock_default_retention=_lock(lock, retention_days),
+            lifecycle_rules=_build_lifecycle_rules(retention_days),
+            object_lock_default_retention=_build_object_lock_retention(lock, retention_days),
             removal_policy=cdk.RemovalPolicy.RETAIN,
         )
 
-    def _access_logs(self, retention_days: int) -> s3.Bucket:
+    def _create_access_log_bucket(self, retention_days: int) -> s3.Bucket:
         logs = s3.Bucket(
             self,
             "AccessLogs",
@@ -74,7 +74,7 @@ class Reports(Construct):
             lifecycle_rules=[s3.LifecycleRule(id="age", expiration=cdk.Duration.days(retention_days))],
             removal_policy=cdk.RemovalPolicy.RETAIN,
         )
-        accept(
+        suppress_findings(
             logs,
             "This is the access log bucket; logging its own access would loop.",
             "AwsSolutions-S1",
@@ -82,7 +82,7 @@ class Reports(Construct):
         return logs
 
 
-def _by_age(days: int) -> list[s3.LifecycleRule]:
+def _build_lifecycle_rules(days: int) -> list[s3.LifecycleRule]:
     """Expire reports after `days`, except each stack's latest report.
 
     Noncurrent versions of audit records are evidence, so they are kept at least as long as reports.
@@ -91,8 +91,8 @@ def _by_age(days: int) -> list[s3.LifecycleRule]:
         s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="pages", prefix=PAGES, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(days)),
-        *(_replaced(kind, _REPLACED_DAYS) for kind in _WRITTEN_BY_SCANS),
-        *(_replaced(kind, max(days, _REPLACED_DAYS)) for kind in RECORDS),
+        *(_expire_noncurrent_versions(kind, _NONCURRENT_VERSION_DAYS) for kind in _SCAN_PREFIXES),
+        *(_expire_noncurrent_versions(kind, max(days, _NONCURRENT_VERSION_DAYS)) for kind in AUDIT_PREFIXES),
         s3.LifecycleRule(
             id="remains",
             abort_incomplete_multipart_upload_after=cdk.Duration.days(7),
@@ -101,13 +101,13 @@ def _by_age(days: int) -> list[s3.LifecycleRule]:
     ]
 
 
-def _replaced(kind: str, days: int) -> s3.LifecycleRule:
+def _expire_noncurrent_versions(kind: str, days: int) -> s3.LifecycleRule:
     return s3.LifecycleRule(
         id=f"replaced-{kind}", prefix=f"{kind}/", noncurrent_version_expiration=cdk.Duration.days(days)
     )
 
 
-def _lock(mode: LockMode | None, days: int) -> s3.ObjectLockRetention | None:
+def _build_object_lock_retention(mode: LockMode | None, days: int) -> s3.ObjectLockRetention | None:
     if mode is None:
         return None
     retention = s3.ObjectLockRetention

@@ -12,25 +12,25 @@ from dataclasses import dataclass
 from typing import Any
 
 from infra.states import (
-    CRASHED,
-    INVOKE,
-    NAME_TAKEN,
-    OF_LAMBDA,
-    START,
+    CRASH_ERRORS,
+    EXECUTION_EXISTS_ERRORS,
+    LAMBDA_INVOKE,
+    LAMBDA_SERVICE_ERRORS,
+    START_EXECUTION,
+    LambdaTarget,
     State,
-    Target,
-    catch,
-    choice,
-    invoke,
-    retry,
+    build_catcher,
+    build_choice,
+    build_invoke_task,
+    build_retrier,
 )
 
-SILENT = "NotAnswered"
+SERVICE_UNAVAILABLE = "ServiceUnavailableError"
 """Raised by a function when its own call to Step Functions fails."""
-NO_REQUEST = ["UsageError", "GateError"]
+INVALID_REQUEST_ERRORS = ["UsageError", "GateError"]
 """The request is malformed or the stack allows no reverts. Lambda reports errors by class name."""
-REFUSALS = [
-    "ForgedCall",
+NON_RETRYABLE_ERRORS = [
+    "UnverifiedInvocationError",
     "GateError",
     "NotAllowed",
     "PlanMismatch",
@@ -39,12 +39,12 @@ REFUSALS = [
     "ConfigurationError",
     "RoleNotAssumed",
 ]
-SELF = {"execution.$": "$$.Execution.Id"}
+EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
 """Functions receive only the execution ARN and fetch everything else from Step Functions."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Functions:
+class WorkflowTargets:
     """ARNs of the Lambda functions and nested state machines that the definitions invoke."""
 
     partition: str
@@ -55,38 +55,40 @@ class Functions:
     run: str
     remind: str
 
-    def call(self, function: str) -> Target:
+    def get_target(self, function: str) -> LambdaTarget:
         """Return the invocation target for a function ARN."""
-        return Target(partition=self.partition, function=function)
+        return LambdaTarget(partition=self.partition, function=function)
 
 
-def revert_definition(functions: Functions) -> dict[str, Any]:
+def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that plans a revert and starts its run, or cancels a request."""
     return {
         "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to cancel. "
         "Nothing changes until the plan is approved.",
         "StartAt": "Taken back?",
         "States": {
-            "Taken back?": choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
-            **_opening(functions),
+            "Taken back?": build_choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
+            **_build_planning_states(functions),
             "Cancel": {
-                **_deciding(functions, "cancel"),
-                "Catch": [catch(["States.ALL"], "Refused")],
+                **_build_decision_task(functions, "cancel"),
+                "Catch": [build_catcher(["States.ALL"], "Refused")],
                 "Next": "Cancelled",
             },
-            **_telling(functions, {"NotifyFailed": "Failed"}),
+            **_build_notification_states(functions, {"NotifyFailed": "Failed"}),
             **{
                 name: {"Type": "Succeed"}
                 for name in ("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled")
             },
             "NothingRevertible": {"Type": "Fail", "Error": "NothingRevertible", "CausePath": "$.plan.why"},
             "NothingRecorded": {"Type": "Fail", "Error": "NothingRecorded", "CausePath": "$.plan.why"},
-            **_ends(),
+            **_build_failure_states(),
         },
     }
 
 
-def run_definition(functions: Functions, *, approval_seconds: int, four_eyes: bool = False) -> dict[str, Any]:
+def build_run_definition(
+    functions: WorkflowTargets, *, approval_seconds: int, four_eyes: bool = False
+) -> dict[str, Any]:
     """Build the state machine that takes a plan from approval request to outcome.
 
     With `four_eyes`, execution waits until CloudTrail shows that requester and approver differ.
@@ -95,11 +97,11 @@ def run_definition(functions: Functions, *, approval_seconds: int, four_eyes: bo
         "Comment": "Started by the state machine revert, once for each plan; others are refused.",
         "StartAt": "RemindLater",
         "States": {
-            "RemindLater": _reminding(functions),
-            **_approval(functions, approval_seconds, "Identify" if four_eyes else "Execute"),
-            **(_identifying(functions) if four_eyes else {}),
-            **_doing(functions),
-            **_telling(
+            "RemindLater": _build_reminder_task(functions),
+            **_build_approval_states(functions, approval_seconds, "Identify" if four_eyes else "Execute"),
+            **(_build_identity_states(functions) if four_eyes else {}),
+            **_build_execution_states(functions),
+            **_build_notification_states(
                 functions,
                 {
                     "NotifyOutcome": "All reverted?",
@@ -109,26 +111,26 @@ def run_definition(functions: Functions, *, approval_seconds: int, four_eyes: bo
                     "NotifyFailed": "Failed",
                 },
             ),
-            "All reverted?": choice(
+            "All reverted?": build_choice(
                 "$.told.ending", {"StringEquals": "reverted"}, "Reverted", "PartiallyReverted"
             ),
             **{name: {"Type": "Succeed"} for name in ("Reverted", "Rejected", "Cancelled", "Expired")},
             "PartiallyReverted": {"Type": "Fail", "Error": "PartiallyReverted", "CausePath": "$.told.cause"},
-            **_ends(),
+            **_build_failure_states(),
         },
     }
 
 
-def decide_definition(functions: Functions) -> dict[str, Any]:
+def build_decide_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that records the decision given as its execution input."""
     return {
         "Comment": "Start with {planId, decision, resources?, removals?, reason}, as in the notification.",
         "StartAt": "RecordDecision",
-        "States": {"RecordDecision": {**_deciding(functions, "decide"), "End": True}},
+        "States": {"RecordDecision": {**_build_decision_task(functions, "decide"), "End": True}},
     }
 
 
-def remind_definition(functions: Functions, *, approval_seconds: int) -> dict[str, Any]:
+def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int) -> dict[str, Any]:
     """Build the state machine that sends a reminder after three quarters of the approval timeout."""
     return {
         "Comment": "Started by each run of a plan.",
@@ -136,21 +138,25 @@ def remind_definition(functions: Functions, *, approval_seconds: int) -> dict[st
         "States": {
             "Wait": {"Type": "Wait", "Seconds": approval_seconds * 3 // 4, "Next": "Remind"},
             "Remind": {
-                **invoke(
-                    functions.call(functions.ask),
+                **build_invoke_task(
+                    functions.get_target(functions.ask),
                     {"step": "remind", "execution.$": "$.execution"},
                     ("reminded",),
                 ),
-                "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA, *CRASHED[:3]], 5, 5)],
+                "Retry": [
+                    build_retrier(
+                        ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
+                    )
+                ],
                 "End": True,
             },
         },
     }
 
 
-def _opening(functions: Functions) -> dict[str, State]:
+def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
     counts = ("resources", "removals", "refused")
-    answer = ("outcome", "planId", "number", "name", "plan", *counts, "requestedBy", "why")
+    result_keys = ("outcome", "planId", "number", "name", "plan", *counts, "requestedBy", "why")
     outcomes = {
         "planned": "Open",
         "alreadyOpen": "AlreadyOpen",
@@ -159,23 +165,28 @@ def _opening(functions: Functions) -> dict[str, State]:
     }
     return {
         "Plan": {
-            **invoke(functions.call(functions.plan), {"step": "plan", **SELF}, answer),
+            **build_invoke_task(
+                functions.get_target(functions.plan), {"step": "plan", **EXECUTION_PAYLOAD}, result_keys
+            ),
             "ResultPath": "$.plan",
-            "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA], 2, 5)],
-            "Catch": [catch(NO_REQUEST, "Refused"), catch(["States.ALL"], "NotifyFailed")],
+            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5)],
+            "Catch": [
+                build_catcher(INVALID_REQUEST_ERRORS, "Refused"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
             "Next": "Drifted?",
         },
         "Drifted?": {
             "Type": "Choice",
             "Choices": [
-                {"Variable": "$.plan.outcome", "StringEquals": outcome, "Next": then}
-                for outcome, then in outcomes.items()
+                {"Variable": "$.plan.outcome", "StringEquals": outcome, "Next": next_state}
+                for outcome, next_state in outcomes.items()
             ],
             "Default": "NothingRevertible",
         },
         "Open": {
             "Type": "Task",
-            "Resource": START.format(partition=functions.partition),
+            "Resource": START_EXECUTION.format(partition=functions.partition),
             "Parameters": {
                 "StateMachineArn": functions.run,
                 "Name.$": "$.plan.name",
@@ -192,146 +203,182 @@ def _opening(functions: Functions) -> dict[str, State]:
             },
             "ResultSelector": {"ExecutionArn.$": "$.ExecutionArn"},
             "ResultPath": "$.run",
-            "Catch": [catch(NAME_TAKEN, "AlreadyOpen", "$.taken"), catch(["States.ALL"], "NotifyFailed")],
+            "Catch": [
+                build_catcher(EXECUTION_EXISTS_ERRORS, "AlreadyOpen", "$.taken"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
             "Next": "Opened",
         },
     }
 
 
-def _deciding(functions: Functions, step: str) -> State:
+def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
     return {
-        **invoke(
-            functions.call(functions.decide),
-            {"step": step, **SELF},
+        **build_invoke_task(
+            functions.get_target(functions.decide),
+            {"step": step, **EXECUTION_PAYLOAD},
             ("planId", "decision", "resources", "removals", "missing", "revert"),
         ),
-        "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA, *CRASHED[:3]], 2, 5)],
+        "Retry": [
+            build_retrier(
+                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 2, 5
+            )
+        ],
     }
 
 
-def _reminding(functions: Functions) -> State:
+def _build_reminder_task(functions: WorkflowTargets) -> State:
     """Start the reminder asynchronously. A failure does not affect the run."""
     return {
         "Type": "Task",
-        "Resource": START.format(partition=functions.partition),
+        "Resource": START_EXECUTION.format(partition=functions.partition),
         "Parameters": {
             "StateMachineArn": functions.remind,
             "Name.$": "$$.Execution.Name",
-            "Input": SELF,
+            "Input": EXECUTION_PAYLOAD,
         },
         "ResultSelector": {"execution.$": "$.ExecutionArn"},
         "ResultPath": "$.reminder",
-        "Catch": [catch(["States.ALL"], "WaitForApproval", "$.noReminder")],
+        "Catch": [build_catcher(["States.ALL"], "WaitForApproval", "$.noReminder")],
         "Next": "WaitForApproval",
     }
 
 
-def _identifying(functions: Functions) -> dict[str, State]:
+def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
     """Wait up to 30 minutes for CloudTrail, which normally delivers events within minutes."""
     return {
         "Identify": {
-            **invoke(
-                functions.call(functions.decide), {"step": "identify", **SELF}, ("requester", "approver")
+            **build_invoke_task(
+                functions.get_target(functions.decide),
+                {"step": "identify", **EXECUTION_PAYLOAD},
+                ("requester", "approver"),
             ),
             "ResultPath": "$.identity",
             "Retry": [
-                retry(["IdentityUnknown"], 60, 30, backoff=1),
-                retry([SILENT, *OF_LAMBDA, *CRASHED[:3]], 5, 5),
+                build_retrier(["IdentityUnknown"], 60, 30, backoff=1),
+                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5),
             ],
-            "Catch": [catch(["States.ALL"], "NotifyFailed")],
+            "Catch": [build_catcher(["States.ALL"], "NotifyFailed")],
             "Next": "Execute",
         }
     }
 
 
-def _approval(functions: Functions, seconds: int, approved: str) -> dict[str, State]:
+def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: str) -> dict[str, State]:
     return {
         "WaitForApproval": {
             "Type": "Task",
-            "Resource": f"{INVOKE.format(partition=functions.partition)}.waitForTaskToken",
+            "Resource": f"{LAMBDA_INVOKE.format(partition=functions.partition)}.waitForTaskToken",
             "TimeoutSeconds": seconds,
             "Parameters": {
                 "FunctionName": functions.ask,
-                "Payload": {"step": "ask", "taskToken.$": "$$.Task.Token", **SELF},
+                "Payload": {"step": "ask", "taskToken.$": "$$.Task.Token", **EXECUTION_PAYLOAD},
             },
             "ResultPath": "$.decision",
-            "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA], 5, 4)],
-            "Catch": [catch(["States.Timeout"], "NotifyExpired"), catch(["States.ALL"], "NotifyFailed")],
+            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 5, 4)],
+            "Catch": [
+                build_catcher(["States.Timeout"], "NotifyExpired"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
             "Next": "Approved?",
         },
         "Approved?": {
             "Type": "Choice",
             "Choices": [
-                {"Variable": "$.decision.decision", "StringEquals": answer, "Next": then}
-                for answer, then in (("approve", approved), ("cancel", "NotifyCancelled"))
+                {"Variable": "$.decision.decision", "StringEquals": decision, "Next": next_state}
+                for decision, next_state in (("approve", approved), ("cancel", "NotifyCancelled"))
             ],
             "Default": "NotifyRejected",
         },
     }
 
 
-def _doing(functions: Functions) -> dict[str, State]:
-    failed = catch(["States.ALL"], "NotifyFailed")
-    lasting = [
+def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
+    failed = build_catcher(["States.ALL"], "NotifyFailed")
+    retriers = [
         # Listed first because the last retrier matches any error.
-        retry(REFUSALS, 1, 0),
+        build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
         # Each attempt completes some resources.
-        retry(["OutOfTime"], 1, 100, backoff=1),
-        retry(["PublishError", SILENT, *OF_LAMBDA], 2, 5),
-        retry(CRASHED, 10, 3),
+        build_retrier(["DeadlineExceededError"], 1, 100, backoff=1),
+        build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5),
+        build_retrier(CRASH_ERRORS, 10, 3),
     ]
     execute = {
-        **invoke(functions.call(functions.execute), {"step": "execute", **SELF}, ("results",)),
+        **build_invoke_task(
+            functions.get_target(functions.execute), {"step": "execute", **EXECUTION_PAYLOAD}, ("results",)
+        ),
         "ResultPath": "$.executed",
         "Next": "Verify",
     }
     return {
         "Execute": {
             **execute,
-            "Retry": [retry(["LockHeld"], 1, 0), *lasting],
-            "Catch": [catch(["LockHeld"], "NotifyWaiting", "$.locked"), failed],
+            "Retry": [build_retrier(["LockHeld"], 1, 0), *retriers],
+            "Catch": [build_catcher(["LockHeld"], "NotifyWaiting", "$.locked"), failed],
         },
         "NotifyWaiting": {
-            **invoke(functions.call(functions.ask), {"step": "wait", **SELF}, ("told",)),
+            **build_invoke_task(
+                functions.get_target(functions.ask), {"step": "wait", **EXECUTION_PAYLOAD}, ("told",)
+            ),
             "ResultPath": "$.waiting",
-            "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA, *CRASHED[:3]], 5, 3)],
-            "Catch": [catch(["States.ALL"], "ExecuteOnceUnlocked", "$.notTold")],
+            "Retry": [
+                build_retrier(
+                    ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 3
+                )
+            ],
+            "Catch": [build_catcher(["States.ALL"], "ExecuteOnceUnlocked", "$.notTold")],
             "Next": "ExecuteOnceUnlocked",
         },
         "ExecuteOnceUnlocked": {
             **execute,
             # The lock of a crashed attempt expires after 30 minutes.
-            "Retry": [retry(["LockHeld"], 60, 6), *lasting],
+            "Retry": [build_retrier(["LockHeld"], 60, 6), *retriers],
             "Catch": [failed],
         },
         "Verify": {
-            **invoke(functions.call(functions.plan), {"step": "verify", **SELF}, ("inSync",)),
+            **build_invoke_task(
+                functions.get_target(functions.plan), {"step": "verify", **EXECUTION_PAYLOAD}, ("inSync",)
+            ),
             "ResultPath": "$.verified",
-            "Retry": [retry(REFUSALS, 1, 0), retry([SILENT, *OF_LAMBDA, *CRASHED], 5, 3)],
+            "Retry": [
+                build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
+                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS], 5, 3),
+            ],
             # If verification fails, the outcome is reported as unverified.
-            "Catch": [catch(["States.ALL"], "NotifyOutcome")],
+            "Catch": [build_catcher(["States.ALL"], "NotifyOutcome")],
             "Next": "NotifyOutcome",
         },
     }
 
 
-def _telling(functions: Functions, endings: dict[str, str]) -> dict[str, State]:
+def _build_notification_states(functions: WorkflowTargets, transitions: dict[str, str]) -> dict[str, State]:
     """Build the outcome states. The function derives the message from the state's name."""
-    told = {
-        **invoke(functions.call(functions.ask), {"step": "tell", **SELF}, ("ending", "outcome", "cause")),
+    task = {
+        **build_invoke_task(
+            functions.get_target(functions.ask),
+            {"step": "tell", **EXECUTION_PAYLOAD},
+            ("ending", "outcome", "cause"),
+        ),
         "ResultPath": "$.told",
-        "Retry": [retry(["PublishError", SILENT, *OF_LAMBDA, *CRASHED[:3]], 5, 5)],
+        "Retry": [
+            build_retrier(
+                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
+            )
+        ],
         # For an unverified execution, only the rejected attempt is reported.
-        "Catch": [catch(["ForgedCall"], "Refused"), catch(["States.ALL"], "NobodyTold", "$.notTold")],
+        "Catch": [
+            build_catcher(["UnverifiedInvocationError"], "Refused"),
+            build_catcher(["States.ALL"], "NobodyTold", "$.notTold"),
+        ],
     }
-    return {name: {**told, "Next": then} for name, then in endings.items()}
+    return {name: {**task, "Next": next_state} for name, next_state in transitions.items()}
 
 
-def _ends() -> dict[str, State]:
+def _build_failure_states() -> dict[str, State]:
     return {
-        "Failed": _failed("$.error"),
+        "Failed": _build_fail_state("$.error"),
         # An invalid request fails without notifying subscribers.
-        "Refused": _failed("$.error"),
+        "Refused": _build_fail_state("$.error"),
         "NobodyTold": {
             "Type": "Fail",
             "Error": "NobodyTold",
@@ -341,5 +388,5 @@ def _ends() -> dict[str, State]:
     }
 
 
-def _failed(path: str) -> State:
+def _build_fail_state(path: str) -> State:
     return {"Type": "Fail", "ErrorPath": f"{path}.Error", "CausePath": f"{path}.Cause"}

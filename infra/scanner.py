@@ -16,31 +16,36 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.clients import EXTERNAL_ID
-from infra.accepted import TRACING, accept, accept_open, accept_wildcards
-from infra.bundling import Target
-from infra.config import Defaults, WatchedStack
-from infra.permissions import (
-    ASK_WHO,
-    OPEN_READS,
-    OWNERS_ARE_FOUND,
-    Outputs,
-    changes_queue,
-    chat_topic,
-    output_statements,
-    owner_topics,
-    report_history,
-    scanner_statements,
-    stack_id,
-    state_bucket,
-    state_records,
-    topics_of_owners,
+from driftwarden.clients import EXTERNAL_ID_ENV_VAR
+from infra.accepted import (
+    XRAY_JUSTIFICATION,
+    suppress_all_resources,
+    suppress_findings,
+    suppress_wildcard_arns,
 )
-from infra.trust import on_our_behalf
+from infra.bundling import BuildTarget
+from infra.config import DeploymentDefaults, WatchedStack
+from infra.permissions import (
+    ATTRIBUTION_JUSTIFICATION,
+    OWNER_TOPIC_JUSTIFICATION,
+    READ_JUSTIFICATIONS,
+    ScannerOutputArns,
+    build_output_statements,
+    build_owner_topic_environment,
+    build_scanner_statements,
+    get_changes_queue_name,
+    get_chat_topic_arn,
+    get_owner_topic_arns,
+    get_report_arns,
+    get_stack_id,
+    get_state_arns,
+    get_state_bucket_name,
+)
+from infra.trust import create_service_principal
 
 METRICS_NAMESPACE = "Driftwarden"
 
-RETENTIONS = {
+LOG_RETENTION_BY_DAYS = {
     1: logs.RetentionDays.ONE_DAY,
     7: logs.RetentionDays.ONE_WEEK,
     14: logs.RetentionDays.TWO_WEEKS,
@@ -53,26 +58,26 @@ RETENTIONS = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Common:
+class DeploymentResources:
     """Settings and resources shared by the whole deployment."""
 
-    defaults: Defaults
-    target: Target
+    defaults: DeploymentDefaults
+    target: BuildTarget
     key: kms.IKey
     reports: s3.IBucket
     alerts: sns.ITopic
-    failures: sqs.IQueue
+    dead_letter_queue: sqs.IQueue
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Shared(Common):
+class FunctionResources(DeploymentResources):
     """Deployment resources plus the code assets of one CloudFormation stack."""
 
     sources: lambda_.Code
     dependencies: lambda_.ILayerVersion
 
 
-class Scanner(Construct):
+class ScannerFunction(Construct):
     """Lambda function, least-privilege role and log group for scanning one stack."""
 
     def __init__(
@@ -81,22 +86,22 @@ class Scanner(Construct):
         construct_id: str,
         *,
         watched: WatchedStack,
-        shared: Shared,
+        shared: FunctionResources,
         reads: Sequence[iam.ManagedPolicy] = (),
     ) -> None:
         """Create the scanner. `reads` are shared policies that replace its inline resource reads."""
         super().__init__(scope, construct_id)
         self.watched = watched
         self._reads = reads
-        self._by = shared.defaults.metrics
-        self._log = self._log_group(shared)
-        self._role = self._least_role(shared)
+        self._metrics_mode = shared.defaults.metrics
+        self._log = self._create_log_group(shared)
+        self._role = self._create_role(shared)
         self.function = lambda_.Function(
             self,
             "Function",
             description=f"Driftwarden: scans {watched.name} in {watched.region}",
             runtime=shared.target.runtime,
-            architecture=shared.target.processor,
+            architecture=shared.target.lambda_architecture,
             handler="scan_stack.handler.handler",
             code=shared.sources,
             layers=[shared.dependencies],
@@ -106,90 +111,94 @@ class Scanner(Construct):
             tracing=lambda_.Tracing.ACTIVE,
             log_group=self._log,
             logging_format=lambda_.LoggingFormat.JSON,
-            environment=self._environment(shared),
+            environment=self._build_environment(shared),
             environment_encryption=shared.key,
             reserved_concurrent_executions=shared.defaults.reserved_concurrency,
         )
         if watched.shard_resources:
-            self._let_call_itself()
-        self._lint_as_written_by_the_cdk()
-        self._keep_failed_events(shared.failures)
-        self._accept(shared)
+            self._grant_self_invoke()
+        self._suppress_redundant_dependency_lint()
+        self._add_failure_destination(shared.dead_letter_queue)
+        self._suppress_nag_findings(shared)
 
     @property
-    def finished(self) -> cloudwatch.Metric:
+    def scan_count_metric(self) -> cloudwatch.Metric:
         """Count of completed scans, or of invocations if per-stack metrics are disabled."""
-        if self._by != "stack":
+        if self._metrics_mode != "stack":
             return self.function.metric_invocations(statistic="SampleCount")
-        stack = stack_id(self.watched)
-        return finished_scans(account=stack.account, region=stack.region, stack=stack.name)
+        stack = get_stack_id(self.watched)
+        return create_scan_count_metric(account=stack.account, region=stack.region, stack=stack.name)
 
-    def _environment(self, shared: Shared) -> dict[str, str]:
+    def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
         defaults = shared.defaults
         role = (
-            {"ROLE_ARN": self.watched.role_arn, EXTERNAL_ID: defaults.external_id}
+            {"ROLE_ARN": self.watched.role_arn, EXTERNAL_ID_ENV_VAR: defaults.external_id}
             if self.watched.role_arn
             else {}
         )
         attribution = {"ATTRIBUTION": "true"} if self.watched.attribution else {}
-        changes = {"CHANGES_QUEUE": changes_queue(shared.defaults)} if self.watched.watch_events else {}
+        changes = (
+            {"CHANGES_QUEUE": get_changes_queue_name(shared.defaults)} if self.watched.watch_events else {}
+        )
         return (
             role
             | attribution
             | changes
-            | self._connections(shared)
-            | owner_topics(shared.defaults)
+            | self._build_sink_environment(shared)
+            | build_owner_topic_environment(shared.defaults)
             | {
                 "REPORTS_BUCKET": shared.reports.bucket_name,
                 "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
                 "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
-                "STATE_BUCKET": state_bucket(self.watched, shared.defaults),
+                "STATE_BUCKET": get_state_bucket_name(self.watched, shared.defaults),
                 "STATE_PREFIX": self.watched.state_prefix or shared.defaults.state_prefix,
                 "METRICS": shared.defaults.metrics,
                 "MEMORY_KEY": shared.key.key_arn,
             }
         )
 
-    def _connections(self, shared: Shared) -> dict[str, str]:
+    def _build_sink_environment(self, shared: FunctionResources) -> dict[str, str]:
         watched = self.watched
         hub = {"SECURITY_HUB": "true"} if watched.security_hub else {}
         bus = {"EVENT_BUS": watched.event_bus} if watched.event_bus else {}
-        chat = {"CHAT_TOPIC_ARN": chat_topic(shared.defaults)} if watched.chat else {}
+        chat = {"CHAT_TOPIC_ARN": get_chat_topic_arn(shared.defaults)} if watched.chat else {}
         return hub | bus | chat
 
-    def _log_group(self, shared: Shared) -> logs.LogGroup:
+    def _create_log_group(self, shared: FunctionResources) -> logs.LogGroup:
         return logs.LogGroup(
             self,
             "Log",
-            retention=RETENTIONS[shared.defaults.log_retention_days],
+            retention=LOG_RETENTION_BY_DAYS[shared.defaults.log_retention_days],
             encryption_key=shared.key,
             removal_policy=cdk.RemovalPolicy.DESTROY,
         )
 
-    def _least_role(self, shared: Shared) -> iam.Role:
+    def _create_role(self, shared: FunctionResources) -> iam.Role:
         role = iam.Role(
             self,
             "Role",
             description=f"Driftwarden: reads {self.watched.name} in {self.watched.region}",
-            assumed_by=on_our_behalf("lambda"),
+            assumed_by=create_service_principal("lambda"),
         )
         self._log.grant_write(role)
         for policy in self._reads:
             policy.attach_to_role(role)
-        for statement in scanner_statements(self.watched, shared.defaults, types=not self._reads):
+        for statement in build_scanner_statements(
+            self.watched, shared.defaults, include_resource_reads=not self._reads
+        ):
             role.add_to_policy(statement)
-        for statement in output_statements(self.watched, _outputs(shared)):
+        for statement in build_output_statements(self.watched, _build_output_arns(shared)):
             role.add_to_policy(statement)
         return role
 
-    def _let_call_itself(self) -> None:
+    def _grant_self_invoke(self) -> None:
         """Allow shard invocations. A separate policy avoids a dependency cycle with the function."""
         statement = iam.PolicyStatement(
             sid="LookAtParts", actions=["lambda:InvokeFunction"], resources=[self.function.function_arn]
         )
         iam.Policy(self, "Parts", statements=[statement], roles=[self._role])
 
-    def _keep_failed_events(self, failures: sqs.IQueue) -> None:
+    def _add_failure_destination(self, failures: sqs.IQueue) -> None:
         lambda_.CfnEventInvokeConfig(
             self,
             "Invocations",
@@ -202,36 +211,41 @@ class Scanner(Construct):
             ),
         )
 
-    def _lint_as_written_by_the_cdk(self) -> None:
+    def _suppress_redundant_dependency_lint(self) -> None:
         """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
         function = self.function.node.default_child
         if isinstance(function, cdk.CfnResource):
             function.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})
 
-    def _accept(self, shared: Shared) -> None:
-        here = not self.watched.role_arn and not self._reads
-        asks = self.watched.attribution and not self.watched.role_arn
-        accept_open(self._role, (OPEN_READS if here else {}) | (ASK_WHO if asks else {}) | TRACING)
-        accept_wildcards(
+    def _suppress_nag_findings(self, shared: FunctionResources) -> None:
+        has_inline_reads = not self.watched.role_arn and not self._reads
+        uses_cloudtrail = self.watched.attribution and not self.watched.role_arn
+        suppress_all_resources(
+            self._role,
+            (READ_JUSTIFICATIONS if has_inline_reads else {})
+            | (ATTRIBUTION_JUSTIFICATION if uses_cloudtrail else {})
+            | XRAY_JUSTIFICATION,
+        )
+        suppress_wildcard_arns(
             self._role,
             "Reports carry the time in their key; the pattern covers the reports of this stack alone.",
-            *report_history(self.watched, _outputs(shared)),
+            *get_report_arns(self.watched, _build_output_arns(shared)),
         )
-        accept_wildcards(self._role, OWNERS_ARE_FOUND, *topics_of_owners(shared.defaults))
+        suppress_wildcard_arns(self._role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(shared.defaults))
         if not self.watched.role_arn:
-            accept_wildcards(
+            suppress_wildcard_arns(
                 self._role,
                 "The state record of a stack is stored under its name, in one of two layouts.",
-                *state_records(self.watched, shared.defaults),
+                *get_state_arns(self.watched, shared.defaults),
             )
-        accept(
+        suppress_findings(
             self.function,
             "The bundled wheels and bytecode target this runtime; they are upgraded together.",
             "AwsSolutions-L1",
         )
 
 
-def finished_scans(**dimensions: str) -> cloudwatch.Metric:
+def create_scan_count_metric(**dimensions: str) -> cloudwatch.Metric:
     """Create a metric that counts completed scans; only those publish `ScanSeconds`."""
     return cloudwatch.Metric(
         namespace=METRICS_NAMESPACE,
@@ -241,17 +255,17 @@ def finished_scans(**dimensions: str) -> cloudwatch.Metric:
     )
 
 
-def _changes_arn(defaults: Defaults) -> str:
-    here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-    return f"arn:{cdk.Aws.PARTITION}:sqs:{here}:{changes_queue(defaults)}"
+def _get_changes_queue_arn(defaults: DeploymentDefaults) -> str:
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    return f"arn:{cdk.Aws.PARTITION}:sqs:{region_account}:{get_changes_queue_name(defaults)}"
 
 
-def _outputs(shared: Shared) -> Outputs:
-    return Outputs(
+def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
+    return ScannerOutputArns(
         reports=shared.reports.bucket_arn,
-        topics=[shared.alerts.topic_arn, *topics_of_owners(shared.defaults)],
-        chat=chat_topic(shared.defaults),
-        queue=shared.failures.queue_arn,
-        changes=_changes_arn(shared.defaults),
+        topics=[shared.alerts.topic_arn, *get_owner_topic_arns(shared.defaults)],
+        chat=get_chat_topic_arn(shared.defaults),
+        dead_letter_queue=shared.dead_letter_queue.queue_arn,
+        changes_queue=_get_changes_queue_arn(shared.defaults),
         key=shared.key.key_arn,
     )

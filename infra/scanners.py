@@ -9,79 +9,88 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from infra.accepted import accept_open
-from infra.base import DeploymentStack, with_code
-from infra.config import Watch, WatchedStack
+from infra.accepted import suppress_all_resources
+from infra.base import DeploymentStack, add_code_assets
+from infra.config import DeploymentConfig, WatchedStack
 from infra.monitoring import ScannerAlarms
-from infra.permissions import OPEN_READS, compact, read_statements, reads_everything
-from infra.scanner import Scanner, Shared
+from infra.permissions import (
+    READ_JUSTIFICATIONS,
+    build_resource_read_statements,
+    compact_statements,
+    uses_default_read_policy,
+)
+from infra.scanner import FunctionResources, ScannerFunction
 from infra.schedule import ScanSchedule, SchedulerRole
 from infra.stack import DriftwardenStack
 
 
-def assigned(watch: Watch) -> dict[int, list[WatchedStack]]:
+def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedStack]]:
     """Group watched stacks by the number of the CloudFormation stack that holds their scanner.
 
     The number is a hash of account, region and name, so scanners move only when `scanner_stacks` changes.
     """
-    places: dict[int, list[WatchedStack]] = {}
-    for watched in watch.stacks:
+    assignments: dict[int, list[WatchedStack]] = {}
+    for watched in config.stacks:
         digest = hashlib.sha256("\n".join(watched.identity).encode()).digest()
-        places.setdefault(int.from_bytes(digest[:8]) % watch.defaults.scanner_stacks + 1, []).append(watched)
-    return dict(sorted(places.items()))
+        assignments.setdefault(int.from_bytes(digest[:8]) % config.defaults.scanner_stacks + 1, []).append(
+            watched
+        )
+    return dict(sorted(assignments.items()))
 
 
-class Scanners:
+class ScannerGroup:
     """Scanners that share a scheduler role and read policies."""
 
-    def __init__(self, scope: Construct, shared: Shared) -> None:
+    def __init__(self, scope: Construct, shared: FunctionResources) -> None:
         self._scope = scope
         self._shared = shared
-        self._everything: dict[str, list[iam.ManagedPolicy]] = {}
-        self._starter = SchedulerRole(scope, "Starter", shared=shared)
+        self._read_policies_by_region: dict[str, list[iam.ManagedPolicy]] = {}
+        self._scheduler_role = SchedulerRole(scope, "Starter", shared=shared)
 
-    def add(self, watched: WatchedStack) -> Scanner:
+    def add(self, watched: WatchedStack) -> ScannerFunction:
         """Add a scanner with its schedule and alarms."""
         defaults = self._shared.defaults
         account, region, name = watched.identity
-        place = "-".join(filter(None, (name, region, account)))
-        scanner = Scanner(
+        suffix = "-".join(filter(None, (name, region, account)))
+        scanner = ScannerFunction(
             self._scope,
-            f"Scan-{place}",
+            f"Scan-{suffix}",
             watched=watched,
             shared=self._shared,
-            reads=self._reading_everything(watched),
+            reads=self._get_shared_read_policies(watched),
         )
         ScanSchedule(
             self._scope,
-            f"Schedule-{place}",
+            f"Schedule-{suffix}",
             watched=watched,
             shared=self._shared,
             scanner=scanner.function,
-            starter=self._starter,
+            scheduler_role=self._scheduler_role,
         )
         if defaults.alarms == "stack":
             alerts = self._shared.alerts
-            ScannerAlarms(self._scope, f"Alarms-{place}", scanner=scanner, defaults=defaults, alerts=alerts)
+            ScannerAlarms(self._scope, f"Alarms-{suffix}", scanner=scanner, defaults=defaults, alerts=alerts)
         return scanner
 
-    def _reading_everything(self, watched: WatchedStack) -> Sequence[iam.ManagedPolicy]:
-        if not reads_everything(watched):
+    def _get_shared_read_policies(self, watched: WatchedStack) -> Sequence[iam.ManagedPolicy]:
+        if not uses_default_read_policy(watched):
             return ()
         region = watched.region
-        if region not in self._everything:
-            self._everything[region] = [
+        if region not in self._read_policies_by_region:
+            self._read_policies_by_region[region] = [
                 iam.ManagedPolicy(
                     self._scope,
                     f"ReadEverything{number}-{region}",
                     description=f"Driftwarden: reads the types that have a reader, in {region}",
                     statements=[statement],
                 )
-                for number, statement in enumerate(compact(read_statements(watched), "ReadTypes"), 1)
+                for number, statement in enumerate(
+                    compact_statements(build_resource_read_statements(watched), "ReadTypes"), 1
+                )
             ]
-            for policy in self._everything[region]:
-                accept_open(policy, OPEN_READS)
-        return self._everything[region]
+            for policy in self._read_policies_by_region[region]:
+                suppress_all_resources(policy, READ_JUSTIFICATIONS)
+        return self._read_policies_by_region[region]
 
 
 class ScannersStack(DeploymentStack):
@@ -93,15 +102,17 @@ class ScannersStack(DeploymentStack):
         *,
         number: int,
         stacks: Sequence[WatchedStack],
-        watch: Watch,
+        config: DeploymentConfig,
         shared: DriftwardenStack,
     ) -> None:
         super().__init__(
             scope,
-            f"{watch.defaults.deployment}-scanners-{number}",
-            defaults=watch.defaults,
+            f"{config.defaults.deployment}-scanners-{number}",
+            defaults=config.defaults,
             description="Driftwarden: scanners",
         )
-        scanners = Scanners(self, with_code(self, self.by_name(shared.common, shared.exported_arns)))
+        scanners = ScannerGroup(
+            self, add_code_assets(self, self.import_shared_resources(shared.common, shared.exported_arns))
+        )
         for watched in stacks:
             scanners.add(watched)

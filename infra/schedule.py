@@ -10,20 +10,20 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_scheduler as scheduler
 from constructs import Construct
 
-from infra.config import Defaults, WatchedStack
-from infra.cron import longest_gap
-from infra.scanner import Common
-from infra.trust import on_our_behalf, with_key
+from infra.config import DeploymentDefaults, WatchedStack
+from infra.cron import compute_max_interval
+from infra.scanner import DeploymentResources
+from infra.trust import allow_key_use, create_service_principal
 
 
 class SchedulerRole(Construct):
     """Role that EventBridge Scheduler uses to invoke the scanners of one CloudFormation stack."""
 
-    def __init__(self, scope: Construct, construct_id: str, *, shared: Common) -> None:
+    def __init__(self, scope: Construct, construct_id: str, *, shared: DeploymentResources) -> None:
         super().__init__(scope, construct_id)
-        self.role = starting_role(self, "Role", "starts the scans", shared)
+        self.role = create_scheduler_role(self, "Role", "starts the scans", shared)
 
-    def may_start(self, scanner: lambda_.IFunction) -> iam.Role:
+    def grant_invoke(self, scanner: lambda_.IFunction) -> iam.Role:
         """Allow the role to invoke a scanner, and return the role."""
         self.role.add_to_policy(
             iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[scanner.function_arn])
@@ -40,24 +40,24 @@ class ScanSchedule(Construct):
         construct_id: str,
         *,
         watched: WatchedStack,
-        shared: Common,
+        shared: DeploymentResources,
         scanner: lambda_.IFunction,
-        starter: SchedulerRole,
+        scheduler_role: SchedulerRole,
     ) -> None:
         super().__init__(scope, construct_id)
-        repeat(
+        create_schedule(
             self,
             "Schedule",
-            what=f"Scans {watched.name} in {watched.region}",
-            timed=watched,
+            description=f"Scans {watched.name} in {watched.region}",
+            settings=watched,
             shared=shared,
             arn=scanner.function_arn,
-            given=json.dumps(event(watched, shared.defaults)),
-            role=starter.may_start(scanner),
+            input_json=json.dumps(build_scan_event(watched, shared.defaults)),
+            role=scheduler_role.grant_invoke(scanner),
         )
 
 
-class Timed(Protocol):
+class ScheduleSettings(Protocol):
     """A stack or fleet configuration that can override the default schedule."""
 
     @property
@@ -67,44 +67,51 @@ class Timed(Protocol):
     def timezone(self) -> str | None: ...
 
 
-def starting_role(scope: Construct, construct_id: str, what: str, shared: Common) -> iam.Role:
+def create_scheduler_role(
+    scope: Construct, construct_id: str, description: str, shared: DeploymentResources
+) -> iam.Role:
     """Create an EventBridge Scheduler role with access to the dead-letter queue only."""
     role = iam.Role(
-        scope, construct_id, description=f"Driftwarden: {what}", assumed_by=on_our_behalf("scheduler")
+        scope,
+        construct_id,
+        description=f"Driftwarden: {description}",
+        assumed_by=create_service_principal("scheduler"),
     )
     role.add_to_policy(
-        iam.PolicyStatement(actions=["sqs:SendMessage"], resources=[shared.failures.queue_arn])
+        iam.PolicyStatement(actions=["sqs:SendMessage"], resources=[shared.dead_letter_queue.queue_arn])
     )
-    role.add_to_policy(with_key(shared.key.key_arn, "sqs"))
+    role.add_to_policy(allow_key_use(shared.key.key_arn, "sqs"))
     return role
 
 
-def repeat(
+def create_schedule(
     scope: Construct,
     construct_id: str,
     *,
-    what: str,
-    timed: Timed,
-    shared: Common,
+    description: str,
+    settings: ScheduleSettings,
+    shared: DeploymentResources,
     arn: str,
-    given: str,
+    input_json: str,
     role: iam.Role,
 ) -> None:
     """Create a recurring schedule that invokes `arn` with `input_json`."""
     defaults = shared.defaults
-    when = expression(timed, defaults)
+    schedule_expression = get_schedule_expression(settings, defaults)
     schedule = scheduler.CfnSchedule(
         scope,
         construct_id,
-        description=what,
-        schedule_expression=when,
-        schedule_expression_timezone=timed.timezone or defaults.timezone,
-        flexible_time_window=window(when, defaults),
+        description=description,
+        schedule_expression=schedule_expression,
+        schedule_expression_timezone=settings.timezone or defaults.timezone,
+        flexible_time_window=build_flexible_window(schedule_expression, defaults),
         target=scheduler.CfnSchedule.TargetProperty(
             arn=arn,
             role_arn=role.role_arn,
-            input=given,
-            dead_letter_config=scheduler.CfnSchedule.DeadLetterConfigProperty(arn=shared.failures.queue_arn),
+            input=input_json,
+            dead_letter_config=scheduler.CfnSchedule.DeadLetterConfigProperty(
+                arn=shared.dead_letter_queue.queue_arn
+            ),
             retry_policy=scheduler.CfnSchedule.RetryPolicyProperty(
                 maximum_event_age_in_seconds=3600, maximum_retry_attempts=3
             ),
@@ -114,7 +121,7 @@ def repeat(
     schedule.node.add_dependency(role.node.find_child("DefaultPolicy"))
 
 
-def event(watched: WatchedStack, defaults: Defaults) -> dict[str, Any]:
+def build_scan_event(watched: WatchedStack, defaults: DeploymentDefaults) -> dict[str, Any]:
     """Build the Lambda event for a scheduled scan."""
     return {
         "stack": watched.name,
@@ -126,22 +133,24 @@ def event(watched: WatchedStack, defaults: Defaults) -> dict[str, Any]:
     }
 
 
-def expression(timed: Timed, defaults: Defaults) -> str:
+def get_schedule_expression(settings: ScheduleSettings, defaults: DeploymentDefaults) -> str:
     """Return the schedule of a stack or fleet, falling back to the default."""
-    return timed.schedule or defaults.schedule
+    return settings.schedule or defaults.schedule
 
 
-def window_minutes(schedule: str, defaults: Defaults) -> int:
+def compute_window_minutes(schedule: str, defaults: DeploymentDefaults) -> int:
     """Return the flexible time window in minutes, capped at half the schedule interval.
 
     Staggered scans compete less for API quotas.
     """
-    return min(defaults.spread_minutes, longest_gap(schedule) // 2)
+    return min(defaults.spread_minutes, compute_max_interval(schedule) // 2)
 
 
-def window(schedule: str, defaults: Defaults) -> scheduler.CfnSchedule.FlexibleTimeWindowProperty:
+def build_flexible_window(
+    schedule: str, defaults: DeploymentDefaults
+) -> scheduler.CfnSchedule.FlexibleTimeWindowProperty:
     """Build the `FlexibleTimeWindow` property for a schedule expression."""
-    minutes = window_minutes(schedule, defaults)
+    minutes = compute_window_minutes(schedule, defaults)
     if not minutes:
         return scheduler.CfnSchedule.FlexibleTimeWindowProperty(mode="OFF")
     return scheduler.CfnSchedule.FlexibleTimeWindowProperty(

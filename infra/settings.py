@@ -15,7 +15,7 @@ PACKAGE = "driftwarden_settings"
 DOCUMENT = "stacks.json"
 
 
-def settings_layer(scope: Construct, name: str, text: str) -> lambda_.LayerVersion:
+def create_settings_layer(scope: Construct, name: str, text: str) -> lambda_.LayerVersion:
     """Create a layer that contains `text` as `driftwarden_settings/stacks.json`."""
     folder = Path(tempfile.mkdtemp(prefix="driftwarden-"))
     package = folder / "python" / PACKAGE

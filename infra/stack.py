@@ -5,48 +5,50 @@ from __future__ import annotations
 import aws_cdk as cdk
 from constructs import Construct
 
-from infra.accepted import accept_wildcards
-from infra.alerts import Alerts, ChatTopic, OwnerTopics
-from infra.base import DeploymentStack, with_code
-from infra.bundling import Target
-from infra.changes import Changes
-from infra.config import Watch
-from infra.encryption import Encryption
-from infra.failures import Failures
-from infra.gate import Gate
-from infra.monitoring import Monitoring
-from infra.reports import Reports
-from infra.scanner import Common
+from infra.accepted import suppress_wildcard_arns
+from infra.alerts import ChatTopic, NotificationTopic, OwnerTopics
+from infra.base import DeploymentStack, add_code_assets
+from infra.bundling import BuildTarget
+from infra.changes import ChangeEventPipeline
+from infra.config import DeploymentConfig
+from infra.encryption import EncryptionKey
+from infra.failures import DeadLetterQueue
+from infra.gate import ApprovalWorkflow
+from infra.monitoring import DeploymentMonitoring
+from infra.reports import ReportStorage
+from infra.scanner import DeploymentResources
 
 
-def shared_parts(scope: Construct, watch: Watch, target: Target) -> Common:
+def create_deployment_resources(
+    scope: Construct, config: DeploymentConfig, target: BuildTarget
+) -> DeploymentResources:
     """Create the shared key, reports bucket, topics, dead-letter queue and monitoring."""
-    defaults = watch.defaults
-    key = Encryption(scope, "Encryption").key
-    common = Common(
+    defaults = config.defaults
+    key = EncryptionKey(scope, "Encryption").key
+    common = DeploymentResources(
         defaults=defaults,
         target=target,
         key=key,
-        reports=Reports(
+        reports=ReportStorage(
             scope,
             "Reports",
             key=key,
             retention_days=defaults.report_retention_days,
             lock=defaults.object_lock,
         ).bucket,
-        alerts=Alerts(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions).topic,
-        failures=Failures(scope, "Failures", key=key).queue,
+        alerts=NotificationTopic(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions).topic,
+        dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
     )
     OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults)
-    Monitoring(
+    DeploymentMonitoring(
         scope,
         "Monitoring",
-        stacks=watch.stacks,
+        stacks=config.stacks,
         defaults=defaults,
         alerts=common.alerts,
-        failures=common.failures,
+        failures=common.dead_letter_queue,
     )
-    if watch.chats:
+    if config.uses_chat:
         chat = ChatTopic(scope, "Chat", key=key, defaults=defaults).topic
         cdk.CfnOutput(scope, "ChatTopicArn", value=chat.topic_arn)
     return common
@@ -55,61 +57,65 @@ def shared_parts(scope: Construct, watch: Watch, target: Target) -> Common:
 class DriftwardenStack(DeploymentStack):
     """Stack with the shared resources and, if configured, the approval gate and change event pipeline."""
 
-    def __init__(self, scope: cdk.App, *, watch: Watch, target: Target) -> None:
-        defaults = watch.defaults
+    def __init__(self, scope: cdk.App, *, config: DeploymentConfig, target: BuildTarget) -> None:
+        defaults = config.defaults
         super().__init__(
             scope,
             defaults.deployment,
             defaults=defaults,
             description="Driftwarden: drift scanner for deployed stacks",
         )
-        self.common = shared_parts(self, watch, target)
-        self.exported_arns = self._exported()
+        self.common = create_deployment_resources(self, config, target)
+        self.exported_arns = self._export_arns()
         """ARNs imported by the other stacks. These resources must never be replaced."""
-        self._tell()
-        revertible = [watched for watched in watch.stacks if watched.revert]
-        if not revertible and not watch.watching:
+        self._add_outputs()
+        revertible = [watched for watched in config.stacks if watched.revert]
+        if not revertible and not config.event_watched_stacks:
             return
-        shared = with_code(self, self.common)
-        gate = Gate(self, "Gate", stacks=revertible, shared=shared) if revertible else None
+        shared = add_code_assets(self, self.common)
+        gate = ApprovalWorkflow(self, "Gate", stacks=revertible, shared=shared) if revertible else None
         if gate:
-            self._tell_of(gate)
-        if watch.watching:
-            changes = Changes(
-                self, "Changes", stacks=watch.watching, shared=shared, scanners=[self._scanners]
+            self._add_gate_outputs(gate)
+        if config.event_watched_stacks:
+            changes = ChangeEventPipeline(
+                self,
+                "Changes",
+                stacks=config.event_watched_stacks,
+                shared=shared,
+                scanners=[self._scanner_arn_pattern],
             )
-            accept_wildcards(
+            suppress_wildcard_arns(
                 changes.watcher.role,
                 "CloudFormation names scanners after their stacks; the pattern covers only those.",
-                self._scanners,
+                self._scanner_arn_pattern,
             )
-            if gate and gate.writer_arn:
-                changes.leave_out([gate.writer_arn])
+            if gate and gate.revert_role_arn:
+                changes.ignore_revert_roles([gate.revert_role_arn])
 
     @property
-    def _scanners(self) -> str:
+    def _scanner_arn_pattern(self) -> str:
         """ARN pattern of the scanners, whose stacks are deployed after this one."""
-        here = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-        return f"arn:{cdk.Aws.PARTITION}:lambda:{here}:function:{self.stack_name}-scanners-*"
+        region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{self.stack_name}-scanners-*"
 
-    def _exported(self) -> dict[str, str]:
+    def _export_arns(self) -> dict[str, str]:
         common = self.common
         arns = {
             "Key": common.key.key_arn,
             "Reports": common.reports.bucket_arn,
             "Alerts": common.alerts.topic_arn,
-            "Failures": common.failures.queue_arn,
+            "Failures": common.dead_letter_queue.queue_arn,
         }
         return {
             name: self.export_value(arn, name=f"{self.stack_name}:{name}Arn") for name, arn in arns.items()
         }
 
-    def _tell(self) -> None:
+    def _add_outputs(self) -> None:
         cdk.CfnOutput(self, "ReportsBucket", value=self.common.reports.bucket_name)
         cdk.CfnOutput(self, "AlertsTopicArn", value=self.common.alerts.topic_arn)
-        cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.failures.queue_url)
+        cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
 
-    def _tell_of(self, gate: Gate) -> None:
+    def _add_gate_outputs(self, gate: ApprovalWorkflow) -> None:
         cdk.CfnOutput(self, "RevertStateMachineArn", value=gate.revert.state_machine_arn)
         cdk.CfnOutput(self, "RunStateMachineArn", value=gate.run.state_machine_arn)
         cdk.CfnOutput(self, "DecideStateMachineArn", value=gate.decide.state_machine_arn)

@@ -5,49 +5,49 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-INVOKE = "arn:{partition}:states:::lambda:invoke"
-START = "arn:{partition}:states:::states:startExecution"
-OF_LAMBDA = [
+LAMBDA_INVOKE = "arn:{partition}:states:::lambda:invoke"
+START_EXECUTION = "arn:{partition}:states:::states:startExecution"
+LAMBDA_SERVICE_ERRORS = [
     "Lambda.ServiceException",
     "Lambda.AWSLambdaException",
     "Lambda.SdkClientException",
     "Lambda.TooManyRequestsException",
 ]
-CRASHED = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError", "States.TaskFailed"]
+CRASH_ERRORS = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError", "States.TaskFailed"]
 """`States.TaskFailed` matches any task failure, so list these after more specific errors."""
-NAME_TAKEN = ["StepFunctions.ExecutionAlreadyExistsException", "ExecutionAlreadyExists"]
+EXECUTION_EXISTS_ERRORS = ["StepFunctions.ExecutionAlreadyExistsException", "ExecutionAlreadyExists"]
 
 State = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Target:
+class LambdaTarget:
     """Partition and ARN of a Lambda function to invoke."""
 
     partition: str
     function: str
 
 
-def invoke(target: Target, payload: State, answer: tuple[str, ...]) -> State:
+def build_invoke_task(target: LambdaTarget, payload: State, result_keys: tuple[str, ...]) -> State:
     """Build a Task state that invokes a function and keeps `result_keys` of its response."""
     return {
         "Type": "Task",
-        "Resource": INVOKE.format(partition=target.partition),
+        "Resource": LAMBDA_INVOKE.format(partition=target.partition),
         "Parameters": {"FunctionName": target.function, "Payload": payload},
-        "ResultSelector": {f"{name}.$": f"$.Payload.{name}" for name in answer},
+        "ResultSelector": {f"{name}.$": f"$.Payload.{name}" for name in result_keys},
     }
 
 
-def choice(variable: str, condition: State, then: str, otherwise: str) -> State:
+def build_choice(variable: str, condition: State, next_state: str, default_state: str) -> State:
     """Build a Choice state with one condition and a default."""
     return {
         "Type": "Choice",
-        "Choices": [{"Variable": variable, **condition, "Next": then}],
-        "Default": otherwise,
+        "Choices": [{"Variable": variable, **condition, "Next": next_state}],
+        "Default": default_state,
     }
 
 
-def retry(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2) -> State:
+def build_retrier(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2) -> State:
     """Build a `Retry` entry. Step Functions uses the first entry that matches an error."""
     return {
         "ErrorEquals": errors,
@@ -57,6 +57,6 @@ def retry(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2)
     }
 
 
-def catch(errors: list[str], then: str, path: str = "$.error") -> State:
+def build_catcher(errors: list[str], next_state: str, path: str = "$.error") -> State:
     """Build a `Catch` entry that stores the error at `path`."""
-    return {"ErrorEquals": errors, "ResultPath": path, "Next": then}
+    return {"ErrorEquals": errors, "ResultPath": path, "Next": next_state}

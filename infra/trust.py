@@ -5,29 +5,31 @@ from __future__ import annotations
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-_ALWAYS_SAYS_FOR_WHOM = frozenset({"scheduler", "states"})
+_SERVICES_WITH_SOURCE_ACCOUNT = frozenset({"scheduler", "states"})
 """Services documented to send `aws:SourceAccount`. Lambda does not guarantee it."""
 
 
-def on_our_behalf(service: str) -> iam.ServicePrincipal:
+def create_service_principal(service: str) -> iam.ServicePrincipal:
     """Create a service principal restricted to this account by `aws:SourceAccount`.
 
     Services that may omit the key get `StringEqualsIfExists`. This is safe for Lambda, which cannot use an
     execution role from another account.
     """
-    check = "StringEquals" if service in _ALWAYS_SAYS_FOR_WHOM else "StringEqualsIfExists"
+    operator = "StringEquals" if service in _SERVICES_WITH_SOURCE_ACCOUNT else "StringEqualsIfExists"
     return iam.ServicePrincipal(
-        f"{service}.amazonaws.com", conditions={check: {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}}
+        f"{service}.amazonaws.com", conditions={operator: {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}}
     )
 
 
-def through(*services: str, region: str = cdk.Aws.REGION) -> dict[str, dict[str, list[str]]]:
+def via_service_condition(*services: str, region: str = cdk.Aws.REGION) -> dict[str, dict[str, list[str]]]:
     """Build a `kms:ViaService` condition that allows key use only through these services."""
-    where = [f"{service}.{region}.{cdk.Aws.URL_SUFFIX}" for service in services]
-    return {"StringEquals": {"kms:ViaService": where}}
+    endpoints = [f"{service}.{region}.{cdk.Aws.URL_SUFFIX}" for service in services]
+    return {"StringEquals": {"kms:ViaService": endpoints}}
 
 
-def with_key(key: str, *services: str, write: bool = True, sid: str | None = None) -> iam.PolicyStatement:
+def allow_key_use(
+    key: str, *services: str, write: bool = True, sid: str | None = None
+) -> iam.PolicyStatement:
     """Build a statement that allows using a KMS key through the given services.
 
     Args:
@@ -41,5 +43,5 @@ def with_key(key: str, *services: str, write: bool = True, sid: str | None = Non
         sid=sid,
         actions=[*(["kms:GenerateDataKey"] if write else []), "kms:Decrypt"],
         resources=[key],
-        conditions=through(*services, region=region),
+        conditions=via_service_condition(*services, region=region),
     )

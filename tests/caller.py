@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 
-def from_nowhere(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> None:
+def use_fake_credentials(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> None:
     """Replace all AWS and cdkd environment variables with emulator credentials."""
     for name in [name for name in os.environ if name.startswith(("AWS_", "CDKD_"))]:
         monkeypatch.delenv(name)
@@ -26,7 +26,7 @@ def from_nowhere(monkeypatch: pytest.MonkeyPatch, region: str | None = None) -> 
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Done:
+class CliResult:
     """The exit status and output of a CLI run."""
 
     status: int
@@ -42,14 +42,14 @@ class Done:
         return json.loads(self.out)
 
 
-def command_line(capsys: pytest.CaptureFixture[str], *arguments: str) -> Done:
+def invoke_cli(capsys: pytest.CaptureFixture[str], *arguments: str) -> CliResult:
     """Run the CLI and capture its output with `capsys`."""
     status = _run(arguments)
     captured = capsys.readouterr()
-    return Done(status=status, out=captured.out, err=captured.err)
+    return CliResult(status=status, out=captured.out, err=captured.err)
 
 
-def command_line_of_a_story(*arguments: str) -> Done:
+def invoke_cli_without_capsys(*arguments: str) -> CliResult:
     """Run the CLI and capture its output, for fixtures that outlive a single test."""
     out, err = io.BytesIO(), io.BytesIO()
     with (
@@ -57,15 +57,15 @@ def command_line_of_a_story(*arguments: str) -> Done:
         redirect_stderr(io.TextIOWrapper(err, "utf-8", write_through=True)),
     ):
         status = _run(arguments)
-        return Done(status=status, out=out.getvalue().decode(), err=err.getvalue().decode())
+        return CliResult(status=status, out=out.getvalue().decode(), err=err.getvalue().decode())
 
 
 def _run(arguments: Sequence[str]) -> int:
     from driftwarden.cli.main import main  # Imported lazily: most tests do not need the CLI.
 
-    with pytest.raises(SystemExit) as ended:
+    with pytest.raises(SystemExit) as exit_info:
         main(arguments)
     log = logging.getLogger("driftwarden")
     log.handlers.clear()
     log.setLevel(logging.NOTSET)
-    return int(ended.value.code or 0)
+    return int(exit_info.value.code or 0)

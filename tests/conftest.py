@@ -25,7 +25,7 @@ from tests.shared import compile_a_part
 
 BASE64_RUN = re.compile(r"[A-Za-z0-9+/_-]{8,}")
 JSON_ESCAPE = re.compile(r"\\(?:u([0-9a-fA-F]{4})|([\"\\\\/bfnrt']))")
-SHORT = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
+SHORT_ESCAPES = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 READABLE = re.compile(r"[ -~]{6,}")
 DEPTH = 3
 
@@ -51,27 +51,25 @@ REAL_ENDPOINTS = frozenset({"e2e", "faults", "benchmarks"})
 
 
 @pytest.fixture(autouse=True)
-def nobody_waits_for_an_emulator_in_process(
-    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip backoff and rate limit delays in tests that use an in-process emulator."""
     if not REAL_ENDPOINTS & {*request.path.parts}:
-        hasty = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
-        monkeypatch.setattr(botocore.endpoint, "time", hasty)
-        monkeypatch.setattr(limits, "time", hasty)
-        monkeypatch.setattr(pool, "time", hasty)
+        clock = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
+        monkeypatch.setattr(botocore.endpoint, "time", clock)
+        monkeypatch.setattr(limits, "time", clock)
+        monkeypatch.setattr(pool, "time", clock)
 
 
-def unescaped(text: str) -> Iterator[str]:
+def unescape(text: str) -> Iterator[str]:
     """Yield the text with HTML, URL and JSON escapes removed, one kind at a time."""
     yield html.unescape(text)
     yield unquote_plus(text)
     if "\\" in text:
-        yield JSON_ESCAPE.sub(lambda m: chr(int(m[1], 16)) if m[1] else SHORT.get(m[2], m[2]), text)
+        yield JSON_ESCAPE.sub(lambda m: chr(int(m[1], 16)) if m[1] else SHORT_ESCAPES.get(m[2], m[2]), text)
 
 
 @lru_cache(maxsize=2**18)
-def from_base64(run: str) -> tuple[str, ...]:
+def decode_base64(run: str) -> tuple[str, ...]:
     """Return the readable base64 decodings of `run` at each of the four alignments."""
     found = []
     for start in range(4):
@@ -84,14 +82,14 @@ def from_base64(run: str) -> tuple[str, ...]:
     return tuple(found)
 
 
-def decoded(text: str) -> set[str]:
+def list_decodings(text: str) -> set[str]:
     """Return the text and its decodings, nested up to `DEPTH` levels."""
     seen, latest, runs = {text}, {text}, set[str]()
     for _ in range(DEPTH):
         new = {run for old in latest for run in BASE64_RUN.findall(old)} - runs
         runs |= new
-        made = {one for old in latest for one in unescaped(old)}
-        latest = made.union(*map(from_base64, new)) - seen
+        unescaped = {item for old in latest for item in unescape(old)}
+        latest = unescaped.union(*map(decode_base64, new)) - seen
         seen |= latest
     return seen
 
@@ -104,6 +102,6 @@ def leaks() -> Callable[[str, str], bool]:
     """
 
     def search(output: str, canary: str) -> bool:
-        return any(canary.lower() in text.lower() for text in decoded(output))
+        return any(canary.lower() in text.lower() for text in list_decodings(output))
 
     return search

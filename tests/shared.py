@@ -12,16 +12,16 @@ import pytest
 from _pytest.assertion import rewrite
 
 
-def made_once(factory: pytest.TempPathFactory, name: str, make: Callable[[Path], object]) -> Path:
+def build_once(factory: pytest.TempPathFactory, name: str, make: Callable[[Path], object]) -> Path:
     """Return a folder that the first worker fills by calling `make`, while the others wait."""
-    own = factory.getbasetemp()
-    place = own.parent if "PYTEST_XDIST_WORKER" in os.environ else own
-    folder, made = place / name, place / f"{name}-is-made"
-    with (place / f"{name}.lock").open("w") as lock:
+    base = factory.getbasetemp()
+    root = base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
+    folder, marker = root / name, root / f"{name}-is-made"
+    with (root / f"{name}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not made.exists():
+        if not marker.exists():
             make(folder)
-            made.touch()
+            marker.touch()
     return folder
 
 

@@ -18,18 +18,18 @@ NOW: Final = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
 LATER: Final = datetime(2999, 1, 1, tzinfo=UTC)
 
 
-class Missing(Exception):
+class FakeServiceError(Exception):
     """A Step Functions error. The message is the error code."""
 
-    def told_by(self, client: Any, operation: str) -> Exception:
+    def to_client_error(self, client: Any, operation: str) -> Exception:
         """Convert to the exception that the client would raise."""
         code = str(self)
-        told = {"Error": {"Code": code, "Message": "gone"}}
-        error: Exception = client.exceptions.from_code(code)(told, operation)
+        response = {"Error": {"Code": code, "Message": "gone"}}
+        error: Exception = client.exceptions.from_code(code)(response, operation)
         return error
 
 
-class StepFunctions:
+class FakeStepFunctions:
     """In-memory executions that tests advance manually."""
 
     def __init__(self) -> None:
@@ -37,58 +37,60 @@ class StepFunctions:
         self.waiting: dict[str, str] = {}
         self.used: list[str] = []
 
-    def start(self, execution: str, given: dict[str, Any]) -> str:
+    def start(self, execution: str, execution_input: dict[str, Any]) -> str:
         """Start an execution unless it already exists."""
         machine, _, name = execution.replace(":execution:", ":stateMachine:").rpartition(":")
-        made = {"executionArn": execution, "stateMachineArn": machine, "name": name, "status": "RUNNING"}
-        known = {**made, "startDate": NOW, "input": json.dumps(given), "events": []}
-        self.executions.setdefault(execution, known)
+        fields = {"executionArn": execution, "stateMachineArn": machine, "name": name, "status": "RUNNING"}
+        description = {**fields, "startDate": NOW, "input": json.dumps(execution_input), "events": []}
+        self.executions.setdefault(execution, description)
         return execution
 
-    def enter(self, execution: str, name: str, at: datetime = NOW, **more: Any) -> dict[str, Any]:
+    def enter(self, execution: str, name: str, at: datetime = NOW, **extra: Any) -> dict[str, Any]:
         """Enter a state, adding `extra` to the execution's data."""
-        found = self.executions[execution]
-        given = {**self.carried(execution), **more}
-        details = {"name": name, "input": json.dumps(given)}
-        event = {"timestamp": at, "type": "TaskStateEntered", "id": len(found["events"]) + 1}
-        found["events"].append({**event, "stateEnteredEventDetails": details})
-        return given
+        description = self.executions[execution]
+        execution_input = {**self.get_state_input(execution), **extra}
+        details = {"name": name, "input": json.dumps(execution_input)}
+        event = {"timestamp": at, "type": "TaskStateEntered", "id": len(description["events"]) + 1}
+        description["events"].append({**event, "stateEnteredEventDetails": details})
+        return execution_input
 
-    def carried(self, execution: str) -> dict[str, Any]:
+    def get_state_input(self, execution: str) -> dict[str, Any]:
         """Return the input of the execution's current state."""
-        found = self.executions[execution]
-        last = found["events"][-1]["stateEnteredEventDetails"] if found["events"] else found
-        carried: dict[str, Any] = json.loads(last["input"])
-        return carried
+        description = self.executions[execution]
+        last = description["events"][-1]["stateEnteredEventDetails"] if description["events"] else description
+        state_input: dict[str, Any] = json.loads(last["input"])
+        return state_input
 
-    def end(self, execution: str, status: str, **more: Any) -> None:
+    def end(self, execution: str, status: str, **extra: Any) -> None:
         """End an execution with the given status."""
-        self.executions[execution].update(status=status, **more)
+        self.executions[execution].update(status=status, **extra)
 
     def answer(self, operation: str, arguments: dict[str, Any]) -> Any:
         """Return the response to an API call, or None if the operation is not faked."""
         if operation == "SendTaskSuccess":
-            return self._woken(arguments["taskToken"], json.loads(arguments["output"]))
+            return self._send_task_success(arguments["taskToken"], json.loads(arguments["output"]))
         if operation not in ("DescribeExecution", "GetExecutionHistory"):
             return None
-        found = self.executions.get(arguments["executionArn"])
-        if found is None:
-            raise Missing("ExecutionDoesNotExist")
+        description = self.executions.get(arguments["executionArn"])
+        if description is None:
+            raise FakeServiceError("ExecutionDoesNotExist")
         if operation == "GetExecutionHistory":
-            return {"events": found["events"]}
-        return {key: value for key, value in found.items() if key != "events"}
+            return {"events": description["events"]}
+        return {key: value for key, value in description.items() if key != "events"}
 
-    def _woken(self, token: str, output: dict[str, Any]) -> dict[str, Any]:
+    def _send_task_success(self, token: str, output: dict[str, Any]) -> dict[str, Any]:
         execution = self.waiting.pop(token, "")
         if not execution or self.executions[execution]["status"] != "RUNNING":
-            raise Missing("TaskTimedOut")
+            raise FakeServiceError("TaskTimedOut")
         self.used.append(token)
-        then = {"approve": "Execute", "cancel": "NotifyCancelled"}.get(output["decision"], "NotifyRejected")
-        self.enter(execution, then, decision=output)
+        next_state = {"approve": "Execute", "cancel": "NotifyCancelled"}.get(
+            output["decision"], "NotifyRejected"
+        )
+        self.enter(execution, next_state, decision=output)
         return {"ResponseMetadata": {"HTTPStatusCode": 200}}
 
 
-def recorded(execution: str, user: str) -> str:
+def make_cloudtrail_event(execution: str, user: str) -> str:
     """Return a CloudTrail StartExecution event by `user`, as JSON."""
-    who = {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"}
-    return json.dumps({"responseElements": {"executionArn": execution}, "userIdentity": who})
+    identity = {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"}
+    return json.dumps({"responseElements": {"executionArn": execution}, "userIdentity": identity})

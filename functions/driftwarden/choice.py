@@ -8,23 +8,23 @@ from typing import Final
 
 from driftwarden.errors import UsageError
 from driftwarden.frozen import dataclass
-from driftwarden.ignore import path_of
+from driftwarden.ignore import parse_property_path
 from driftwarden.model import Change, Finding, IgnoredChange, Outcome, Path
-from driftwarden.wording.paths import dotted
+from driftwarden.wording.paths import format_path
 
-NOT_CHOSEN: Final = "not selected"
+NOT_SELECTED: Final = "not selected"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Choice:
+class ResourceSelector:
     """Selected paths by logical id. No paths selects the whole resource; no ids selects all resources."""
 
     paths: Mapping[str, tuple[Path, ...]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, texts: Iterable[str]) -> Choice:
+    def parse(cls, texts: Iterable[str]) -> ResourceSelector:
         """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` arguments. Raises UsageError for any other form."""
-        found: dict[str, tuple[Path, ...]] = {}
+        selected: dict[str, tuple[Path, ...]] = {}
         whole: set[str] = set()
         for text in texts:
             name, colon, path = text.partition(":")
@@ -32,13 +32,13 @@ class Choice:
                 raise UsageError(f"{text!r} is not a valid selector: use LOGICAL_ID or LOGICAL_ID:PATH.")
             if not colon:
                 whole.add(name)
-            found[name] = (*found.get(name, ()), *([read_path(path)] if colon else []))
-        return cls(paths={name: () if name in whole else paths for name, paths in found.items()})
+            selected[name] = (*selected.get(name, ()), *([parse_path_argument(path)] if colon else []))
+        return cls(paths={name: () if name in whole else paths for name, paths in selected.items()})
 
     def __bool__(self) -> bool:
         return bool(self.paths)
 
-    def takes(self, logical_id: str) -> bool:
+    def includes(self, logical_id: str) -> bool:
         """Return whether any part of a resource is selected."""
         return not self.paths or logical_id in self.paths
 
@@ -46,19 +46,21 @@ class Choice:
         """Return whether a path or one of its ancestors is selected."""
         if not self.paths:
             return True
-        chosen = self.paths.get(logical_id)
-        return chosen is not None and (not chosen or any(path[: len(one)] == one for one in chosen))
+        selected = self.paths.get(logical_id)
+        return selected is not None and (
+            not selected or any(path[: len(prefix)] == prefix for prefix in selected)
+        )
 
-    def narrowed(self, finding: Finding) -> Finding:
+    def filter_finding(self, finding: Finding) -> Finding:
         """Move a finding's unselected changes to `ignored`, so that remediation skips them."""
-        aside = [
-            IgnoredChange(change=change, reason=NOT_CHOSEN)
+        unselected = [
+            IgnoredChange(change=change, reason=NOT_SELECTED)
             for change in (*finding.changes, *finding.appeared)
             if not self.covers(finding.logical_id, change.path)
         ]
-        if not aside:
+        if not unselected:
             return finding
-        changes = self._kept(finding, finding.changes)
+        changes = self._filter_changes(finding, finding.changes)
         outcome = finding.outcome
         if outcome is Outcome.DRIFTED and not changes:
             outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
@@ -66,32 +68,32 @@ class Choice:
             finding,
             outcome=outcome,
             changes=changes,
-            appeared=self._kept(finding, finding.appeared),
-            ignored=(*finding.ignored, *aside),
+            appeared=self._filter_changes(finding, finding.appeared),
+            ignored=(*finding.ignored, *unselected),
         )
 
-    def missed(self, findings: Iterable[Finding]) -> Iterator[str]:
+    def describe_unmatched(self, findings: Iterable[Finding]) -> Iterator[str]:
         """Yield a message for each selected path without a change, suggesting a changed ancestor."""
         for finding in findings:
             differing = [change.path for change in (*finding.changes, *finding.appeared)]
-            differing += [one.change.path for one in finding.ignored]
+            differing += [entry.change.path for entry in finding.ignored]
             for path in self.paths.get(finding.logical_id, ()):
-                if any(found[: len(path)] == path for found in differing):
+                if any(changed[: len(path)] == path for changed in differing):
                     continue
-                above = [dotted(found) for found in differing if path[: len(found)] == found]
-                near = f"; the change is reported at {above[0]}: select that path" if above else ""
-                yield f"nothing differs at {finding.logical_id}:{dotted(path)}{near}"
+                parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]
+                hint = f"; the change is reported at {parents[0]}: select that path" if parents else ""
+                yield f"nothing differs at {finding.logical_id}:{format_path(path)}{hint}"
 
-    def _kept(self, finding: Finding, changes: Iterable[Change]) -> tuple[Change, ...]:
+    def _filter_changes(self, finding: Finding, changes: Iterable[Change]) -> tuple[Change, ...]:
         return tuple(change for change in changes if self.covers(finding.logical_id, change.path))
 
 
-EVERYTHING: Final = Choice()
+SELECT_ALL: Final = ResourceSelector()
 
 
-def read_path(text: str) -> Path:
+def parse_path_argument(text: str) -> Path:
     """Parse a property path in report notation. Raises UsageError if it is invalid."""
-    found = path_of(text)
-    if not found:
+    path = parse_property_path(text)
+    if not path:
         raise UsageError(f"The path {text!r} is invalid; quote segments that contain dots or brackets.")
-    return found
+    return path

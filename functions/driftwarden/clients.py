@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from driftwarden.errors import ConfigurationError, RoleNotAssumed
-from driftwarden.refusals import THROTTLED
-from driftwarden.tls import share_context
+from driftwarden.refusals import THROTTLING_CODES
+from driftwarden.tls import share_tls_context
 
 if TYPE_CHECKING:
     from botocore.config import Config
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 MAX_CONNECTIONS = 32
 """One per thread that may share a client; a smaller pool would discard connections."""
 
-EXTERNAL_ID = "DRIFTWARDEN_EXTERNAL_ID"
+EXTERNAL_ID_ENV_VAR = "DRIFTWARDEN_EXTERNAL_ID"
 """Environment variable with the optional external id for sts:AssumeRole."""
 
-_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1}
+_MAX_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1}
 """By client purpose. The identity call comes first, so it fails fast if AWS is unreachable."""
-_PATIENCE = {"call": 900}
+_READ_TIMEOUTS = {"call": 900}
 """Seconds, by client purpose. The default is 30."""
 
 
@@ -58,52 +58,56 @@ class Clients:
         self._session_name = session_name
         self._clients: dict[tuple[str, str, str], Any] = {}
         self._paginators: dict[tuple[str, str, str], Any] = {}
-        self._throttled: Counter[tuple[str, str, str]] = Counter()
-        self._made: Session | None = None
+        self._throttle_counts: Counter[tuple[str, str, str]] = Counter()
+        self._cached_session: Session | None = None
         self._lock = threading.RLock()
 
-    def reader(self, service: str, region: str | None = None) -> Any:
+    def retrying_client(self, service: str, region: str | None = None) -> Any:
         """Return a client for requests that are safe to retry (standard mode, ten attempts)."""
-        return self._client("read", service, region or self.region)
+        return self._get_client("read", service, region or self.region)
 
-    def writer(self, service: str, region: str | None = None) -> Any:
+    def single_attempt_client(self, service: str, region: str | None = None) -> Any:
         """Return a client that never retries, for writes that may not be idempotent."""
-        return self._client("write", service, region or self.region)
+        return self._get_client("write", service, region or self.region)
 
-    def caller(self, service: str, region: str | None = None) -> Any:
+    def long_running_client(self, service: str, region: str | None = None) -> Any:
         """Return a client for synchronous Lambda invocations (one attempt, 900-second timeout)."""
-        return self._client("call", service, region or self.region)
+        return self._get_client("call", service, region or self.region)
 
-    def hang_up(self) -> None:
+    def close_connections(self) -> None:
         """Close all connections and reset the throttle counts.
 
         Connections can die while Lambda freezes the process, which would fail a single-attempt write.
         """
         for client in [*self._clients.values()]:
             client.close()
-        self._throttled.clear()
+        self._throttle_counts.clear()
 
-    def throttled(self, service: str, operation: str, region: str) -> int:
+    def get_throttle_count(self, service: str, operation: str, region: str) -> int:
         """Return the number of throttled responses for an operation, including retries."""
-        return self._throttled[service, operation, region]
+        return self._throttle_counts[service, operation, region]
 
-    def _watch(self, service: str, region: str, parsed_response: Any, event_name: str, **_: Any) -> None:
+    def _count_throttle(
+        self, service: str, region: str, parsed_response: Any, event_name: str, **_: Any
+    ) -> None:
         error = parsed_response.get("Error") if parsed_response else None
-        if error and str(error.get("Code", "")) in THROTTLED:
-            self._throttled[service, event_name.rpartition(".")[2], region] += 1
+        if error and str(error.get("Code", "")) in THROTTLING_CODES:
+            self._throttle_counts[service, event_name.rpartition(".")[2], region] += 1
 
-    def paginator(self, service: str, operation: str, region: str | None = None) -> Any:
+    def get_paginator(self, service: str, operation: str, region: str | None = None) -> Any:
         """Return the retrying client's paginator for a method such as `list_role_policies`.
 
         Created under a lock because a session's first paginator lists botocore's whole data directory.
         """
         key = (service, operation, region or self.region)
-        found = self._paginators.get(key)
-        if found is None:
+        paginator = self._paginators.get(key)
+        if paginator is None:
             with self._lock:
-                found = self._paginators.get(key) or self.reader(service, region).get_paginator(operation)
-                self._paginators[key] = found
-        return found
+                paginator = self._paginators.get(key) or self.retrying_client(service, region).get_paginator(
+                    operation
+                )
+                self._paginators[key] = paginator
+        return paginator
 
     @property
     def region(self) -> str:
@@ -116,49 +120,51 @@ class Clients:
         from botocore.exceptions import BotoCoreError, ClientError
 
         try:
-            return str(self._client("identity", "sts", self.region).get_caller_identity()["Account"])
+            return str(self._get_client("identity", "sts", self.region).get_caller_identity()["Account"])
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
             raise ConfigurationError(
                 f"sts:GetCallerIdentity failed ({type(error).__name__}: {error}). "
                 "Check your credentials, profile and endpoint."
             ) from error
 
-    def _client(self, purpose: str, service: str, region: str) -> Any:
+    def _get_client(self, purpose: str, service: str, region: str) -> Any:
         key = (purpose, service, region)
         client = self._clients.get(key)
         if client is None:
             with self._lock:
                 client = self._clients.get(key)
                 if client is None:
-                    config = _config(
+                    config = _build_config(
                         self._session,
-                        max_attempts=_ATTEMPTS[purpose],
-                        patience=_PATIENCE.get(purpose, 30),
+                        max_attempts=_MAX_ATTEMPTS[purpose],
+                        timeout=_READ_TIMEOUTS.get(purpose, 30),
                     )
                     client = self._session.create_client(service, region_name=region, config=config)
-                    share_context(client)
-                    client.meta.events.register("response-received", partial(self._watch, service, region))
+                    share_tls_context(client)
+                    client.meta.events.register(
+                        "response-received", partial(self._count_throttle, service, region)
+                    )
                     if purpose == "read":
-                        from driftwarden.trust import repeat_anyway
+                        from driftwarden.trust import retry_transient_error
 
-                        client.meta.events.register_last("needs-retry", repeat_anyway)
+                        client.meta.events.register_last("needs-retry", retry_transient_error)
                     self._clients[key] = client
         return client
 
     @property
     def _session(self) -> Session:
         with self._lock:
-            if self._made is None:
-                self._made = self._new_session()
-            return self._made
+            if self._cached_session is None:
+                self._cached_session = self._create_session()
+            return self._cached_session
 
-    def _new_session(self) -> Session:
+    def _create_session(self) -> Session:
         from botocore.exceptions import BotoCoreError
 
-        from driftwarden.service_models import read_sooner
-        from driftwarden.trust import checked_session
+        from driftwarden.service_models import install_model_loader
+        from driftwarden.trust import create_validating_session
 
-        session = read_sooner(checked_session())
+        session = install_model_loader(create_validating_session())
         session.set_config_variable("profile", self._profile)
         session.set_config_variable("region", self._region)
         try:
@@ -168,61 +174,63 @@ class Clients:
             raise ConfigurationError(
                 f"{error}. Name a profile that exists in the AWS configuration."
             ) from error
-        return self._assume(session, self._role_arn) if self._role_arn else session
+        return self._assume_role(session, self._role_arn) if self._role_arn else session
 
-    def _assume(self, session: Session, role_arn: str) -> Session:
+    def _assume_role(self, session: Session, role_arn: str) -> Session:
         from botocore.exceptions import BotoCoreError, ClientError
 
-        from driftwarden.service_models import read_sooner
-        from driftwarden.trust import checked_session
+        from driftwarden.service_models import install_model_loader
+        from driftwarden.trust import create_validating_session
 
-        config = _config(session, max_attempts=_ATTEMPTS["identity"])
+        config = _build_config(session, max_attempts=_MAX_ATTEMPTS["identity"])
         try:
             policy = {"Policy": self._session_policy} if self._session_policy else {}
-            external = os.environ.get(EXTERNAL_ID)
-            answer = session.create_client("sts", config=config).assume_role(
+            external_id = os.environ.get(EXTERNAL_ID_ENV_VAR)
+            response = session.create_client("sts", config=config).assume_role(
                 RoleArn=role_arn,
                 RoleSessionName=self._session_name,
                 **policy,
-                **({"ExternalId": external} if external else {}),
+                **({"ExternalId": external_id} if external_id else {}),
             )
         except (BotoCoreError, ClientError, ValueError) as error:
             raise RoleNotAssumed(
                 f"The role {role_arn} could not be assumed ({type(error).__name__}: {error}). "
                 "Allow the caller sts:AssumeRole on it and name the caller in its trust policy."
             ) from error
-        keys = answer["Credentials"]
-        assumed = read_sooner(checked_session())
-        assumed.set_credentials(keys["AccessKeyId"], keys["SecretAccessKey"], keys["SessionToken"])
+        credentials = response["Credentials"]
+        assumed = install_model_loader(create_validating_session())
+        assumed.set_credentials(
+            credentials["AccessKeyId"], credentials["SecretAccessKey"], credentials["SessionToken"]
+        )
         assumed.set_config_variable("region", session.get_config_variable("region"))
         return assumed
 
 
-def own_clients(region: str | None = None) -> Clients:
+def get_default_clients(region: str | None = None) -> Clients:
     """Return the clients for the process's own credentials, cached across Lambda invocations."""
-    if region not in _own:
-        _own[region] = Clients(region=region)
-    return _own[region]
+    if region not in _default_clients:
+        _default_clients[region] = Clients(region=region)
+    return _default_clients[region]
 
 
-def hang_up_own() -> None:
+def close_default_connections() -> None:
     """Close connections left from the previous Lambda invocation.
 
     Call this before any thread uses the shared clients.
     """
-    for clients in _own.values():
-        clients.hang_up()
+    for clients in _default_clients.values():
+        clients.close_connections()
 
 
-_own: dict[str | None, Clients] = {}
+_default_clients: dict[str | None, Clients] = {}
 
 
-def session_name(*parts: str) -> str:
+def build_session_name(*parts: str) -> str:
     """Build a valid STS role session name, such as `driftwarden-revert-Shop-Queue`."""
     return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
 
 
-def _config(session: Session, *, max_attempts: int, patience: int = 30) -> Config:
+def _build_config(session: Session, *, max_attempts: int, timeout: int = 30) -> Config:
     from botocore.config import Config
 
     from driftwarden.version import __version__
@@ -231,17 +239,17 @@ def _config(session: Session, *, max_attempts: int, patience: int = 30) -> Confi
         retries={"mode": "standard", "total_max_attempts": max_attempts},
         max_pool_connections=MAX_CONNECTIONS,
         connect_timeout=5,
-        read_timeout=patience,
+        read_timeout=timeout,
         # Stops NAT gateways and proxies from dropping the connection during a long invocation.
         tcp_keepalive=True,
         # An explicit user agent is not rebuilt for every request.
         user_agent=session.user_agent(),
         user_agent_extra=f"driftwarden/{__version__}",
-        s3={"addressing_style": "path"} if _endpoint_is_an_address() else None,
+        s3={"addressing_style": "path"} if _needs_path_style() else None,
     )
 
 
-def _endpoint_is_an_address() -> bool:
+def _needs_path_style() -> bool:
     """Detect an IP or localhost endpoint, where virtual-hosted S3 addressing cannot work."""
     host = urlsplit(os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL", "")).hostname
     if host is None:

@@ -109,7 +109,7 @@ class ApprovalExpired(GateError):
     """The approval deadline has passed."""
 
 
-class ForgedCall(GateError):
+class UnverifiedInvocationError(GateError):
     """An approval function's input does not match a Step Functions execution."""
 
 
@@ -121,15 +121,15 @@ class IdentityUnknown(GateError):
     """CloudTrail has no record yet of who started an execution."""
 
 
-class NotAnswered(GateError):
+class ServiceUnavailableError(GateError):
     """A Step Functions request failed. Nothing was changed, so it is safe to retry."""
 
 
-class OutOfTime(GateError):
+class DeadlineExceededError(GateError):
     """The invocation has no time for another resource. Progress is saved for the next one."""
 
 
-def in_words(error: BaseException) -> str:
+def summarize_error(error: BaseException) -> str:
     """Describe an error in a form that is safe to print after redaction.
 
     Returns:
@@ -138,12 +138,12 @@ def in_words(error: BaseException) -> str:
     """
     if isinstance(error, DriftwardenError):
         return str(error)
-    places = list(_places(error))
-    own = [place for place in places if place.startswith(__package__)] or places
-    return f"{type(error).__name__} at {own[-1]}" if own else type(error).__name__
+    locations = list(_iter_frame_locations(error))
+    package_locations = [location for location in locations if location.startswith(__package__)] or locations
+    return f"{type(error).__name__} at {package_locations[-1]}" if package_locations else type(error).__name__
 
 
-def noted(log: logging.Logger, what: str, error: BaseException) -> str:
+def log_internal_error(log: logging.Logger, message: str, error: BaseException) -> str:
     """Log the stack locations of an unexpected error and its causes, without any values.
 
     Args:
@@ -156,12 +156,17 @@ def noted(log: logging.Logger, what: str, error: BaseException) -> str:
     """
     cause: BaseException | None = error
     while cause is not None:
-        log.info("%s: %s, call stack: %s", what, in_words(cause), ", ".join(_places(cause)) or "none")
+        log.info(
+            "%s: %s, call stack: %s",
+            message,
+            summarize_error(cause),
+            ", ".join(_iter_frame_locations(cause)) or "none",
+        )
         cause = cause.__cause__ or (None if cause.__suppress_context__ else cause.__context__)
-    return in_words(error)
+    return summarize_error(error)
 
 
-def _places(error: BaseException) -> Iterator[str]:
+def _iter_frame_locations(error: BaseException) -> Iterator[str]:
     """Yield `module:line` for each frame, innermost last."""
     trace = error.__traceback__
     while trace is not None:

@@ -7,76 +7,88 @@ from collections.abc import Iterator, Mapping
 from dataclasses import field, replace
 from typing import Any, Literal, TypeAlias
 
-from driftwarden.compare import Comparison, Context, compare
-from driftwarden.compare.unanswered import unanswered
-from driftwarden.errors import noted
+from driftwarden.compare import ComparisonContext, ComparisonResult, compare
+from driftwarden.compare.unanswered import find_unreturned
+from driftwarden.errors import log_internal_error
 from driftwarden.frozen import dataclass
 from driftwarden.model import (
     UNKNOWN,
-    Cause,
+    DeletedResource,
     Finding,
-    Gone,
-    Live,
+    LiveResource,
+    NotComparedCause,
     Outcome,
     Path,
     Properties,
-    Record,
+    ReadFailure,
+    ResourceState,
     StackState,
-    Unreadable,
-    Unsupported,
+    UnsupportedResource,
 )
-from driftwarden.read.api import read_into, reading_of
-from driftwarden.read.hearsay import Hearsay, Told
-from driftwarden.read.reading import Access, Reading
-from driftwarden.secrets import Bound, Resolver, bind, conceal, learn_live
-from driftwarden.wording.paths import dotted
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.hearsay import PrefetchCache, PrefetchedResponses
+from driftwarden.read.reading import ReadAccess, ReadContext
+from driftwarden.secrets import (
+    ReferenceResolver,
+    ResolvedBaseline,
+    mask_changes,
+    register_live_secrets,
+    resolve_baseline,
+)
+from driftwarden.wording.paths import format_path
 
 log = logging.getLogger(__name__)
 
-Undeclared: TypeAlias = Literal["report", "drift", "ignore"]
+UndeclaredMode: TypeAlias = Literal["report", "drift", "ignore"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Examination:
+class ResourceScanResult:
     """A finding with the data behind it, for remediation. Contains secrets: never store it.
 
     `resolved_baseline`, `live` and `read_context` are None if nothing was compared.
     """
 
-    record: Record
+    record: ResourceState
     finding: Finding
-    bound: Bound | None = field(default=None, repr=False)
+    resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
     live: Properties | None = field(default=None, repr=False)
-    reading: Reading | None = field(default=None, repr=False)
-    secondhand: bool = False
+    read_context: ReadContext | None = field(default=None, repr=False)
+    used_prefetch: bool = False
     """Whether the result relies on prefetched or inferred responses."""
 
     @property
-    def shows_no_change(self) -> bool:
+    def is_unchanged(self) -> bool:
         """Whether AWS returned every recorded value unchanged, and no undeclared ones."""
-        found = self.finding
-        said = found.changes or found.appeared or found.unanswered
-        return self.bound is not None and found.cause is self.bound.cause and not said
+        finding = self.finding
+        differences = finding.changes or finding.appeared or finding.unreturned
+        return (
+            self.resolved_baseline is not None
+            and finding.cause is self.resolved_baseline.cause
+            and not differences
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Examiner:
+class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
     `undeclared` sets how to treat values added outside the template.
     """
 
     state: StackState
-    access: Access
-    resolver: Resolver
-    context: Context
-    undeclared: Undeclared
+    access: ReadAccess
+    resolver: ReferenceResolver
+    context: ComparisonContext
+    undeclared: UndeclaredMode
 
-    def examine(self, record: Record, told: Told | None = None) -> Finding:
+    def detect_drift(self, record: ResourceState, prefetched: PrefetchedResponses | None = None) -> Finding:
         """Scan a resource like `scan_resource`, but return only the finding."""
-        return self.look_into(record, told).finding
+        return self.scan_resource(record, prefetched).finding
 
-    def look_into(self, record: Record, told: Told | None = None) -> Examination:
+    def scan_resource(
+        self, record: ResourceState, prefetched: PrefetchedResponses | None = None
+    ) -> ResourceScanResult:
         """Read a resource and compare it with its baseline.
 
         Args:
@@ -88,106 +100,118 @@ class Examiner:
             The finding and the data behind it. Any exception becomes a `notCompared` finding.
         """
         try:
-            examination = self._examine(record, told)
+            result = self._scan(record, prefetched)
         except Exception as error:
-            fault = noted(log, f"comparing {record.logical_id} ({record.resource_type}) failed", error)
-            finding = _not_compared(
-                record,
-                Cause.READ_FAILED,
-                f"the comparison failed with an internal error ({fault}); report a bug if this persists",
+            summary = log_internal_error(
+                log, f"comparing {record.logical_id} ({record.resource_type}) failed", error
             )
-            examination = Examination(record=record, finding=finding)
-        outcome = examination.finding.outcome
+            finding = _build_not_compared_finding(
+                record,
+                NotComparedCause.READ_FAILED,
+                f"the comparison failed with an internal error ({summary}); report a bug if this persists",
+            )
+            result = ResourceScanResult(record=record, finding=finding)
+        outcome = result.finding.outcome
         log.debug("%s/%s (%s): %s", self.state.ref.name, record.logical_id, record.resource_type, outcome)
-        return examination
+        return result
 
-    def _examine(self, record: Record, told: Told | None) -> Examination:
+    def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
         if record.baseline_refused:
-            why = "an import refused to capture a baseline; deploy the stack to record one"
-            return _nothing_compared(_not_compared(record, Cause.BASELINE_REFUSED, why), record)
-        bound = bind(record, self.state, self.resolver)
-        reading = reading_of(record, self.access, self.state.records, bound.sent)
-        if told is None:
-            return self._read(record, bound, reading)
-        reading.hearsay = Hearsay(told)
-        examination = self._read(record, bound, reading)
-        secondhand = reading.hearsay.used
-        if secondhand and not examination.shows_no_change:
-            reading.hearsay.doubt()
-            examination, secondhand = self._read(record, bound, reading), False
-        reading.hearsay = None
-        return replace(examination, secondhand=secondhand)
+            reason = "an import refused to capture a baseline; deploy the stack to record one"
+            return _build_uncompared_result(
+                _build_not_compared_finding(record, NotComparedCause.BASELINE_REFUSED, reason), record
+            )
+        resolved = resolve_baseline(record, self.state, self.resolver)
+        read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
+        if prefetched is None:
+            return self._read_and_compare(record, resolved, read_context)
+        read_context.prefetch_cache = PrefetchCache(prefetched)
+        result = self._read_and_compare(record, resolved, read_context)
+        used_prefetch = read_context.prefetch_cache.used
+        if used_prefetch and not result.is_unchanged:
+            read_context.prefetch_cache.invalidate()
+            result, used_prefetch = self._read_and_compare(record, resolved, read_context), False
+        read_context.prefetch_cache = None
+        return replace(result, used_prefetch=used_prefetch)
 
-    def _read(self, record: Record, bound: Bound, reading: Reading) -> Examination:
-        match read_into(reading):
-            case Live(properties):
-                return self._verdict(record, bound, properties, reading)
-            case Gone():
-                return _nothing_compared(_plain(record, Outcome.DELETED), record)
-            case Unsupported(reason):
-                return _nothing_compared(_plain(record, Outcome.NOT_SUPPORTED, reason), record)
-            case Unreadable(reason=reason):
-                return _nothing_compared(_not_compared(record, Cause.READ_FAILED, reason), record)
+    def _read_and_compare(
+        self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext
+    ) -> ResourceScanResult:
+        match run_read(read_context):
+            case LiveResource(properties):
+                return self._build_result(record, resolved, properties, read_context)
+            case DeletedResource():
+                return _build_uncompared_result(_build_finding(record, Outcome.DELETED), record)
+            case UnsupportedResource(reason):
+                return _build_uncompared_result(_build_finding(record, Outcome.NOT_SUPPORTED, reason), record)
+            case ReadFailure(reason=reason):
+                return _build_uncompared_result(
+                    _build_not_compared_finding(record, NotComparedCause.READ_FAILED, reason), record
+                )
 
-    def _verdict(self, record: Record, bound: Bound, live: Properties, reading: Reading) -> Examination:
-        learn_live(live, record, bound)
-        comparison = self.compare(record, bound.values, live)
-        changes = conceal(comparison.changes, bound, record)
-        cause, reason = _incomplete(bound, live)
-        quiet = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
+    def _build_result(
+        self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
+    ) -> ResourceScanResult:
+        register_live_secrets(live, record, resolved)
+        comparison = self.compare(record, resolved.values, live)
+        changes = mask_changes(comparison.changes, resolved, record)
+        cause, reason = _explain_incomplete(resolved, live)
+        no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
         finding = Finding(
             logical_id=record.logical_id,
             resource_type=record.resource_type,
-            outcome=Outcome.DRIFTED if changes else quiet,
+            outcome=Outcome.DRIFTED if changes else no_drift_outcome,
             changes=changes,
             cause=cause,
             reason=reason,
-            references_unresolved=bound.cause is not None,
-            masked=bound.masked,
-            unanswered=unanswered(record, live),
-            appeared=conceal(comparison.appeared, bound, record),
+            references_unresolved=resolved.cause is not None,
+            masked=resolved.masked,
+            unreturned=find_unreturned(record, live),
+            appeared=mask_changes(comparison.undeclared, resolved, record),
         )
-        return Examination(record=record, finding=finding, bound=bound, live=live, reading=reading)
+        return ResourceScanResult(
+            record=record, finding=finding, resolved_baseline=resolved, live=live, read_context=read_context
+        )
 
-    def compare(self, record: Record, baseline: Properties, live: Properties) -> Comparison:
+    def compare(self, record: ResourceState, baseline: Properties, live: Properties) -> ComparisonResult:
         """Compare properties, treating undeclared values according to `undeclared`."""
-        found = compare(record, baseline, live, self.context)
+        comparison = compare(record, baseline, live, self.context)
         if self.undeclared == "drift":
-            return Comparison(changes=(*found.changes, *found.appeared))
-        return found if self.undeclared == "report" else Comparison(changes=found.changes)
+            return ComparisonResult(changes=(*comparison.changes, *comparison.undeclared))
+        return comparison if self.undeclared == "report" else ComparisonResult(changes=comparison.changes)
 
 
-def _incomplete(bound: Bound, live: Properties) -> tuple[Cause | None, str]:
+def _explain_incomplete(resolved: ResolvedBaseline, live: Properties) -> tuple[NotComparedCause | None, str]:
     """Return the cause and reason of an incomplete comparison. A denial wins because it is fixable."""
-    untold = [dotted(path) for path in _untold(live, ())]
-    if not untold:
-        return bound.cause, bound.reason
-    said = (
-        f"AWS withheld {', '.join(untold)}; grant the permission needed to read it, "
+    unknown_paths = [format_path(path) for path in _find_unknown_paths(live, ())]
+    if not unknown_paths:
+        return resolved.cause, resolved.reason
+    message = (
+        f"AWS withheld {', '.join(unknown_paths)}; grant the permission needed to read it, "
         "such as kms:Decrypt on the key that encrypts it"
     )
-    return Cause.REFUSED, "; ".join(filter(None, (bound.reason, said)))
+    return NotComparedCause.REFUSED, "; ".join(filter(None, (resolved.reason, message)))
 
 
-def _untold(value: Any, path: Path) -> Iterator[Path]:
+def _find_unknown_paths(value: Any, path: Path) -> Iterator[Path]:
     if value is UNKNOWN:
         yield path
     elif isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _untold(item, (*path, key))
+            yield from _find_unknown_paths(item, (*path, key))
 
 
-def _nothing_compared(finding: Finding, record: Record) -> Examination:
-    return Examination(record=record, finding=finding)
+def _build_uncompared_result(finding: Finding, record: ResourceState) -> ResourceScanResult:
+    return ResourceScanResult(record=record, finding=finding)
 
 
-def _plain(record: Record, outcome: Outcome, reason: str = "") -> Finding:
+def _build_finding(record: ResourceState, outcome: Outcome, reason: str = "") -> Finding:
     return Finding(
         logical_id=record.logical_id, resource_type=record.resource_type, outcome=outcome, reason=reason
     )
 
 
-def _not_compared(record: Record, cause: Cause, reason: str) -> Finding:
+def _build_not_compared_finding(record: ResourceState, cause: NotComparedCause, reason: str) -> Finding:
     return Finding(
         logical_id=record.logical_id,
         resource_type=record.resource_type,

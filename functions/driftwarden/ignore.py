@@ -28,14 +28,16 @@ from typing import Any
 
 from driftwarden.errors import ConfigurationError
 from driftwarden.frozen import dataclass
-from driftwarden.model import Change, Finding, IgnoredChange, Level, Outcome, Path, StackReport
+from driftwarden.model import Change, Finding, IgnoredChange, Outcome, Path, SeverityLevel, StackReport
 from driftwarden.regex import regex
-from driftwarden.wording.plain_text import says_something
+from driftwarden.wording.plain_text import has_readable_text
 
-KEYS = ("stack", "logical_id", "type", "path", "reason", "owner", "expires")
-SEVERITY_KEYS = (*KEYS, "rule", "level")
-KINDS = ("ignore", "severity")
-STEP = regex(r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^"\\]|\\.)*)"|(\*))\]""")
+IGNORE_KEYS = ("stack", "logical_id", "type", "path", "reason", "owner", "expires")
+SEVERITY_KEYS = (*IGNORE_KEYS, "rule", "level")
+RULE_KINDS = ("ignore", "severity")
+PATH_SEGMENT = regex(
+    r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^"\\]|\\.)*)"|(\*))\]"""
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +54,7 @@ class FileRule:
     owner: str = ""
     expires: date | None = None
 
-    def concerns(self, stack: str, finding: Finding) -> bool:
+    def matches_resource(self, stack: str, finding: Finding) -> bool:
         """Return whether the stack, logical id and type patterns all match."""
         return (
             fnmatchcase(stack, self.stack)
@@ -63,7 +65,7 @@ class FileRule:
     def covers(self, path: Path) -> bool:
         """Return whether `path` matches the rule's path or is nested in it."""
         return len(path) >= len(self.path) and all(
-            wanted in ("*", step) for wanted, step in zip(self.path, path, strict=False)
+            pattern in ("*", segment) for pattern, segment in zip(self.path, path, strict=False)
         )
 
     def has_expired(self, today: date) -> bool:
@@ -82,7 +84,7 @@ class IgnoreRule(FileRule):
 class SeverityRule(FileRule):
     """A severity override. If `rule` is set, it applies only to changes classified by that rule id."""
 
-    level: Level
+    level: SeverityLevel
     rule: str = ""
 
     def __str__(self) -> str:
@@ -103,16 +105,18 @@ def parse_rules(text: str, source: str = "the ignore file") -> tuple[FileRule, .
     except tomllib.TOMLDecodeError as error:
         raise ConfigurationError(f"{source} is not TOML: {error}") from error
     lines = text.splitlines()
-    strange = [key for key in document if key not in KINDS]
-    if strange:
-        line = _line_of(lines, 0, len(lines), strange[0])
+    unknown = [key for key in document if key not in RULE_KINDS]
+    if unknown:
+        line = _find_line(lines, 0, len(lines), unknown[0])
         raise ConfigurationError(
-            f"{source}, line {line}: only [[ignore]] and [[severity]] tables belong here, not {strange[0]!r}"
+            f"{source}, line {line}: only [[ignore]] and [[severity]] tables belong here, not {unknown[0]!r}"
         )
-    return tuple(rule for kind in KINDS for rule in _rules_of(kind, document.get(kind, []), lines, source))
+    return tuple(
+        rule for kind in RULE_KINDS for rule in _parse_tables(kind, document.get(kind, []), lines, source)
+    )
 
 
-def _rules_of(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iterator[FileRule]:
+def _parse_tables(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iterator[FileRule]:
     if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
         raise ConfigurationError(f"{source}: write each rule as a separate table under [[{kind}]]")
     header = re.compile(rf"^\s*\[\[\s*{kind}\s*\]\]")
@@ -123,27 +127,30 @@ def _rules_of(kind: str, tables: Any, lines: Sequence[str], source: str) -> Iter
         end = next(
             (n for n in range(start + 1, len(lines)) if lines[n].lstrip().startswith("[[")), len(lines)
         )
-        read = _Table(source, number, table, lines, start, end)
-        yield read.rule() if kind == "ignore" else read.severity()
+        parser = _RuleTable(source, number, table, lines, start, end)
+        yield parser.parse_ignore_rule() if kind == "ignore" else parser.parse_severity_rule()
 
 
-class RuleUse:
+class RuleUsage:
     """Tracks which ignore rules matched across the scans of one run."""
 
     def __init__(self) -> None:
-        self._of_use: dict[IgnoreRule, bool] = {}
+        self._matched: dict[IgnoreRule, bool] = {}
 
-    def note(self, rule: IgnoreRule, *, found: bool) -> None:
+    def record(self, rule: IgnoreRule, *, matched: bool) -> None:
         """Record whether a rule matched in a scan of stacks that it applies to."""
-        self._of_use[rule] = found or self._of_use.get(rule, False)
+        self._matched[rule] = matched or self._matched.get(rule, False)
 
-    def idle(self) -> list[str]:
+    def list_unused_warnings(self) -> list[str]:
         """Return a warning for each rule that matched in no scan."""
-        return [_idle(rule) for rule, found in self._of_use.items() if not found]
+        return [_format_unused_warning(rule) for rule, matched in self._matched.items() if not matched]
 
 
 def apply_rules(
-    reports: Sequence[StackReport], file_rules: Sequence[FileRule], today: date, use: RuleUse | None = None
+    reports: Sequence[StackReport],
+    file_rules: Sequence[FileRule],
+    today: date,
+    usage: RuleUsage | None = None,
 ) -> tuple[StackReport, ...]:
     """Move the changes that ignore rules match to each finding's `ignored`.
 
@@ -158,51 +165,53 @@ def apply_rules(
     """
     rules = [rule for rule in file_rules if isinstance(rule, IgnoreRule)]
     used: set[int] = set()
-    done = [_under_rules(report, rules, today, used) for report in reports]
+    filtered = [_apply_to_report(report, rules, today, used) for report in reports]
     for rule in rules:
-        first = next((n for n, r in enumerate(done) if fnmatchcase(r.ref.name, rule.stack)), None)
+        first = next((n for n, r in enumerate(filtered) if fnmatchcase(r.ref.name, rule.stack)), None)
         if first is None:
             continue
-        if use is not None:
-            use.note(rule, found=rule.number in used)
+        if usage is not None:
+            usage.record(rule, matched=rule.number in used)
         elif rule.number not in used:
-            done[first] = replace(done[first], warnings=(*done[first].warnings, _idle(rule)))
-    return tuple(done)
+            filtered[first] = replace(
+                filtered[first], warnings=(*filtered[first].warnings, _format_unused_warning(rule))
+            )
+    return tuple(filtered)
 
 
-def _idle(rule: IgnoreRule) -> str:
-    return f"{rule} matches nothing in this scan{_ask(rule, 'remove it, if unneeded')}"
+def _format_unused_warning(rule: IgnoreRule) -> str:
+    return f"{rule} matches nothing in this scan{_format_advice(rule, 'remove it, if unneeded')}"
 
 
-def _under_rules(
+def _apply_to_report(
     report: StackReport, rules: Sequence[IgnoreRule], today: date, used: set[int]
 ) -> StackReport:
     warnings: dict[str, None] = dict.fromkeys(report.warnings)
     findings = []
     for finding in report.findings:
-        ours = [rule for rule in rules if rule.concerns(report.ref.name, finding)]
-        hiding: list[IgnoreRule] = []
-        for rule in ours:
+        matching = [rule for rule in rules if rule.matches_resource(report.ref.name, finding)]
+        active: list[IgnoreRule] = []
+        for rule in matching:
             if not any(rule.covers(change.path) for change in (*finding.changes, *finding.appeared)):
                 continue
             used.add(rule.number)
             if rule.has_expired(today):
-                over = f"{rule} expired on {rule.expires} and no longer applies"
-                warnings[over + _ask(rule, "renew or remove it")] = None
+                expired = f"{rule} expired on {rule.expires} and no longer applies"
+                warnings[expired + _format_advice(rule, "renew or remove it")] = None
             else:
-                hiding.append(rule)
-        findings.append(_sorted_out(finding, hiding) if hiding else finding)
+                active.append(rule)
+        findings.append(_apply_to_finding(finding, active) if active else finding)
     return replace(report, findings=tuple(findings), warnings=tuple(warnings))
 
 
-def _ask(rule: IgnoreRule, what: str) -> str:
-    return f"; ask {rule.owner} to {what}" if rule.owner else f"; {what}"
+def _format_advice(rule: IgnoreRule, action: str) -> str:
+    return f"; ask {rule.owner} to {action}" if rule.owner else f"; {action}"
 
 
-def _sorted_out(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
+def _apply_to_finding(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
     ignored = [*finding.ignored]
 
-    def kept(changes: Iterable[Change]) -> Iterator[Change]:
+    def filter_changes(changes: Iterable[Change]) -> Iterator[Change]:
         for change in changes:
             rule = next((rule for rule in rules if rule.covers(change.path)), None)
             if rule is None:
@@ -210,7 +219,7 @@ def _sorted_out(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
             else:
                 ignored.append(IgnoredChange(change=change, reason=rule.reason))
 
-    changes, appeared = tuple(kept(finding.changes)), tuple(kept(finding.appeared))
+    changes, appeared = tuple(filter_changes(finding.changes)), tuple(filter_changes(finding.appeared))
     outcome = finding.outcome
     if outcome is Outcome.DRIFTED and not changes:
         outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
@@ -218,7 +227,7 @@ def _sorted_out(finding: Finding, rules: Sequence[IgnoreRule]) -> Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class _Table:
+class _RuleTable:
     """One TOML table, with its position for error messages."""
 
     source: str
@@ -228,63 +237,68 @@ class _Table:
     start: int
     end: int
 
-    def rule(self) -> IgnoreRule:
-        self._check(KEYS)
+    def parse_ignore_rule(self) -> IgnoreRule:
+        self._check_keys(IGNORE_KEYS)
         if "logical_id" not in self.table and "type" not in self.table:
-            raise self._error("logical_id or type is required", "")
-        return IgnoreRule(**self._common(), path=self._path())
+            raise self._build_error("logical_id or type is required", "")
+        return IgnoreRule(**self._parse_common_fields(), path=self._parse_path())
 
-    def severity(self) -> SeverityRule:
-        self._check(SEVERITY_KEYS)
+    def parse_severity_rule(self) -> SeverityRule:
+        self._check_keys(SEVERITY_KEYS)
         if not {"logical_id", "type", "path", "rule"} & set(self.table):
-            raise self._error("one of logical_id, type, path or rule is required", "")
-        level = self._text("level")
-        if level not in tuple(Level):
-            raise self._error(f"level must be one of {', '.join(Level)}", "level")
-        path = self._path() if "path" in self.table else ()
+            raise self._build_error("one of logical_id, type, path or rule is required", "")
+        level = self._parse_string("level")
+        if level not in tuple(SeverityLevel):
+            raise self._build_error(f"level must be one of {', '.join(SeverityLevel)}", "level")
+        path = self._parse_path() if "path" in self.table else ()
         return SeverityRule(
-            **self._common(), path=path, level=Level(level), rule=self._text("rule", "").upper()
+            **self._parse_common_fields(),
+            path=path,
+            level=SeverityLevel(level),
+            rule=self._parse_string("rule", "").upper(),
         )
 
-    def _check(self, known: Sequence[str]) -> None:
+    def _check_keys(self, known: Sequence[str]) -> None:
         for key in self.table:
             if key not in known:
-                raise self._error(f"unknown key {key!r}; valid keys are {', '.join(known)}", key)
+                raise self._build_error(f"unknown key {key!r}; valid keys are {', '.join(known)}", key)
 
-    def _common(self) -> dict[str, Any]:
+    def _parse_common_fields(self) -> dict[str, Any]:
         return {
             "number": self.number,
             "line": self.start + 1,
-            "stack": self._text("stack", "*"),
-            "logical_id": self._text("logical_id", "*"),
-            "resource_type": self._text("type", "*"),
-            "reason": self._reason(),
-            "owner": self._text("owner", ""),
-            "expires": self._date(),
+            "stack": self._parse_string("stack", "*"),
+            "logical_id": self._parse_string("logical_id", "*"),
+            "resource_type": self._parse_string("type", "*"),
+            "reason": self._parse_reason(),
+            "owner": self._parse_string("owner", ""),
+            "expires": self._parse_expiry(),
         }
 
-    def _text(self, key: str, default: str | None = None) -> str:
+    def _parse_string(self, key: str, default: str | None = None) -> str:
         value = self.table.get(key, default)
         if not isinstance(value, str) or (not value.strip() and default is None):
-            raise self._error(f"{key} must be a non-empty string", key)
+            raise self._build_error(f"{key} must be a non-empty string", key)
         return value
 
-    def _reason(self) -> str:
-        text = self._text("reason")
-        if not says_something(text):
-            raise self._error("reason is not meaningful; explain why the difference is expected", "reason")
+    def _parse_reason(self) -> str:
+        text = self._parse_string("reason")
+        if not has_readable_text(text):
+            raise self._build_error(
+                "reason is not meaningful; explain why the difference is expected", "reason"
+            )
         return text
 
-    def _path(self) -> Path:
-        text = self._text("path")
-        steps = path_of(text)
-        if not steps:
-            raise self._error(
+    def _parse_path(self) -> Path:
+        text = self._parse_string("path")
+        segments = parse_property_path(text)
+        if not segments:
+            raise self._build_error(
                 f"the path {text!r} is invalid; quote segments that contain dots or brackets", "path"
             )
-        return steps
+        return segments
 
-    def _date(self) -> date | None:
+    def _parse_expiry(self) -> date | None:
         value = self.table.get("expires")
         if isinstance(value, datetime):
             return value.date()
@@ -293,34 +307,34 @@ class _Table:
         try:
             return date.fromisoformat(value)
         except (TypeError, ValueError) as error:
-            raise self._error("expires must be a date, as in 2026-03-31", "expires") from error
+            raise self._build_error("expires must be a date, as in 2026-03-31", "expires") from error
 
-    def _error(self, what: str, key: str) -> ConfigurationError:
-        line = _line_of(self.lines, self.start, self.end, key) if key else self.start + 1
-        return ConfigurationError(f"{self.source}, rule {self.number}, line {line}: {what}")
+    def _build_error(self, message: str, key: str) -> ConfigurationError:
+        line = _find_line(self.lines, self.start, self.end, key) if key else self.start + 1
+        return ConfigurationError(f"{self.source}, rule {self.number}, line {line}: {message}")
 
 
-def path_of(text: str) -> Path:
+def parse_property_path(text: str) -> Path:
     """Split a path such as `Rules[0]."a.b"` into segments. Return () if it is invalid."""
-    steps: list[str | int] = []
+    segments: list[str | int] = []
     position = 0
-    for match in STEP.finditer(text):
+    for match in PATH_SEGMENT.finditer(text):
         if match.start() != position:
             break
         position = match.end()
-        quoted, plain, index, key, any_step = match.groups()
-        steps.append(
-            int(index) if index else _unquoted(quoted or key) if quoted or key else plain or any_step
+        quoted, plain, index, key, wildcard = match.groups()
+        segments.append(
+            int(index) if index else _unescape(quoted or key) if quoted or key else plain or wildcard
         )
-    return tuple(steps) if position == len(text) else ()
+    return tuple(segments) if position == len(text) else ()
 
 
-def _unquoted(text: str) -> str:
+def _unescape(text: str) -> str:
     return re.sub(r"\\(.)", r"\1", text)
 
 
-def _line_of(lines: Sequence[str], start: int, end: int, key: str) -> int:
+def _find_line(lines: Sequence[str], start: int, end: int, key: str) -> int:
     """Return the 1-based line that sets `key`, or the table's first line."""
     pattern = re.compile(rf"""^\s*\[*["']?{re.escape(key)}["']?\s*(=|\]|\.)""")
-    found = (number for number in range(start, end) if pattern.match(lines[number]))
-    return next(found, start) + 1
+    matched = (number for number in range(start, end) if pattern.match(lines[number]))
+    return next(matched, start) + 1

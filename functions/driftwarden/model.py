@@ -64,13 +64,13 @@ class StackId:
     name: str
 
     @classmethod
-    def of(cls, ref: StackRef, account: str) -> StackId:
+    def from_ref(cls, ref: StackRef, account: str) -> StackId:
         """Qualify a stack reference with its account id."""
         return cls(account=account, region=ref.region, name=ref.name)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Record:
+class ResourceState:
     """One resource in cdkd state. `dependencies` are the logical ids that it depends on."""
 
     logical_id: str
@@ -101,7 +101,7 @@ class Outcome(StrEnum):
     NOT_COMPARED = "notCompared"
 
 
-class Cause(StrEnum):
+class NotComparedCause(StrEnum):
     """Why a resource was not fully compared."""
 
     REFUSED = "refused"
@@ -118,7 +118,7 @@ class UnreadableRow:
 
     logical_id: str
     resource_type: str
-    cause: Cause
+    cause: NotComparedCause
     reason: str
 
 
@@ -143,7 +143,7 @@ class StackState:
 
     ref: StackRef
     version: int
-    records: Mapping[str, Record]
+    records: Mapping[str, ResourceState]
     origin: StateOrigin
     unreadable: tuple[UnreadableRow, ...] = ()
     parent: StackRef | None = None
@@ -152,39 +152,39 @@ class StackState:
 
 
 @dataclass(frozen=True, slots=True)
-class Live:
+class LiveResource:
     """Read result: the resource exists, with `properties` in CloudFormation shape."""
 
     properties: Properties
 
 
 @dataclass(frozen=True, slots=True)
-class Gone:
+class DeletedResource:
     """Read result: AWS confirmed that the resource does not exist."""
 
 
 @dataclass(frozen=True, slots=True)
-class Unsupported:
+class UnsupportedResource:
     """Read result: no reader supports the resource."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Unreadable:
+class ReadFailure:
     """Read result: the read failed. `empty_response` marks a success response without the resource."""
 
     reason: str
     operation: str = ""
     code: str = ""
     action: str = ""
-    empty_answer: bool = False
+    empty_response: bool = False
 
 
-ReadResult: TypeAlias = Live | Gone | Unsupported | Unreadable
+ReadResult: TypeAlias = LiveResource | DeletedResource | UnsupportedResource | ReadFailure
 
 
-class Level(StrEnum):
+class SeverityLevel(StrEnum):
     """The severity of a finding.
 
     Attributes:
@@ -204,12 +204,12 @@ class Level(StrEnum):
         """Sort order; 0 is the most severe."""
         return _LEVELS.index(self)
 
-    def reaches(self, other: Level) -> bool:
+    def is_at_least(self, other: SeverityLevel) -> bool:
         """Return whether this level is at least as severe as `other`."""
         return self.rank <= other.rank
 
 
-_LEVELS: Final = tuple(Level)
+_LEVELS: Final = tuple(SeverityLevel)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -219,7 +219,7 @@ class Severity:
     `controls` are Security Hub and CIS control ids. `reason` never contains a property value.
     """
 
-    level: Level
+    level: SeverityLevel
     reason: str
     rule: str
     controls: tuple[str, ...] = ()
@@ -244,7 +244,7 @@ class IgnoredChange:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Unanswered:
+class UnreturnedProperty:
     """A declared property that no read returns, and why."""
 
     path: Path
@@ -252,7 +252,7 @@ class Unanswered:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Recalled:
+class SnapshotChange:
     """A property outside the baseline that changed after the snapshot at `since` (ISO 8601, UTC)."""
 
     path: Path
@@ -276,22 +276,26 @@ class Finding:
     resource_type: str
     outcome: Outcome
     changes: tuple[Change, ...] = ()
-    cause: Cause | None = None
+    cause: NotComparedCause | None = None
     reason: str = ""
     references_unresolved: bool = False
     masked: tuple[Path, ...] = ()
-    unanswered: tuple[Unanswered, ...] = ()
+    unreturned: tuple[UnreturnedProperty, ...] = ()
     appeared: tuple[Change, ...] = ()
     ignored: tuple[IgnoredChange, ...] = ()
-    recalled: tuple[Recalled, ...] = ()
+    snapshot_changes: tuple[SnapshotChange, ...] = ()
     deletion: Severity | None = field(default=None, compare=False)
-    may_hide: Level | None = field(default=None, compare=False)
+    potential_severity: SeverityLevel | None = field(default=None, compare=False)
 
     @property
-    def level(self) -> Level | None:
+    def level(self) -> SeverityLevel | None:
         """The highest severity, or None if nothing was found or classified."""
-        judged = [self.deletion, *(change.severity for change in (*self.changes, *self.appeared))]
-        return min((one.level for one in judged if one), key=lambda level: level.rank, default=None)
+        severities = [self.deletion, *(change.severity for change in (*self.changes, *self.appeared))]
+        return min(
+            (severity.level for severity in severities if severity),
+            key=lambda level: level.rank,
+            default=None,
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -309,5 +313,5 @@ class StackReport:
     origin: StateOrigin | None = None
     warnings: tuple[str, ...] = ()
     during_deployment: str = ""
-    memory_lost: bool = False
+    snapshot_reset: bool = False
     account: str = ""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-DENIED: Final = frozenset(
+ACCESS_DENIED_CODES: Final = frozenset(
     {
         "403",
         "AccessDenied",
@@ -26,7 +26,7 @@ DENIED: Final = frozenset(
 )
 """The caller lacks a permission."""
 
-THROTTLED: Final = frozenset(
+THROTTLING_CODES: Final = frozenset(
     {
         "BandwidthLimitExceeded",
         "EC2ThrottledException",
@@ -44,7 +44,7 @@ THROTTLED: Final = frozenset(
 )
 """The request rate is too high. botocore retries these codes."""
 
-NOT_OFFERED: Final = (
+UNKNOWN_OPERATION_CODES: Final = (
     "InvalidAction",
     "InvalidOperationException: Unknown action",
     "UnknownOperation",
@@ -52,34 +52,34 @@ NOT_OFFERED: Final = (
 )
 """The operation is not available in this region or on this endpoint."""
 
-NO_OBJECT: Final = frozenset({"NoSuchKey", "404"})
+NO_SUCH_KEY_CODES: Final = frozenset({"NoSuchKey", "404"})
 """The S3 object does not exist. The code is "404" if the echoed key makes the error invalid XML."""
 
-NO_OBJECT_TO_SEE: Final = NO_OBJECT | {"AccessDenied", "403"}
+NO_SUCH_KEY_OR_DENIED_CODES: Final = NO_SUCH_KEY_CODES | {"AccessDenied", "403"}
 """Without s3:ListBucket, S3 reports a missing object as access denied."""
 
-NOT_THE_SAME: Final = frozenset({"PreconditionFailed", "ConditionalRequestConflict", "412", "409"})
+WRITE_CONFLICT_CODES: Final = frozenset({"PreconditionFailed", "ConditionalRequestConflict", "412", "409"})
 """An S3 conditional write failed because the object changed or is being written."""
 
 
-def code_of(error: BaseException | None) -> str:
+def get_error_code(error: BaseException | None) -> str:
     """Return the AWS error code, or "" if there is none."""
-    return _detail(error).get("Code", "")
+    return _get_error_fields(error).get("Code", "")
 
 
-def message_of(error: BaseException) -> str:
+def get_error_message(error: BaseException) -> str:
     """Return the AWS error message, or "" if there is none."""
-    return _detail(error).get("Message", "").strip()
+    return _get_error_fields(error).get("Message", "").strip()
 
 
-def describe(error: BaseException) -> str:
+def format_aws_error(error: BaseException) -> str:
     """Format an AWS error as `Code: message`, and any other as `ClassName: text`."""
     if not hasattr(error, "response"):
         return f"{type(error).__name__}: {error}"
-    return f"{code_of(error) or 'no code'}: {message_of(error) or 'no message'}"
+    return f"{get_error_code(error) or 'no code'}: {get_error_message(error) or 'no message'}"
 
 
-def _detail(error: BaseException | None) -> dict[str, str]:
-    answer = getattr(error, "response", None)
-    found = answer.get("Error") if isinstance(answer, dict) else None
-    return {key: str(value) for key, value in (found or {}).items() if value is not None}
+def _get_error_fields(error: BaseException | None) -> dict[str, str]:
+    response = getattr(error, "response", None)
+    fields = response.get("Error") if isinstance(response, dict) else None
+    return {key: str(value) for key, value in (fields or {}).items() if value is not None}

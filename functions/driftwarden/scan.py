@@ -9,31 +9,39 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final, TypeAlias, TypeVar
 
-from driftwarden.choice import Choice
+from driftwarden.choice import ResourceSelector
 from driftwarden.clients import Clients
-from driftwarden.compare import Context
-from driftwarden.examine import Examination, Examiner, Undeclared
+from driftwarden.compare import ComparisonContext
+from driftwarden.examine import ResourceScanner, ResourceScanResult, UndeclaredMode
 from driftwarden.frozen import dataclass
-from driftwarden.ignore import FileRule, RuleUse, apply_rules
-from driftwarden.model import Cause, Finding, Outcome, Record, StackReport, StackState, UnreadableRow
-from driftwarden.read.api import reading_of
-from driftwarden.read.batch import fetches
-from driftwarden.read.hearsay import Told
-from driftwarden.read.limits import Limits
-from driftwarden.read.pool import Crew, Job
-from driftwarden.read.reading import Access, Reading
-from driftwarden.resources.skipped import is_read, is_skipped
-from driftwarden.secrets import LiveResolver, Redactor, Resolver
-from driftwarden.severity import judged
+from driftwarden.ignore import FileRule, RuleUsage, apply_rules
+from driftwarden.model import (
+    Finding,
+    NotComparedCause,
+    Outcome,
+    ResourceState,
+    StackReport,
+    StackState,
+    UnreadableRow,
+)
+from driftwarden.read.api import create_read_context
+from driftwarden.read.batch import plan_batch_requests
+from driftwarden.read.hearsay import PrefetchedResponses
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.pool import ReadJob, ReadScheduler
+from driftwarden.read.reading import ReadAccess, ReadContext
+from driftwarden.resources.skipped import is_skipped, should_read
+from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
+from driftwarden.severity import classify_report
 
 T = TypeVar("T")
 
-ONLY_A_PART: Final = "this report covers only the selection; the rest of the stack was not scanned"
+PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
-Progress: TypeAlias = Callable[[int, int], None]
+ProgressCallback: TypeAlias = Callable[[int, int], None]
 """Called with (finished, total) after each resource."""
 
-Recall: TypeAlias = Callable[[Examiner, Sequence[Examination]], Sequence[Finding]]
+SnapshotComparer: TypeAlias = Callable[[ResourceScanner, Sequence[ResourceScanResult]], Sequence[Finding]]
 """Returns a stack's findings, extended with changes since the previous snapshot."""
 
 
@@ -46,32 +54,32 @@ class ScanSettings:
         ignore: Rules that suppress changes or override their severity.
     """
 
-    undeclared: Undeclared = "report"
+    undeclared: UndeclaredMode = "report"
     ignore: tuple[FileRule, ...] = ()
-    only: Choice = field(default_factory=Choice)
+    only: ResourceSelector = field(default_factory=ResourceSelector)
     """Resources to read. Changes outside the selected paths are reported as ignored."""
-    rule_use: RuleUse | None = None
+    rule_use: RuleUsage | None = None
     """Tracks which rules matched across several scans."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StackExamination:
+class StackScanDetails:
     """A stack's report, with the scan result of every resource that was read."""
 
-    examiner: Examiner
-    examinations: tuple[Examination, ...]
+    scanner: ResourceScanner
+    results: tuple[ResourceScanResult, ...]
     report: StackReport
 
 
-def scan(
+def scan_stacks(
     states: Sequence[StackState],
     clients: Clients,
     *,
     settings: ScanSettings | None = None,
-    progress: Progress | None = None,
+    progress: ProgressCallback | None = None,
     redactor: Redactor | None = None,
-    recall: Recall | None = None,
-    limits: Limits | None = None,
+    compare_snapshot: SnapshotComparer | None = None,
+    rate_limiter: RateLimiter | None = None,
 ) -> list[StackReport]:
     """Compare the resources of each stack with AWS.
 
@@ -92,181 +100,202 @@ def scan(
     """
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
-    examiners = _examiners(states, clients, resolver, settings, limits)
-    if recall is None:
-        found: Sequence[Sequence[Finding]] = _look(examiners, Examiner.examine, progress, settings.only)
+    scanners = _create_scanners(states, clients, resolver, settings, rate_limiter)
+    if compare_snapshot is None:
+        found: Sequence[Sequence[Finding]] = _scan_resources(
+            scanners, ResourceScanner.detect_drift, progress, settings.only
+        )
     else:
-        examined = _look(examiners, Examiner.look_into, progress, settings.only)
-        _learn(states, resolver)
-        found = [_recalled(recall, *each) for each in zip(examiners, examined, strict=True)]
-    return _redacted(_judged(states, found, settings), states, resolver)
+        results = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+        _collect_secrets(states, resolver)
+        found = [_apply_snapshot(compare_snapshot, *pair) for pair in zip(scanners, results, strict=True)]
+    return _redact_reports(_build_reports(states, found, settings), states, resolver)
 
 
-def _recalled(recall: Recall, examiner: Examiner, stack: Sequence[Examination]) -> Sequence[Finding]:
+def _apply_snapshot(
+    compare_snapshot: SnapshotComparer, scanner: ResourceScanner, stack: Sequence[ResourceScanResult]
+) -> Sequence[Finding]:
     """Add changes since the snapshot, confirming any prefetched ones with a direct read."""
-    findings = recall(examiner, stack)
-    doubts = [bool(finding.recalled) and one.secondhand for finding, one in zip(findings, stack, strict=True)]
-    if not any(doubts):
-        return findings
-    again = [
-        examiner.look_into(one.record) if doubt else one for one, doubt in zip(stack, doubts, strict=True)
+    findings = compare_snapshot(scanner, stack)
+    needs_reread = [
+        bool(finding.snapshot_changes) and result.used_prefetch
+        for finding, result in zip(findings, stack, strict=True)
     ]
-    return recall(examiner, again)
+    if not any(needs_reread):
+        return findings
+    confirmed = [
+        scanner.scan_resource(result.record) if reread else result
+        for result, reread in zip(stack, needs_reread, strict=True)
+    ]
+    return compare_snapshot(scanner, confirmed)
 
 
-def examine_all(
+def scan_with_details(
     states: Sequence[StackState],
     clients: Clients,
     *,
     settings: ScanSettings | None = None,
-    progress: Progress | None = None,
+    progress: ProgressCallback | None = None,
     redactor: Redactor | None = None,
-) -> list[StackExamination]:
+) -> list[StackScanDetails]:
     """Scan like `scan_stacks`, and also return the data for remediation, which contains secrets."""
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor)
-    examiners = _examiners(states, clients, resolver, settings)
-    found = _look(examiners, Examiner.look_into, progress, settings.only)
-    judged = _judged(states, [[each.finding for each in stack] for stack in found], settings)
-    reports = _redacted(judged, states, resolver)
+    scanners = _create_scanners(states, clients, resolver, settings)
+    found = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+    classified = _build_reports(states, [[result.finding for result in stack] for stack in found], settings)
+    reports = _redact_reports(classified, states, resolver)
     return [
-        StackExamination(examiner=examiner, examinations=_as_judged(stack, verdicts), report=report)
-        for examiner, stack, verdicts, report in zip(examiners, found, judged, reports, strict=True)
+        StackScanDetails(
+            scanner=scanner, results=_attach_classified_findings(stack, classified_report), report=report
+        )
+        for scanner, stack, classified_report, report in zip(
+            scanners, found, classified, reports, strict=True
+        )
     ]
 
 
-def examine_one(
-    state: StackState, record: Record, clients: Clients, *, settings: ScanSettings, redactor: Redactor
+def scan_single_resource(
+    state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
 ) -> StackReport:
     """Return a redacted report on one resource, classified as in a full scan."""
     resolver = LiveResolver(clients, redactor)
-    finding = examiner_of(state, clients, resolver, Limits(), settings).examine(record)
-    (report,) = _judged([replace(state, unreadable=())], [[finding]], settings)
-    mine = tuple(each for each in report.findings if each.logical_id == record.logical_id)
-    (clean,) = _redacted([replace(report, findings=mine, warnings=())], [state], resolver)
-    return clean
+    finding = create_resource_scanner(state, clients, resolver, RateLimiter(), settings).detect_drift(record)
+    (report,) = _build_reports([replace(state, unreadable=())], [[finding]], settings)
+    selected = tuple(candidate for candidate in report.findings if candidate.logical_id == record.logical_id)
+    (redacted,) = _redact_reports([replace(report, findings=selected, warnings=())], [state], resolver)
+    return redacted
 
 
-def unread(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
+def build_unscanned_report(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
     """Build a report that marks the selected resources as `notCompared` with `reason`."""
     findings = [
         Finding(
             logical_id=record.logical_id,
             resource_type=record.resource_type,
             outcome=Outcome.NOT_COMPARED,
-            cause=Cause.READ_FAILED,
+            cause=NotComparedCause.READ_FAILED,
             reason=reason,
         )
-        for record in _comparable(state, settings.only)
+        for record in _select_resources(state, settings.only)
     ]
-    (report,) = _judged([state], [findings], settings)
+    (report,) = _build_reports([state], [findings], settings)
     return report
 
 
-def _as_judged(stack: Sequence[Examination], judged: StackReport) -> tuple[Examination, ...]:
-    findings = {finding.logical_id: finding for finding in judged.findings}
-    return tuple(replace(one, finding=findings[one.record.logical_id]) for one in stack)
+def _attach_classified_findings(
+    stack: Sequence[ResourceScanResult], classified: StackReport
+) -> tuple[ResourceScanResult, ...]:
+    findings = {finding.logical_id: finding for finding in classified.findings}
+    return tuple(replace(result, finding=findings[result.record.logical_id]) for result in stack)
 
 
-def _look(
-    examiners: Sequence[Examiner],
-    look: Callable[[Examiner, Record, Told], T],
-    progress: Progress | None,
-    only: Choice,
+def _scan_resources(
+    scanners: Sequence[ResourceScanner],
+    scan_one: Callable[[ResourceScanner, ResourceState, PrefetchedResponses], T],
+    progress: ProgressCallback | None,
+    only: ResourceSelector,
 ) -> list[list[T]]:
     """Run `scan_one` concurrently on the selected resources; group the results by scanner."""
-    readings: list[tuple[Reading, Told]] = []
+    contexts: list[tuple[ReadContext, PrefetchedResponses]] = []
     owners: list[int] = []
-    for number, examiner in enumerate(examiners):
-        for record in _comparable(examiner.state, only):
-            readings.append((reading_of(record, examiner.access, examiner.state.records), {}))
+    for number, scanner in enumerate(scanners):
+        for record in _select_resources(scanner.state, only):
+            contexts.append((create_read_context(record, scanner.access, scanner.state.records), {}))
             owners.append(number)
-    batches = _batches(readings)
+    batches = _create_batch_jobs(contexts)
     jobs = [
-        Job(
-            service=reading.spec.service,
-            region=reading.region,
-            calls=len(reading.spec.calls) + len(reading.spec.more),
-            run=partial(look, examiners[number], reading.record, told),
-            after=tuple(batches[id(told)]),
+        ReadJob(
+            service=context.spec.service,
+            region=context.region,
+            calls=len(context.spec.calls) + len(context.spec.extra_read_calls),
+            run=partial(scan_one, scanners[number], context.record, prefetched),
+            depends_on=tuple(batches[id(prefetched)]),
         )
-        for number, (reading, told) in zip(owners, readings, strict=True)
+        for number, (context, prefetched) in zip(owners, contexts, strict=True)
     ]
-    crew = examiners[0].access.crew if examiners else Crew()
-    found = crew.run_all(jobs, done=(lambda n: progress(n, len(jobs))) if progress else None)
-    by_examiner: list[list[T]] = [[] for _ in examiners]
-    for number, one in zip(owners, found, strict=True):
-        by_examiner[number].append(one)
-    return by_examiner
+    scheduler = scanners[0].access.scheduler if scanners else ReadScheduler()
+    found = scheduler.run_all(jobs, on_progress=(lambda n: progress(n, len(jobs))) if progress else None)
+    by_scanner: list[list[T]] = [[] for _ in scanners]
+    for number, result in zip(owners, found, strict=True):
+        by_scanner[number].append(result)
+    return by_scanner
 
 
-def _batches(readings: Iterable[tuple[Reading, Told]]) -> Mapping[int, Sequence[Job[None]]]:
+def _create_batch_jobs(
+    contexts: Iterable[tuple[ReadContext, PrefetchedResponses]],
+) -> Mapping[int, Sequence[ReadJob[None]]]:
     """Create the batch jobs, keyed by the `id()` of each cache that they fill."""
-    found: dict[int, list[Job[None]]] = defaultdict(list)
-    for fetch in fetches(readings):
-        job = Job(service=fetch.service, region=fetch.access.region, calls=1, run=fetch.run)
-        for told in fetch.tells:
-            found[id(told)].append(job)
+    found: dict[int, list[ReadJob[None]]] = defaultdict(list)
+    for request in plan_batch_requests(contexts):
+        job = ReadJob(service=request.service, region=request.access.region, calls=1, run=request.run)
+        for prefetched in request.caches:
+            found[id(prefetched)].append(job)
     return found
 
 
-def _judged(
+def _build_reports(
     states: Sequence[StackState], found: Sequence[Sequence[Finding]], settings: ScanSettings
 ) -> list[StackReport]:
     """Build one report per state, apply ignore rules and classify severity."""
     reports = [
-        _report(state, (*_without_reading(state), *findings), settings.only)
+        _build_report(state, (*_build_static_findings(state), *findings), settings.only)
         for state, findings in zip(states, found, strict=True)
     ]
     today = datetime.now(UTC).date()
-    sorted_out = [
-        replace(report, findings=tuple(map(settings.only.narrowed, report.findings)))
+    filtered = [
+        replace(report, findings=tuple(map(settings.only.filter_finding, report.findings)))
         for report in apply_rules(reports, settings.ignore, today, settings.rule_use)
     ]
     return [
-        judged(report, state.records, settings.ignore, today)
-        for report, state in zip(sorted_out, states, strict=True)
+        classify_report(report, state.records, settings.ignore, today)
+        for report, state in zip(filtered, states, strict=True)
     ]
 
 
-def _redacted(
+def _redact_reports(
     reports: Iterable[StackReport], states: Iterable[StackState], resolver: LiveResolver
 ) -> list[StackReport]:
-    _learn(states, resolver)
+    _collect_secrets(states, resolver)
     return [resolver.redactor.redact_report(report) for report in reports]
 
 
-def _learn(states: Iterable[StackState], resolver: LiveResolver) -> None:
+def _collect_secrets(states: Iterable[StackState], resolver: LiveResolver) -> None:
     for state in states:
-        resolver.learn(state)
+        resolver.register_stack_secrets(state)
 
 
-def _examiners(
+def _create_scanners(
     states: Sequence[StackState],
     clients: Clients,
-    resolver: Resolver,
+    resolver: ReferenceResolver,
     settings: ScanSettings,
-    limits: Limits | None = None,
-) -> list[Examiner]:
-    limits, crew = limits or Limits(), Crew()
-    return [examiner_of(state, clients, resolver, limits, settings, crew) for state in states]
+    rate_limiter: RateLimiter | None = None,
+) -> list[ResourceScanner]:
+    rate_limiter, scheduler = rate_limiter or RateLimiter(), ReadScheduler()
+    return [
+        create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
+        for state in states
+    ]
 
 
-def examiner_of(
+def create_resource_scanner(
     state: StackState,
     clients: Clients,
-    resolver: Resolver,
-    limits: Limits,
+    resolver: ReferenceResolver,
+    rate_limiter: RateLimiter,
     settings: ScanSettings,
-    crew: Crew | None = None,
-) -> Examiner:
+    scheduler: ReadScheduler | None = None,
+) -> ResourceScanner:
     """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached."""
     region = state.ref.region
-    return Examiner(
+    return ResourceScanner(
         state=state,
-        access=Access(region=region, clients=clients, limits=limits, crew=crew or Crew()),
+        access=ReadAccess(
+            region=region, clients=clients, rate_limiter=rate_limiter, scheduler=scheduler or ReadScheduler()
+        ),
         resolver=resolver,
-        context=Context(
+        context=ComparisonContext(
             region=region,
             account_id=clients.account_id,
             stack=state.ref.name,
@@ -276,20 +305,20 @@ def examiner_of(
     )
 
 
-def under_rules(finding: Finding, state: StackState, settings: ScanSettings) -> Finding:
+def filter_finding(finding: Finding, state: StackState, settings: ScanSettings) -> Finding:
     """Apply the ignore rules and the path selection to one finding."""
     report = StackReport(ref=state.ref, findings=(finding,))
-    (judged,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
-    return settings.only.narrowed(judged.findings[0])
+    (classified,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
+    return settings.only.filter_finding(classified.findings[0])
 
 
-def _comparable(state: StackState, only: Choice) -> Iterable[Record]:
-    return (r for r in state.records.values() if is_read(r.resource_type) and only.takes(r.logical_id))
+def _select_resources(state: StackState, only: ResourceSelector) -> Iterable[ResourceState]:
+    return (r for r in state.records.values() if should_read(r.resource_type) and only.includes(r.logical_id))
 
 
-def _without_reading(state: StackState) -> Iterable[Finding]:
+def _build_static_findings(state: StackState) -> Iterable[Finding]:
     """Yield the findings that need no read: invalid state entries and skipped types."""
-    yield from map(_unreadable, state.unreadable)
+    yield from map(_build_unreadable_finding, state.unreadable)
     for record in state.records.values():
         if is_skipped(record.resource_type):
             yield Finding(
@@ -297,7 +326,7 @@ def _without_reading(state: StackState) -> Iterable[Finding]:
             )
 
 
-def _unreadable(row: UnreadableRow) -> Finding:
+def _build_unreadable_finding(row: UnreadableRow) -> Finding:
     return Finding(
         logical_id=row.logical_id,
         resource_type=row.resource_type,
@@ -307,12 +336,12 @@ def _unreadable(row: UnreadableRow) -> Finding:
     )
 
 
-def _report(state: StackState, findings: Iterable[Finding], only: Choice) -> StackReport:
-    chosen = [finding for finding in findings if only.takes(finding.logical_id)]
-    said = (ONLY_A_PART,) if only else ()
+def _build_report(state: StackState, findings: Iterable[Finding], only: ResourceSelector) -> StackReport:
+    selected = [finding for finding in findings if only.includes(finding.logical_id)]
+    warnings = (PARTIAL_SCAN_WARNING,) if only else ()
     return StackReport(
         ref=state.ref,
-        findings=tuple(sorted(chosen, key=lambda f: f.logical_id)),
+        findings=tuple(sorted(selected, key=lambda f: f.logical_id)),
         origin=state.origin,
-        warnings=(*state.warnings, *said),
+        warnings=(*state.warnings, *warnings),
     )

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-_NEW_OBJECTS: Final = 20_000
+_GC_THRESHOLD: Final = 20_000
 """Net allocations between collections."""
 
 
 @contextmanager
-def importing() -> Iterator[None]:
+def pause_gc_for_imports() -> Iterator[None]:
     """Disable garbage collection during imports, then freeze the imported objects.
 
     Modules live until the process exits, and traversing them takes about 10% of startup time. The threshold
@@ -23,5 +23,5 @@ def importing() -> Iterator[None]:
         yield
     finally:
         gc.freeze()
-        gc.set_threshold(_NEW_OBJECTS)
+        gc.set_threshold(_GC_THRESHOLD)
         gc.enable()

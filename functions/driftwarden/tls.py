@@ -15,7 +15,7 @@ _contexts: Final[dict[bool | str, ssl.SSLContext]] = {}
 _lock: Final = threading.Lock()
 
 
-def share_context(client: Any) -> bool:
+def share_tls_context(client: Any) -> bool:
     """Attach the shared TLS context to a client, before its first request.
 
     Returns:
@@ -26,30 +26,30 @@ def share_context(client: Any) -> bool:
         session = client._endpoint.http_session
         pool_settings = session._manager.connection_pool_kw
         verify = session._verify
-        special = session._cert_file or session._proxy_config.settings
+        has_custom_tls = session._cert_file or session._proxy_config.settings
         fresh: ssl.SSLContext = pool_settings["ssl_context"]
     except (AttributeError, KeyError):
         return False
-    if special or not verify:
+    if has_custom_tls or not verify:
         return False
     with _lock:
         shared = _contexts.get(verify)
         if shared is None:
-            shared = _contexts[verify] = _reading_once(fresh)
+            shared = _contexts[verify] = _cache_ca_bundle(fresh)
     pool_settings["ssl_context"] = shared
     return True
 
 
-def _reading_once(context: ssl.SSLContext) -> ssl.SSLContext:
+def _cache_ca_bundle(context: ssl.SSLContext) -> ssl.SSLContext:
     """Make the context skip CA bundles that it has already loaded."""
-    read: set[tuple[Any, ...]] = set()
+    loaded: set[tuple[Any, ...]] = set()
     load: Callable[..., None] = context.load_verify_locations
 
     def load_once(cafile: Any = None, capath: Any = None, cadata: Any = None) -> None:
         bundle = (cafile, capath, cadata)
-        if bundle not in read:
+        if bundle not in loaded:
             load(*bundle)
-            read.add(bundle)
+            loaded.add(bundle)
 
     context.load_verify_locations = load_once  # type: ignore[method-assign]
     return context

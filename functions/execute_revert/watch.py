@@ -6,34 +6,36 @@ from collections.abc import Callable
 from dataclasses import field
 from typing import Final
 
-from driftwarden.errors import ForgedCall, GateError, OutOfTime
+from driftwarden.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
 from driftwarden.frozen import dataclass
-from driftwarden.gate.witness import EXECUTING, Witness
+from driftwarden.gate.witness import EXECUTE_STATES, ExecutionVerifier
 
-LONGEST: Final = 540_000
+MAX_BATCH_MILLISECONDS: Final = 540_000
 """The longest wait for a service update, plus a margin."""
 
 
 @dataclass(slots=True, kw_only=True)
-class Watch:
+class BatchGuard:
     """Check that runs before each batch. `milliseconds_left` returns the invocation's remaining time."""
 
-    witness: Witness
+    verifier: ExecutionVerifier
     execution: str
     run_arn: str
     milliseconds_left: Callable[[], int]
-    begun: int = field(default=0)
+    batches_started: int = field(default=0)
 
     def __call__(self) -> None:
         """Raise DeadlineExceededError if too little time is left, or GateError if the run was stopped."""
         # Always start the first batch, so that a plan that is slow to validate still makes progress.
-        if self.begun and self.milliseconds_left() < LONGEST:
-            raise OutOfTime("This invocation is near its timeout. The next one continues the revert.")
-        self.begun += 1
+        if self.batches_started and self.milliseconds_left() < MAX_BATCH_MILLISECONDS:
+            raise DeadlineExceededError(
+                "This invocation is near its timeout. The next one continues the revert."
+            )
+        self.batches_started += 1
         try:
-            self.witness.running(self.execution, self.run_arn)
-            self.witness.state(self.execution, *EXECUTING)
-        except ForgedCall as error:
+            self.verifier.require_running(self.execution, self.run_arn)
+            self.verifier.require_state(self.execution, *EXECUTE_STATES)
+        except UnverifiedInvocationError as error:
             # The invocation was verified at its start, so this is a stopped run and not a forgery.
             raise GateError(
                 f"{self.execution} was stopped. Remaining resources were not reverted."

@@ -6,12 +6,12 @@ from importlib import resources
 
 from pydantic import Field, Json
 
-from driftwarden.examine import Undeclared
+from driftwarden.examine import UndeclaredMode
 from driftwarden.model import StackId
 from runtime.function import FunctionEnvironment
 
 
-def _document() -> str:
+def _read_settings_layer() -> str:
     """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
     try:
         return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
@@ -19,7 +19,7 @@ def _document() -> str:
         return "{}"
 
 
-class ChangesEnvironment(FunctionEnvironment):
+class ChangeEventEnvironment(FunctionEnvironment):
     """Configuration of the change event function.
 
     Attributes:
@@ -31,15 +31,17 @@ class ChangesEnvironment(FunctionEnvironment):
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
     reports_bucket_owner: str = Field(alias="REPORTS_BUCKET_OWNER", pattern=r"^\d{12}$")
-    watched: Json[dict[str, Undeclared]] = Field(
-        alias="WATCHED_STACKS", default_factory=_document, validate_default=True
+    watched: Json[dict[str, UndeclaredMode]] = Field(
+        alias="WATCHED_STACKS", default_factory=_read_settings_layer, validate_default=True
     )
     deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
     own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
 
     @property
-    def stacks(self) -> dict[StackId, Undeclared]:
+    def stacks(self) -> dict[StackId, UndeclaredMode]:
         """The `undeclared` mode of each watched stack."""
         split = ((key.split("/", 2), value) for key, value in self.watched.items())
-        own = self.reports_bucket_owner
-        return {StackId(account or own, region, name): value for (account, region, name), value in split}
+        own_account = self.reports_bucket_owner
+        return {
+            StackId(account or own_account, region, name): value for (account, region, name), value in split
+        }

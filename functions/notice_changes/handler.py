@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from notice_changes.environment import ChangesEnvironment
-from notice_changes.notice import Watcher
-from runtime.function import guarded, logger
+from notice_changes.environment import ChangeEventEnvironment
+from notice_changes.notice import ChangeEventProcessor
+from runtime.function import logger, run_with_redaction
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
@@ -22,4 +22,4 @@ def handler(event: dict[str, Any], _: LambdaContext) -> dict[str, Any]:
     Raises:
         PublishError: A scan could not be started. SQS redelivers the batch; duplicate scans are harmless.
     """
-    return guarded(lambda: Watcher(ChangesEnvironment.load())(event))
+    return run_with_redaction(lambda: ChangeEventProcessor(ChangeEventEnvironment.load())(event))

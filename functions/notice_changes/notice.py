@@ -10,85 +10,86 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from driftwarden.clients import own_clients
+from driftwarden.clients import get_default_clients
 from driftwarden.errors import PublishError
 from driftwarden.model import StackId
-from driftwarden.refusals import code_of, describe
-from driftwarden.reports_bucket.bucket import AWS_FAILURES, ReportBucket
-from driftwarden.reports_bucket.conditional import held
-from driftwarden.reports_bucket.keys import names_key
-from driftwarden.watching.names import Names
-from driftwarden.watching.touches import Principals
-from notice_changes.environment import ChangesEnvironment
-from notice_changes.requests import bodies, requests_of
+from driftwarden.refusals import format_aws_error, get_error_code
+from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket
+from driftwarden.reports_bucket.conditional import get_versioned
+from driftwarden.reports_bucket.keys import build_resource_index_key
+from driftwarden.watching.names import ResourceIndex
+from driftwarden.watching.touches import KnownPrincipals
+from notice_changes.environment import ChangeEventEnvironment
+from notice_changes.requests import build_rescan_requests, parse_message_bodies
 from runtime.function import logger
 
-_FRESH: Final = 300.0
+_CACHE_TTL_SECONDS: Final = 300.0
 """Resource indexes change only after a full scan, so they can be cached."""
-_READERS: Final = 16
+_MAX_WORKERS: Final = 16
 
-_known: Final[dict[StackId, tuple[float, Names]]] = {}
+_index_cache: Final[dict[StackId, tuple[float, ResourceIndex]]] = {}
 
 
-class Watcher:
+class ChangeEventProcessor:
     """Matches SQS messages to watched resources and invokes their scanners asynchronously."""
 
-    def __init__(self, environment: ChangesEnvironment) -> None:
+    def __init__(self, environment: ChangeEventEnvironment) -> None:
         self._environment = environment
-        self._clients = own_clients()
+        self._clients = get_default_clients()
         self._bucket = ReportBucket(
             self._clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )
 
     def __call__(self, event: Mapping[str, Any]) -> dict[str, Any]:
         """Process one SQS batch. Raises PublishError if loading an index or starting a scan fails."""
-        messages = list(bodies(event))
+        messages = list(parse_message_bodies(event))
         watched = self._environment.stacks
-        stacks = self._names(watched) if messages else {}
-        principals = Principals(
-            deployers=self._environment.deployers, own=frozenset(self._environment.own_roles)
+        stacks = self._load_indexes(watched) if messages else {}
+        principals = KnownPrincipals(
+            deployers=self._environment.deployers, revert_roles=frozenset(self._environment.own_roles)
         )
         started = 0
-        own = self._environment.reports_bucket_owner
-        for stack, request in requests_of(messages, stacks, principals, own).items():
-            for scan in request.events(stack, watched[stack]):
-                started += self._start(stacks[stack].scanner, scan)
-        answer = {"messages": len(messages), "scans": started}
-        logger.info("Change events processed", extra={"result": answer})
-        return answer
+        own_account = self._environment.reports_bucket_owner
+        for stack, request in build_rescan_requests(messages, stacks, principals, own_account).items():
+            for scan in request.build_events(stack, watched[stack]):
+                started += self._start_scan(stacks[stack].scanner, scan)
+        response = {"messages": len(messages), "scans": started}
+        logger.info("Change events processed", extra={"result": response})
+        return response
 
-    def _names(self, wanted: Iterable[StackId]) -> dict[StackId, Names]:
+    def _load_indexes(self, stacks: Iterable[StackId]) -> dict[StackId, ResourceIndex]:
         """Load the resource indexes. Stacks that were never scanned have none and are omitted."""
-        with ThreadPoolExecutor(_READERS) as pool:
-            found = zip(wanted, pool.map(self._names_of, wanted), strict=True)
-            return {stack: names for stack, names in found if names is not None}
+        with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+            indexes = zip(stacks, pool.map(self._load_index, stacks), strict=True)
+            return {stack: index for stack, index in indexes if index is not None}
 
-    def _names_of(self, stack: StackId) -> Names | None:
-        read, names = _known.get(stack, (0.0, None))
-        if names is not None and time.monotonic() - read < _FRESH:
-            return names
-        body = held(self._bucket, names_key(stack)).body
+    def _load_index(self, stack: StackId) -> ResourceIndex | None:
+        cached_at, index = _index_cache.get(stack, (0.0, None))
+        if index is not None and time.monotonic() - cached_at < _CACHE_TTL_SECONDS:
+            return index
+        body = get_versioned(self._bucket, build_resource_index_key(stack)).body
         try:
-            names = Names.model_validate_json(body) if body is not None else None
+            index = ResourceIndex.model_validate_json(body) if body is not None else None
         except ValidationError:
-            names = None
-        if names is None or names.stack_id != stack:
+            index = None
+        if index is None or index.stack_id != stack:
             return None
-        _known[stack] = (time.monotonic(), names)
-        return names
+        _index_cache[stack] = (time.monotonic(), index)
+        return index
 
-    def _start(self, scanner: str, scan: Mapping[str, Any]) -> int:
+    def _start_scan(self, scanner: str, scan: Mapping[str, Any]) -> int:
         """Return 1 if the scan was started, or 0 if its scanner function was deleted."""
         try:
-            self._clients.reader("lambda").invoke(
+            self._clients.retrying_client("lambda").invoke(
                 FunctionName=scanner, InvocationType="Event", Payload=json.dumps(scan).encode()
             )
-        except AWS_FAILURES as error:
-            if code_of(error) == "ResourceNotFoundException":
+        except AWS_ERRORS as error:
+            if get_error_code(error) == "ResourceNotFoundException":
                 logger.warning("The scanner function of %s no longer exists", scan["stack"])
                 return 0
             raise PublishError(
-                f"Invoke of {scanner} failed ({describe(error)}), so the scan of {scan['stack']} is delayed. "
+                f"Invoke of {scanner} failed ({format_aws_error(error)}), "
+                f"so the scan of {scan['stack']} is delayed. "
                 "Check that the watcher's role may invoke the deployment's scanners."
             ) from error
         return 1

@@ -9,47 +9,47 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from driftwarden.examine import Undeclared
+from driftwarden.examine import UndeclaredMode
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackId
-from driftwarden.watching.names import Names
-from driftwarden.watching.queue import POSTPONED
-from driftwarden.watching.touches import Principals, Touch, touched
-from scan_stack.event import ScanEvent, account_of
+from driftwarden.watching.names import ResourceIndex
+from driftwarden.watching.queue import POSTPONED_KEY
+from driftwarden.watching.touches import KnownPrincipals, ResourceWrite, match_writes
+from scan_stack.event import ScanEvent, parse_role_account
 
-MOST_TOUCHES: Final = 500
+MAX_WRITES_PER_SCAN: Final = 500
 """Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
 
 
 @dataclass(slots=True)
-class Request:
+class RescanRequest:
     """The pending writes to one stack, and the number of times that its scan was postponed."""
 
-    touches: dict[tuple[str, bool], Touch] = field(default_factory=dict)
+    writes: dict[tuple[str, bool], ResourceWrite] = field(default_factory=dict)
     postponed: int = 0
 
-    def add(self, touch: Touch) -> None:
+    def add(self, write: ResourceWrite) -> None:
         """Keep the latest write per resource, separately for deployers and other principals."""
-        key = (touch.logical_id, touch.deployer)
-        self.touches[key] = max(touch, self.touches.get(key, touch))
+        key = (write.logical_id, write.deployer)
+        self.writes[key] = max(write, self.writes.get(key, write))
 
-    def events(self, stack: StackId, undeclared: Undeclared) -> Iterator[dict[str, Any]]:
+    def build_events(self, stack: StackId, undeclared: UndeclaredMode) -> Iterator[dict[str, Any]]:
         """Yield scanner events with at most `MAX_WRITES_PER_SCAN` writes each."""
-        every = sorted(self.touches.values())
-        for start in range(0, len(every), MOST_TOUCHES):
+        writes = sorted(self.writes.values())
+        for start in range(0, len(writes), MAX_WRITES_PER_SCAN):
             yield {
                 "stack": stack.name,
                 "region": stack.region,
                 "undeclared": undeclared,
                 "postponed": self.postponed,
                 "touched": [
-                    {"logicalId": touch.logical_id, "at": touch.at, "deployer": touch.deployer}
-                    for touch in every[start : start + MOST_TOUCHES]
+                    {"logicalId": write.logical_id, "at": write.at, "deployer": write.deployer}
+                    for write in writes[start : start + MAX_WRITES_PER_SCAN]
                 ],
             }
 
 
-def bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     """Yield the parsed bodies of an SQS batch, skipping any that are not JSON objects."""
     for message in event.get("Records", []):
         try:
@@ -60,35 +60,37 @@ def bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
             yield body
 
 
-def requests_of(
+def build_rescan_requests(
     messages: Iterable[Mapping[str, Any]],
-    stacks: Mapping[StackId, Names],
-    principals: Principals,
+    stacks: Mapping[StackId, ResourceIndex],
+    principals: KnownPrincipals,
     account: str,
-) -> dict[StackId, Request]:
+) -> dict[StackId, RescanRequest]:
     """Group CloudTrail events and postponed scans by stack. `account` is the function's own account id."""
-    found: dict[StackId, Request] = {}
+    requests: dict[StackId, RescanRequest] = {}
     for message in messages:
-        if POSTPONED in message:
-            _take_up(message[POSTPONED], stacks, account, found)
+        if POSTPONED_KEY in message:
+            _merge_postponed(message[POSTPONED_KEY], stacks, account, requests)
             continue
         record = message.get("detail")
         if isinstance(record, Mapping):
-            for names, touch in touched(record, stacks.values(), principals):
-                found.setdefault(names.stack_id, Request()).add(touch)
-    return found
+            for index, write in match_writes(record, stacks.values(), principals):
+                requests.setdefault(index.stack_id, RescanRequest()).add(write)
+    return requests
 
 
-def _take_up(raw: Any, stacks: Mapping[StackId, Names], account: str, found: dict[StackId, Request]) -> None:
+def _merge_postponed(
+    raw: Any, stacks: Mapping[StackId, ResourceIndex], account: str, requests: dict[StackId, RescanRequest]
+) -> None:
     try:
         event = ScanEvent.model_validate(raw)
     except ValidationError:
         return
-    stack = StackId.of(event.ref, account_of(event.role_arn) or account)
+    stack = StackId.from_ref(event.ref, parse_role_account(event.role_arn) or account)
     if stack not in stacks:
         return
-    request = found.setdefault(stack, Request())
+    request = requests.setdefault(stack, RescanRequest())
     request.postponed = max(request.postponed, event.postponed)
     for entry in event.touched:
-        touch = Touch(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
-        request.add(touch)
+        write = ResourceWrite(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
+        request.add(write)

@@ -8,51 +8,56 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.alert.message import MAX_SUBJECT, Alert, fitting
-from driftwarden.clients import own_clients
+from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert, fit_to_sns_limit
+from driftwarden.clients import get_default_clients
 from driftwarden.delivery.topic import publish_to_owner
 from driftwarden.errors import PublishError, RoleNotAssumed
 from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.frozen import dataclass
 from driftwarden.life import store
-from driftwarden.life.waiting import Waiting, told_together, waiting
+from driftwarden.life.waiting import PendingFindings, find_pending_findings, mark_digest_sent
 from driftwarden.model import StackId
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.keys import fleet_key
+from driftwarden.reports_bucket.keys import build_fleet_key
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.moments import timestamp
+from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.plain_json import dumps
 from oversee_fleet.event import FleetEnvironment, FleetEvent
 from runtime.function import redactor
 
 _LIST_LIMITS: Final = (100, 20, 5)
 """Numbers of stacks to list, tried in order until the alert fits in an SNS message."""
-_NAME: Final = 255
-_AT_ONCE: Final = 16
-_ATTEMPTS: Final = 3
+_MAX_NAME_LENGTH: Final = 255
+_MAX_WORKERS: Final = 16
+_MAX_ATTEMPTS: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Stack:
+class _DigestEntry:
     row: StackRow
-    found: Waiting
+    pending: PendingFindings
 
     @property
-    def told(self) -> dict[str, Any]:
+    def payload(self) -> dict[str, Any]:
         """The JSON entry. `news` counts updated findings, and `levels` open findings by severity."""
-        row, found = self.row, self.found
-        counts = {"new": found.new, "changed": found.changed, "known": found.known, "over": found.over}
+        row, pending = self.row, self.pending
+        counts = {
+            "new": pending.new,
+            "changed": pending.changed,
+            "known": pending.known,
+            "over": pending.over,
+        }
         return {
-            "stack": _safe(row.stack),
-            "region": _safe(row.region),
+            "stack": _sanitize(row.stack),
+            "region": _sanitize(row.region),
             "account": row.account,
             "severity": row.level.value if row.level else "good",
             "levels": {level.value: number for level, number in row.levels.items()},
-            "news": {name: len(lives) for name, lives in counts.items() if lives},
+            "news": {name: len(findings) for name, findings in counts.items() if findings},
         }
 
 
-def tell_owners(
+def publish_digests(
     event: FleetEvent,
     environment: FleetEnvironment,
     bucket: ReportBucket,
@@ -64,79 +69,89 @@ def tell_owners(
     Raises:
         PublishError: At least one digest could not be published.
     """
-    clients = own_clients()
-    owners: dict[str, list[_Stack]] = {}
+    clients = get_default_clients()
+    owners: dict[str, list[_DigestEntry]] = {}
     problems = []
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
         # An inaccessible account is reported once, not once per stack.
         rows = [row for row in report.stacks if not row.problem.startswith(RoleNotAssumed.__name__)]
-        for one in pool.map(partial(_waiting, bucket, event.started, now), rows):
-            if one.found.all:
-                owners.setdefault(one.row.owner, []).append(one)
+        for entry in pool.map(partial(_load_entry, bucket, event.started, now), rows):
+            if entry.pending.all:
+                owners.setdefault(entry.row.owner, []).append(entry)
         for owner, stacks in owners.items():
-            digest = partial(_digest, str(event.fleet["name"]), owner, stacks, bucket.name)
-            made = fitting(digest, _LIST_LIMITS)
+            digest = partial(_build_digest, str(event.fleet["name"]), owner, stacks, bucket.name)
+            alert = fit_to_sns_limit(digest, _LIST_LIMITS)
             try:
-                publish_to_owner(clients, environment.alerts_topic_arn, made, owners=environment.owner_topics)
-                list(pool.map(partial(_remember, bucket, now), stacks))
+                publish_to_owner(
+                    clients, environment.alerts_topic_arn, alert, owner_topic_prefix=environment.owner_topics
+                )
+                list(pool.map(partial(_record_notified, bucket, now), stacks))
             except PublishError as error:
                 problems.append(str(error))
     if problems:
         raise PublishError("; ".join(problems))
 
 
-def _id(row: StackRow) -> StackId:
+def _get_stack_id(row: StackRow) -> StackId:
     return StackId(account=row.account, region=row.region, name=row.stack)
 
 
-def _waiting(bucket: ReportBucket, started: str, now: datetime, row: StackRow) -> _Stack:
-    history = store.load(bucket, _id(row)).history
-    return _Stack(row=row, found=waiting(history, started=started, now=timestamp(now)))
+def _load_entry(bucket: ReportBucket, started: str, now: datetime, row: StackRow) -> _DigestEntry:
+    history = store.load_history(bucket, _get_stack_id(row)).history
+    return _DigestEntry(
+        row=row, pending=find_pending_findings(history, started=started, now=format_timestamp(now))
+    )
 
 
-def _remember(bucket: ReportBucket, now: datetime, one: _Stack) -> None:
+def _record_notified(bucket: ReportBucket, now: datetime, entry: _DigestEntry) -> None:
     """Mark the findings as notified, retrying if a scan updates the history concurrently."""
-    stack = _id(one.row)
-    for _ in range(_ATTEMPTS):
-        kept = store.load(bucket, stack)
-        if store.save(bucket, stack, told_together(kept.history, one.found, timestamp(now)), kept.etag):
+    stack = _get_stack_id(entry.row)
+    for _ in range(_MAX_ATTEMPTS):
+        stored = store.load_history(bucket, stack)
+        if store.save_history(
+            bucket, stack, mark_digest_sent(stored.history, entry.pending, format_timestamp(now)), stored.etag
+        ):
             return
 
 
-def _digest(fleet: str, owner: str, stacks: Sequence[_Stack], bucket: str, limit: int) -> Alert:
+def _build_digest(fleet: str, owner: str, stacks: Sequence[_DigestEntry], bucket: str, limit: int) -> Alert:
     """Build one owner's alert. `stacks` must be sorted with the most severe first."""
-    told = [one.told for one in stacks[:limit]]
-    page = f"s3://{bucket}/{fleet_key(fleet, 'latest.html')}"
-    owner = _safe(owner)
-    worst = told[0]["severity"]
+    payloads = [entry.payload for entry in stacks[:limit]]
+    page = f"s3://{bucket}/{build_fleet_key(fleet, 'latest.html')}"
+    owner = _sanitize(owner)
+    worst = payloads[0]["severity"]
     body = {
         "schemaVersion": 1,
         "kind": "digest",
         "fleet": fleet,
         "owner": owner,
         "severity": worst,
-        "stacks": told,
+        "stacks": payloads,
         "stackCount": len(stacks),
         "page": page,
     }
     more = [f"  and {len(stacks) - limit:,} more"] if len(stacks) > limit else []
-    lines = [f"{len(stacks):,} stacks ({owner or 'no owner'}) have updates:", *map(_line, told), *more]
+    lines = [
+        f"{len(stacks):,} stacks ({owner or 'no owner'}) have updates:",
+        *map(_format_entry, payloads),
+        *more,
+    ]
     attributes = {"kind": "digest", "fleet": fleet, "severity": worst}
     subject = f"[digest] {fleet}: {len(stacks):,} stacks with updates, worst {worst}"
     return Alert(
-        subject=subject[:MAX_SUBJECT],
+        subject=subject[:MAX_SUBJECT_LENGTH],
         text="\n".join([*lines, "", f"Full fleet report: aws s3 cp {page} fleet.html"]),
         json=dumps(body).decode(),
         attributes=attributes | ({"owner": owner} if owner else {}),
     )
 
 
-def _line(told: dict[str, Any]) -> str:
-    words = {"new": "new", "changed": "changed", "known": "still open", "over": "resolved"}
-    news = ", ".join(f"{number:,} {words[name]}" for name, number in told["news"].items())
-    where = f"{told['stack']} in {told['region']} (account {told['account']})"
-    return f"  - {told['severity']}: {where}: {news}"
+def _format_entry(payload: dict[str, Any]) -> str:
+    labels = {"new": "new", "changed": "changed", "known": "still open", "over": "resolved"}
+    counts = ", ".join(f"{number:,} {labels[name]}" for name, number in payload["news"].items())
+    location = f"{payload['stack']} in {payload['region']} (account {payload['account']})"
+    return f"  - {payload['severity']}: {location}: {counts}"
 
 
-def _safe(text: str) -> str:
-    return shorten(redactor.safe_text(text), _NAME)
+def _sanitize(text: str) -> str:
+    return shorten(redactor.sanitize_text(text), _MAX_NAME_LENGTH)

@@ -9,18 +9,18 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from driftwarden.clients import Clients, own_clients, session_name
+from driftwarden.clients import Clients, build_session_name, get_default_clients
 from driftwarden.delivery.topic import publish_alert
-from driftwarden.fleet.places import Place, places_of
-from driftwarden.fleet.roster import Member, Roster, in_turn, taken
+from driftwarden.fleet.places import StateSource, build_fleet_sources
+from driftwarden.fleet.roster import FleetMember, StackInventory, interleave_members, refresh_inventory
 from driftwarden.model import StackRef
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.conditional import held
-from driftwarden.reports_bucket.keys import fleet_key, run_key
+from driftwarden.reports_bucket.conditional import get_versioned
+from driftwarden.reports_bucket.keys import build_fleet_key, build_run_key
 from driftwarden.state.store import StateStore
 from driftwarden.wording.plain_json import dumps
 from oversee_fleet.event import FleetEnvironment, FleetEvent
-from oversee_fleet.notice import notice
+from oversee_fleet.notice import build_inventory_notification
 from runtime.function import logger, redactor
 
 
@@ -33,54 +33,60 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     Raises:
         PublishError: An S3 or SNS call failed.
     """
-    clients = own_clients()
+    clients = get_default_clients()
     bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
-    name, places = str(event.fleet["name"]), places_by_role(event, environment)
-    before = roster_of(bucket, name)
-    changes = taken(name, places, partial(_stacks, name), before, safe=redactor.safe_text)
-    items = b"".join(dumps(_scan(one, event)) + b"\n" for one in in_turn(changes.found))
-    stacks = run_key(name, event.run, "stacks.jsonl")
-    bucket.put(stacks, items, "application/jsonl")
-    if changes.worth_telling:
-        publish_alert(clients, environment.alerts_topic_arn, notice(changes, event.run, redactor))
+    name, sources = str(event.fleet["name"]), resolve_sources(event, environment)
+    previous = load_inventory(bucket, name)
+    changes = refresh_inventory(
+        name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
+    )
+    items = b"".join(
+        dumps(_build_scan_event(member, event)) + b"\n" for member in interleave_members(changes.discovered)
+    )
+    stacks_key = build_run_key(name, event.run, "stacks.jsonl")
+    bucket.put(stacks_key, items, "application/jsonl")
+    if changes.needs_notification:
+        publish_alert(
+            clients, environment.alerts_topic_arn, build_inventory_notification(changes, event.run, redactor)
+        )
     # Saved last, so that a failed notification is sent again by the next run.
-    bucket.put(fleet_key(name, "roster.json"), changes.roster.json_bytes())
-    logger.info("Discovered %d stacks", len(changes.found), extra={"new": len(changes.new)})
-    return {"found": len(changes.found), "bucket": bucket.name, "stacks": stacks}
+    bucket.put(build_fleet_key(name, "roster.json"), changes.inventory.to_json_bytes())
+    logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
+    return {"found": len(changes.discovered), "bucket": bucket.name, "stacks": stacks_key}
 
 
-def places_by_role(event: FleetEvent, environment: FleetEnvironment) -> list[Place]:
+def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[StateSource]:
     """Return the fleet's state sources, using this account's reader role where none is configured."""
     return [
-        place if place.role_arn else replace(place, role_arn=environment.own_reader_arn)
-        for place in places_of(event.fleet, event.defaults)
+        source if source.role_arn else replace(source, role_arn=environment.own_reader_arn)
+        for source in build_fleet_sources(event.fleet, event.defaults)
     ]
 
 
-def roster_of(bucket: ReportBucket, fleet: str) -> Roster:
+def load_inventory(bucket: ReportBucket, fleet: str) -> StackInventory:
     """Load the stored inventory, or return an empty one if it is missing or malformed."""
-    body = held(bucket, fleet_key(fleet, "roster.json")).body
+    body = get_versioned(bucket, build_fleet_key(fleet, "roster.json")).body
     try:
-        return Roster.model_validate_json(body or b"")
+        return StackInventory.model_validate_json(body or b"")
     except ValidationError:
-        return Roster(fleet=fleet)
+        return StackInventory(fleet=fleet)
 
 
-def _stacks(fleet: str, place: Place) -> Sequence[StackRef]:
-    clients = Clients(role_arn=place.role_arn, session_name=session_name("discover", fleet))
-    return StateStore(clients, bucket=place.state_bucket, prefix=place.state_prefix).list_stacks()
+def _list_stacks(fleet: str, source: StateSource) -> Sequence[StackRef]:
+    clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", fleet))
+    return StateStore(clients, bucket=source.state_bucket, prefix=source.state_prefix).list_stacks()
 
 
-def _scan(one: Member, event: FleetEvent) -> dict[str, Any]:
+def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
     return {
-        "stack": one.stack,
-        "region": one.region,
-        "roleArn": one.role_arn,
-        "statePrefix": one.state_prefix,
+        "stack": member.stack,
+        "region": member.region,
+        "roleArn": member.role_arn,
+        "statePrefix": member.state_prefix,
         "undeclared": event.undeclared,
         "shardResources": event.shard_resources,
-        **({"stateBucket": one.state_bucket} if one.state_bucket else {}),
-        **({"owner": one.owner} if one.owner else {}),
+        **({"stateBucket": member.state_bucket} if member.state_bucket else {}),
+        **({"owner": member.owner} if member.owner else {}),
         **({"ownerTag": event.owner_tag} if event.owner_tag else {}),
         **({"digest": True} if event.digest else {}),
         **({"connections": event.connections} if event.connections else {}),

@@ -8,8 +8,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
 from driftwarden.errors import UsageError
-from driftwarden.examine import Undeclared
-from runtime.function import FunctionEnvironment, explain
+from driftwarden.examine import UndeclaredMode
+from runtime.function import FunctionEnvironment, format_validation_error
 
 
 class FleetEnvironment(FunctionEnvironment):
@@ -41,7 +41,7 @@ class FleetEvent(BaseModel):
     started: str
     fleet: dict[str, Any]
     defaults: dict[str, Any]
-    undeclared: Undeclared
+    undeclared: UndeclaredMode
     shard_resources: int = Field(ge=1)
     owner_tag: str | None = None
     connections: dict[str, Any] = {}
@@ -56,5 +56,5 @@ def parse_event(raw: object) -> FleetEvent:
         return FleetEvent.model_validate(raw)
     except ValidationError as error:
         raise UsageError(
-            f"Invalid fleet event: {explain(error)}. Start the fleet's state machine instead."
+            f"Invalid fleet event: {format_validation_error(error)}. Start the fleet's state machine instead."
         ) from None

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from oversee_fleet.discover import discover
 from oversee_fleet.event import FleetEnvironment, parse_event
-from oversee_fleet.sum_up import sum_up
-from runtime.function import guarded, logger
+from oversee_fleet.sum_up import summarize_run
+from runtime.function import logger, run_with_redaction
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
     """Discover a fleet's stacks (step `discover`) or summarize their scans (step `sumUp`)."""
-    return guarded(lambda: _work(event))
+    return run_with_redaction(lambda: _dispatch(event))
 
 
-def _work(raw: object) -> dict[str, Any]:
+def _dispatch(raw: object) -> dict[str, Any]:
     event, environment = parse_event(raw), FleetEnvironment.load()
-    return (discover if event.step == "discover" else sum_up)(event, environment)
+    return (discover if event.step == "discover" else summarize_run)(event, environment)

@@ -8,23 +8,23 @@ from typing import Final
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 
 from driftwarden.fleet.report import GOOD, FleetReport
-from driftwarden.wording.moments import parsed_time
+from driftwarden.wording.moments import parse_timestamp
 from runtime.function import NAMESPACE
 
-_HOUR: Final = 3600
+_SECONDS_PER_HOUR: Final = 3600
 
 
 def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime) -> None:
     """Write the fleet's totals as one embedded metric format record with a `fleet` dimension."""
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="fleet", value=fleet)
-    for name, value in figures_of(report, now).items():
+    for name, value in compute_metrics(report, now).items():
         unit = MetricUnit.Percent if name.endswith("Percent") else MetricUnit.Count
         metrics.add_metric(name=name, unit=unit, value=round(value, 2))
     metrics.flush_metrics()
 
 
-def figures_of(report: FleetReport, now: datetime) -> dict[str, float]:
+def compute_metrics(report: FleetReport, now: datetime) -> dict[str, float]:
     """Return metric values by name. `ComparedPercent` is omitted if there are no resources."""
     totals = report.totals
     return {
@@ -33,11 +33,11 @@ def figures_of(report: FleetReport, now: datetime) -> dict[str, float]:
         "StacksNotScanned": totals.not_scanned,
         "PlacesNotRead": len(report.unread),
         **{f"{level.title()}Stacks": number for level, number in totals.by_level.items() if level != GOOD},
-        "OldestFindingHours": _hours_since(totals.oldest_finding, now),
-        "OldestScanHours": _hours_since(totals.oldest_scan, now),
+        "OldestFindingHours": _compute_age_hours(totals.oldest_finding, now),
+        "OldestScanHours": _compute_age_hours(totals.oldest_scan, now),
         **({"ComparedPercent": 100 * totals.checked / totals.resources} if totals.resources else {}),
     }
 
 
-def _hours_since(moment: str, now: datetime) -> float:
-    return max((now - parsed_time(moment)).total_seconds() / _HOUR, 0) if moment else 0
+def _compute_age_hours(timestamp: str, now: datetime) -> float:
+    return max((now - parse_timestamp(timestamp)).total_seconds() / _SECONDS_PER_HOUR, 0) if timestamp else 0

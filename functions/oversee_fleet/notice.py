@@ -6,67 +6,72 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from driftwarden.alert.message import MAX_SUBJECT, Alert, fitting
-from driftwarden.fleet.roster import Changes
+from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert, fit_to_sns_limit
+from driftwarden.fleet.roster import InventoryChanges
 from driftwarden.secrets.redact import Redactor
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.plain_json import dumps, plain
+from driftwarden.wording.plain_json import dumps, to_json_value
 
 _LIST_LIMITS: Final = (100, 20, 5)
 """List lengths, tried in order until the alert fits in an SNS message."""
-_LINE: Final = 600
+_MAX_LINE_LENGTH: Final = 600
 
 
-def notice(changes: Changes, run: str, redactor: Redactor) -> Alert:
+def build_inventory_notification(changes: InventoryChanges, run: str, redactor: Redactor) -> Alert:
     """Build one alert for the stacks removed and the sources that failed since the previous run."""
-    return fitting(partial(_notice, changes, run, redactor), _LIST_LIMITS)
+    return fit_to_sns_limit(partial(_build_with_limit, changes, run, redactor), _LIST_LIMITS)
 
 
-def _notice(changes: Changes, run: str, redactor: Redactor, limit: int) -> Alert:
-    gone = [f"{stack.name} in {stack.region} of account {stack.account}" for stack in changes.vanished]
-    unread = [f"{gap.place}: {gap.reason}" for gap in changes.new_gaps]
-    vanished, unreadable = _shown(gone, redactor, limit), _shown(unread, redactor, limit)
-    told = {
+def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, limit: int) -> Alert:
+    removed = [f"{stack.name} in {stack.region} of account {stack.account}" for stack in changes.removed]
+    unread = [f"{failure.place}: {failure.reason}" for failure in changes.new_failures]
+    removed_lines, unreadable = (
+        _sanitize_lines(removed, redactor, limit),
+        _sanitize_lines(unread, redactor, limit),
+    )
+    payload = {
         "schemaVersion": 1,
         "kind": "fleet",
-        "fleet": changes.roster.fleet,
+        "fleet": changes.inventory.fleet,
         "run": run,
-        "watched": len(changes.roster.members),
-        "vanished": vanished,
-        "vanishedCount": len(gone),
+        "watched": len(changes.inventory.members),
+        "vanished": removed_lines,
+        "vanishedCount": len(removed),
         "unread": unreadable,
         "unreadCount": len(unread),
     }
     return Alert(
-        subject=_subject(changes.roster.fleet, len(gone), len(unread)),
-        text="\n".join(_text(vanished, len(gone), unreadable, len(unread))),
-        json=dumps(told).decode(),
-        attributes={"kind": "fleet", "fleet": changes.roster.fleet},
+        subject=_format_subject(changes.inventory.fleet, len(removed), len(unread)),
+        text="\n".join(_render_text(removed_lines, len(removed), unreadable, len(unread))),
+        json=dumps(payload).decode(),
+        attributes={"kind": "fleet", "fleet": changes.inventory.fleet},
     )
 
 
-def _subject(fleet: str, gone: int, unread: int) -> str:
-    facts = [f"{gone:,} stacks no longer watched"] if gone else []
-    facts += [f"{unread:,} state sources cannot be read"] if unread else []
-    return f"[fleet] {fleet}: {', '.join(facts)}"[:MAX_SUBJECT]
+def _format_subject(fleet: str, removed: int, unread: int) -> str:
+    parts = [f"{removed:,} stacks no longer watched"] if removed else []
+    parts += [f"{unread:,} state sources cannot be read"] if unread else []
+    return f"[fleet] {fleet}: {', '.join(parts)}"[:MAX_SUBJECT_LENGTH]
 
 
-def _text(gone: Sequence[str], all_gone: int, unread: Sequence[str], all_unread: int) -> Iterator[str]:
-    if gone:
+def _render_text(
+    removed: Sequence[str], removed_count: int, unread: Sequence[str], unread_count: int
+) -> Iterator[str]:
+    if removed:
         yield "No longer watched, because their state was deleted or the configuration excludes them:"
-        yield from _lines(gone, all_gone)
+        yield from _render_list(removed, removed_count)
     if unread:
         yield "Stacks in these sources are not scanned until the error is fixed:"
-        yield from _lines(unread, all_unread)
+        yield from _render_list(unread, unread_count)
     yield "This notification is sent only once."
 
 
-def _lines(shown: Sequence[str], number: int) -> Iterator[str]:
+def _render_list(shown: Sequence[str], number: int) -> Iterator[str]:
     yield from (f"  - {line}" for line in shown)
     if number > len(shown):
         yield f"  and {number - len(shown):,} more"
     yield ""
 
 
-def _shown(lines: Sequence[str], redactor: Redactor, limit: int) -> list[str]:
-    return [shorten(redactor.safe_text(plain(line)), _LINE) for line in lines[:limit]]
+def _sanitize_lines(lines: Sequence[str], redactor: Redactor, limit: int) -> list[str]:
+    return [shorten(redactor.sanitize_text(to_json_value(line)), _MAX_LINE_LENGTH) for line in lines[:limit]]

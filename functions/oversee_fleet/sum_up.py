@@ -8,26 +8,33 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.clients import Clients, own_clients, session_name
+from driftwarden.clients import Clients, build_session_name, get_default_clients
 from driftwarden.errors import ConfigurationError
-from driftwarden.fleet.gather import unwatched_accounts, unwatched_buckets
-from driftwarden.fleet.page import fleet_page
-from driftwarden.fleet.report import StackRow, Unread, Unwatched, fleet_report, row_of, row_without_scan
-from driftwarden.fleet.roster import Member
-from driftwarden.life.store import load
+from driftwarden.fleet.gather import find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import (
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+    build_fleet_report,
+    build_row_from_history,
+    build_unscanned_row,
+)
+from driftwarden.fleet.roster import FleetMember
+from driftwarden.life.store import load_history
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.keys import fleet_key
-from driftwarden.reports_bucket.latest import last_report
-from driftwarden.wording.moments import parsed_time
-from oversee_fleet.digest import tell_owners
-from oversee_fleet.discover import places_by_role, roster_of
+from driftwarden.reports_bucket.keys import build_fleet_key
+from driftwarden.reports_bucket.latest import load_latest_report
+from driftwarden.wording.moments import parse_timestamp
+from oversee_fleet.digest import publish_digests
+from oversee_fleet.discover import load_inventory, resolve_sources
 from oversee_fleet.event import FleetEnvironment, FleetEvent
 from oversee_fleet.metrics import emit_fleet_metrics
 
-_READS_AT_ONCE: Final = 16
+_MAX_WORKERS: Final = 16
 
 
-def sum_up(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
+def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
     """Publish the fleet's JSON report, HTML page, metrics and digests.
 
     Stored scan results are the input, so a redriven run needs no special handling.
@@ -35,53 +42,61 @@ def sum_up(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
     Returns:
         The report's `totals` and its S3 key (`report`).
     """
-    bucket = ReportBucket(own_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner)
+    bucket = ReportBucket(
+        get_default_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner
+    )
     name = str(event.fleet["name"])
-    roster, now = roster_of(bucket, name), datetime.now(UTC)
-    with ThreadPoolExecutor(_READS_AT_ONCE) as pool:
-        rows = list(pool.map(partial(_row, bucket, parsed_time(event.started), now), roster.members))
-    beside = list(_beside(event, environment))
-    report = fleet_report(
+    inventory, now = load_inventory(bucket, name), datetime.now(UTC)
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        rows = list(
+            pool.map(partial(_load_row, bucket, parse_timestamp(event.started), now), inventory.members)
+        )
+    uncovered = list(_find_unwatched(event, environment))
+    report = build_fleet_report(
         rows,
         now=now,
         unread=[
-            *(Unread(place=gap.place, reason=gap.reason) for gap in roster.gaps),
-            *(one for one in beside if isinstance(one, Unread)),
+            *(UnreadableSource(place=failure.place, reason=failure.reason) for failure in inventory.gaps),
+            *(item for item in uncovered if isinstance(item, UnreadableSource)),
         ],
-        unwatched=[one for one in beside if isinstance(one, Unwatched)],
+        unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
     )
-    key = fleet_key(name, "latest.json")
-    bucket.put(key, report.json_bytes())
-    bucket.put(fleet_key(name, "latest.html"), fleet_page(report), "text/html; charset=utf-8")
+    key = build_fleet_key(name, "latest.json")
+    bucket.put(key, report.to_json_bytes())
+    bucket.put(build_fleet_key(name, "latest.html"), render_fleet_page(report), "text/html; charset=utf-8")
     emit_fleet_metrics(name, report, now)
     if event.digest:
-        tell_owners(event, environment, bucket, report, now)
+        publish_digests(event, environment, bucket, report, now)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
 
 
-def _beside(event: FleetEvent, environment: FleetEnvironment) -> Iterator[Unread | Unwatched]:
+def _find_unwatched(
+    event: FleetEvent, environment: FleetEnvironment
+) -> Iterator[UnreadableSource | UnwatchedItem]:
     """Yield unconfigured state buckets and accounts. Failing roles were already reported by discovery."""
-    roles = {str(place.role_arn) for place in places_by_role(event, environment)}
+    roles = {str(place.role_arn) for place in resolve_sources(event, environment)}
     for role in sorted(roles | {environment.own_reader_arn}):
-        clients = Clients(role_arn=role, session_name=session_name("discover", str(event.fleet["name"])))
+        clients = Clients(
+            role_arn=role, session_name=build_session_name("discover", str(event.fleet["name"]))
+        )
         try:
             _ = clients.account_id
         except ConfigurationError:
             continue
         if role in roles:
-            yield from unwatched_buckets(clients, event.watched_buckets)
+            yield from find_unwatched_buckets(clients, event.watched_buckets)
         if role == environment.own_reader_arn:
-            yield from unwatched_accounts(clients, event.watched_accounts)
+            yield from find_unwatched_accounts(clients, event.watched_accounts)
 
 
-def _row(bucket: ReportBucket, started: datetime, now: datetime, member: Member) -> StackRow:
+def _load_row(bucket: ReportBucket, started: datetime, now: datetime, member: FleetMember) -> StackRow:
     """Load a stack's row, and flag it if its latest report predates this run."""
     stack = member.stack_id
-    last = last_report(bucket, stack)
+    last = load_latest_report(bucket, stack)
     if last is None:
-        return row_without_scan(stack, "The stack has no scan report yet.", owner=member.owner)
-    row = row_of(load(bucket, stack).history, last, now=now, owner=member.owner)
-    if row.problem or parsed_time(last.started_at) >= started:
+        return build_unscanned_row(stack, "The stack has no scan report yet.", owner=member.owner)
+    row = build_row_from_history(load_history(bucket, stack).history, last, now=now, owner=member.owner)
+    if row.problem or parse_timestamp(last.started_at) >= started:
         return row
     problem = f"The last run did not scan this stack; the result is from {last.finished_at}."
     return row.model_copy(update={"problem": problem})

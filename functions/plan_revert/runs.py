@@ -9,12 +9,14 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import GateError
-from driftwarden.gate.archive import Archive
-from driftwarden.gate.keys import run_name
-from driftwarden.refusals import describe
+from driftwarden.gate.archive import AuditStore
+from driftwarden.gate.keys import build_run_name
+from driftwarden.refusals import format_aws_error
 
 
-def next_run(clients: Clients, plan_id: str, machine: str, archive: Archive) -> dict[str, Any]:
+def find_next_run(
+    clients: Clients, plan_id: str, run_machine_arn: str, audit_store: AuditStore
+) -> dict[str, Any]:
     """Find the plan's open run or its next unused run number.
 
     Concurrent requests get the same name, and Step Functions starts only one of them. Stored documents
@@ -27,19 +29,19 @@ def next_run(clients: Clients, plan_id: str, machine: str, archive: Archive) -> 
     Raises:
         GateError: DescribeExecution failed.
     """
-    client = clients.reader("stepfunctions")
-    runs = machine.replace(":stateMachine:", ":execution:")
+    client = clients.retrying_client("stepfunctions")
+    arn_prefix = run_machine_arn.replace(":stateMachine:", ":execution:")
     for number in count(1):
-        name = run_name(plan_id, number)
+        name = build_run_name(plan_id, number)
         try:
-            status = client.describe_execution(executionArn=f"{runs}:{name}")["status"]
+            status = client.describe_execution(executionArn=f"{arn_prefix}:{name}")["status"]
         except client.exceptions.ExecutionDoesNotExist:
-            if archive.is_decided(plan_id, number):
+            if audit_store.is_decided(plan_id, number):
                 continue
             return {"outcome": "planned", "number": number, "name": name}
         except (BotoCoreError, ClientError) as error:
             raise GateError(
-                f"Failed to check whether plan {plan_id} has an open run ({describe(error)}). Allow "
+                f"Failed to check whether plan {plan_id} has an open run ({format_aws_error(error)}). Allow "
                 "states:DescribeExecution on the executions of the state machine."
             ) from error
         if status == "RUNNING":

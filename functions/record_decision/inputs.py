@@ -6,29 +6,29 @@ from typing import Literal
 
 from pydantic import Field
 
-from driftwarden.gate.chosen import Wanted
-from driftwarden.gate.documents import PLAN_ID, Chosen
-from driftwarden.gate.rules import Answered
+from driftwarden.gate.chosen import ApprovedSelection
+from driftwarden.gate.documents import PLAN_ID_PATTERN, SelectionEntry
+from driftwarden.gate.rules import DecisionRequest
 from runtime.function import redactor
-from runtime.gate import Event, Reason
+from runtime.gate import GateEvent, Reason
 
 
-class DecisionInput(Event):
+class DecisionInput(GateEvent):
     """Input of the `decide` state machine. `digest` repeats the plan id to acknowledge omitted warnings."""
 
-    plan_id: str = Field(pattern=PLAN_ID)
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     decision: Literal["approve", "reject"]
-    resources: list[Chosen] | None = None
-    removals: list[Chosen] | Literal["all"] = Field(default=[])
+    resources: list[SelectionEntry] | None = None
+    removals: list[SelectionEntry] | Literal["all"] = Field(default=[])
     reason: Reason
     decided_by: str | None = Field(default=None, max_length=512)
     digest: str | None = None
 
-    def answer(self, execution: str) -> Answered:
+    def to_request(self, execution: str) -> DecisionRequest:
         """Convert to a DecisionRequest attributed to the given `decide` execution ARN."""
-        return Answered(
+        return DecisionRequest(
             decision=self.decision,
-            wanted=Wanted(resources=self.resources, removals=self.removals),
+            selection=ApprovedSelection(resources=self.resources, removals=self.removals),
             reason=redactor.redact_text(self.reason),
             decided_by=self.decided_by,
             execution=execution,
@@ -36,18 +36,18 @@ class DecisionInput(Event):
         )
 
 
-class Cancellation(Event):
+class CancellationInput(GateEvent):
     """Input of the `revert` state machine that cancels a pending request."""
 
-    plan_id: str = Field(alias="cancel", pattern=PLAN_ID)
+    plan_id: str = Field(alias="cancel", pattern=PLAN_ID_PATTERN)
     reason: Reason
     requested_by: str | None = Field(default=None, max_length=512)
 
-    def answer(self, execution: str) -> Answered:
+    def to_request(self, execution: str) -> DecisionRequest:
         """Convert to a DecisionRequest attributed to the given `revert` execution ARN."""
-        return Answered(
+        return DecisionRequest(
             decision="cancel",
-            wanted=Wanted(),
+            selection=ApprovedSelection(),
             reason=redactor.redact_text(self.reason),
             decided_by=self.requested_by,
             execution=execution,

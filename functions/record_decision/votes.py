@@ -2,53 +2,64 @@
 
 from __future__ import annotations
 
-from driftwarden.errors import ForgedCall, UsageError
+from driftwarden.errors import UnverifiedInvocationError, UsageError
 from driftwarden.frozen import dataclass
 from driftwarden.gate.documents import Decision
-from driftwarden.gate.rules import is_claimed
-from driftwarden.gate.witness import Seen
+from driftwarden.gate.rules import matches_execution_input
+from driftwarden.gate.witness import ExecutionInfo
 from runtime.gate import GateEnvironment
 
 
 @dataclass(frozen=True, slots=True)
-class Ballot:
+class VoteCounter:
     """Counts a run's approvals. A stored vote counts only if its `decide` execution confirms it."""
 
     environment: GateEnvironment
-    run: Seen
+    run: ExecutionInfo
 
-    def cast(self, decision: Decision) -> Decision:
+    def add_vote(self, decision: Decision) -> Decision:
         """Store an approval and return it with the other approvals listed in `votes`.
 
         Raises:
             UsageError: An earlier approval selected different changes.
         """
-        others = [one for one in self._earlier(decision) if one.execution != decision.execution]
-        for one in others:
-            if (one.resources, one.removals) != (decision.resources, decision.removals):
+        others = [
+            vote for vote in self._list_verified_votes(decision) if vote.execution != decision.execution
+        ]
+        for vote in others:
+            if (vote.resources, vote.removals) != (decision.resources, decision.removals):
                 raise UsageError(
-                    f"An earlier approval of plan {decision.plan_id} ({one.execution}) chose "
+                    f"An earlier approval of plan {decision.plan_id} ({vote.execution}) chose "
                     "other changes. Approve the same, or reject the plan and request the revert again."
                 )
-        self.environment.archive.vote(decision)
+        self.environment.audit_store.put_vote(decision)
         # List again, so that the later of two concurrent votes sees both.
-        counted = {one.execution for one in self._earlier(decision)} | {decision.execution}
+        counted = {vote.execution for vote in self._list_verified_votes(decision)} | {decision.execution}
         return decision.model_copy(update={"votes": sorted(counted - {decision.execution})})
 
-    def missing(self, decision: Decision) -> int:
+    def count_missing(self, decision: Decision) -> int:
         """Return the number of approvals still required."""
         return max(self.environment.approvals - 1 - len(decision.votes), 0)
 
-    def _earlier(self, decision: Decision) -> list[Decision]:
-        stored = self.environment.archive.votes(decision.plan_id, decision.number)
-        return [one for one in stored if self._is_genuine(one, decision)]
+    def _list_verified_votes(self, decision: Decision) -> list[Decision]:
+        stored = self.environment.audit_store.list_votes(decision.plan_id, decision.number)
+        return [vote for vote in stored if self._is_genuine(vote, decision)]
 
     def _is_genuine(self, vote: Decision, decision: Decision) -> bool:
         """Return whether a `decide` execution submitted this vote for this run."""
-        about = (vote.plan_id, vote.number, vote.ref) == (decision.plan_id, decision.number, decision.ref)
+        is_same_run = (vote.plan_id, vote.number, vote.ref) == (
+            decision.plan_id,
+            decision.number,
+            decision.ref,
+        )
         try:
-            said = self.environment.witness.described(vote.execution, self.environment.decide_arn)
-        except ForgedCall:
+            source = self.environment.verifier.require_execution(vote.execution, self.environment.decide_arn)
+        except UnverifiedInvocationError:
             return False
-        claimed = is_claimed(vote, said.given, by_approver=True)
-        return about and claimed and vote.decision == "approve" and said.started >= self.run.started
+        matches_input = matches_execution_input(vote, source.input, by_approver=True)
+        return (
+            is_same_run
+            and matches_input
+            and vote.decision == "approve"
+            and source.started_at >= self.run.started_at
+        )

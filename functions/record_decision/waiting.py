@@ -10,14 +10,14 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import PublishError
-from driftwarden.gate.archive import digest
-from driftwarden.gate.documents import Approval, Decision
-from driftwarden.refusals import code_of, describe
+from driftwarden.gate.archive import compute_decision_digest
+from driftwarden.gate.documents import ApprovalRequest, Decision
+from driftwarden.refusals import format_aws_error, get_error_code
 
-_NOT_WAITING: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
+_STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
 
 
-def hand_over(clients: Clients, asked: Iterable[Approval], decision: Decision) -> bool:
+def resume_execution(clients: Clients, approvals: Iterable[ApprovalRequest], decision: Decision) -> bool:
     """Send the decision with SendTaskSuccess, and return whether an execution was waiting.
 
     Every token is tried, because each retry of the approval step creates one and only the latest is valid.
@@ -25,20 +25,24 @@ def hand_over(clients: Clients, asked: Iterable[Approval], decision: Decision) -
     Raises:
         PublishError: SendTaskSuccess failed for a reason other than a stale token.
     """
-    return any(_send(clients, approval, decision) for approval in asked)
+    return any(_send(clients, approval, decision) for approval in approvals)
 
 
-def _send(clients: Clients, approval: Approval, decision: Decision) -> bool:
-    output = {"decision": decision.decision, "execution": decision.execution, "digest": digest(decision)}
+def _send(clients: Clients, approval: ApprovalRequest, decision: Decision) -> bool:
+    output = {
+        "decision": decision.decision,
+        "execution": decision.execution,
+        "digest": compute_decision_digest(decision),
+    }
     try:
-        clients.writer("stepfunctions").send_task_success(
+        clients.single_attempt_client("stepfunctions").send_task_success(
             taskToken=approval.task_token, output=json.dumps(output)
         )
     except (BotoCoreError, ClientError) as error:
-        if code_of(error) in _NOT_WAITING:
+        if get_error_code(error) in _STALE_TOKEN_CODES:
             return False
         raise PublishError(
             f"Failed to deliver the decision on plan {approval.plan_id} to the waiting execution "
-            f"({describe(error)}). The decision is stored; start decide again to deliver it."
+            f"({format_aws_error(error)}). The decision is stored; start decide again to deliver it."
         ) from error
     return True

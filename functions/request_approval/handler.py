@@ -5,163 +5,203 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from driftwarden.delivery.topic import publish_alert
-from driftwarden.errors import ForgedCall, IdentityUnknown, NotAnswered
-from driftwarden.gate.documents import Ending, PlanDocument
-from driftwarden.gate.identity import caller, identity_of
-from driftwarden.gate.keys import plan_key, request_name, run_name
+from driftwarden.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
+from driftwarden.gate.documents import PlanDocument, RunStatus
+from driftwarden.gate.identity import lookup_execution_caller, parse_identity
+from driftwarden.gate.keys import build_plan_key, build_request_name, build_run_name
 from driftwarden.gate.notice import (
-    Where,
-    approval_notice,
-    hidden_warnings,
-    outcome_notice,
-    reminder_notice,
-    waiting_notice,
+    NotificationLinks,
+    build_approval_notification,
+    build_outcome_notification,
+    build_reminder_notification,
+    build_waiting_notification,
+    count_hidden_warnings,
 )
-from driftwarden.gate.notice_text import cause_text
-from driftwarden.gate.witness import ASKING, RUNNING, STOPPED, Seen
-from request_approval.events import Known, Question, Telling, approval_of, message_of
-from request_approval.lives import note_reverted
+from driftwarden.gate.notice_text import render_cause
+from driftwarden.gate.witness import APPROVAL_STATE, RUNNING, STOPPED_STATUSES, ExecutionInfo
+from request_approval.events import (
+    ApprovalRequestEvent,
+    OutcomeEvent,
+    PartialRunInput,
+    build_approval_request,
+    format_execution_error,
+)
+from request_approval.lives import record_reverted_findings
 from runtime.function import emit_approval_metric, logger
-from runtime.gate import GateEnvironment, Run, gated, parse
+from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
     from driftwarden.alert.message import Alert
 
-_TELLING: Final = {
+_STATUS_BY_STATE: Final = {
     "NotifyOutcome": "executed",
-    "NotifyRejected": Ending.REJECTED.value,
-    "NotifyCancelled": Ending.CANCELLED.value,
-    "NotifyExpired": Ending.EXPIRED.value,
-    "NotifyFailed": Ending.FAILED.value,
+    "NotifyRejected": RunStatus.REJECTED.value,
+    "NotifyCancelled": RunStatus.CANCELLED.value,
+    "NotifyExpired": RunStatus.EXPIRED.value,
+    "NotifyFailed": RunStatus.FAILED.value,
 }
-_LOCKED: Final = "NotifyWaiting"
+_LOCK_WAIT_STATE: Final = "NotifyWaiting"
 
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
     """Publish an approval request, reminder, lock-wait or outcome notification, depending on `step`."""
-    steps = {"ask": _ask, "remind": _remind, "wait": _wait, "tell": _tell, "stopped": _stopped}
-    return gated(event, steps)
+    steps = {
+        "ask": _request_approval,
+        "remind": _remind,
+        "wait": _notify_waiting,
+        "tell": _notify_outcome,
+        "stopped": _notify_stopped,
+    }
+    return dispatch_step(event, steps)
 
 
-def _ask(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    run, state = environment.run_at(execution, ASKING)
-    question = parse(Question, event, "an approval request")
-    plan = environment.archive.plan(run.ref, run.plan_id)
-    approval = approval_of(
-        run, execution, token=question.task_token, asked_at=state.at, seconds=environment.approval_seconds
+def _request_approval(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    run, state = environment.require_run(execution, APPROVAL_STATE)
+    request = parse_input(ApprovalRequestEvent, event, "an approval request")
+    plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    approval = build_approval_request(
+        run,
+        execution,
+        token=request.task_token,
+        requested_at=state.entered_at,
+        timeout_seconds=environment.approval_seconds,
     )
-    where = _where_to_decide(environment, plan)
-    notice = approval_notice(approval, plan, where)
-    approval = approval.model_copy(update={"hidden_warnings": hidden_warnings(notice)})
+    links = _build_approval_links(environment, plan)
+    notification = build_approval_notification(approval, plan, links)
+    approval = approval.model_copy(update={"hidden_warnings": count_hidden_warnings(notification)})
     # Store the token first, so that approvers can decide as soon as they are notified.
-    environment.archive.ask(approval)
+    environment.audit_store.put_approval(approval)
     emit_approval_metric()
-    _publish(environment, notice)
+    _publish(environment, notification)
     return {"askedUntil": approval.expires_at}
 
 
 def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    seen = environment.witness.described(execution, environment.run_arn)
-    last = environment.witness.last_state(execution) if seen.status == RUNNING else None
-    if last is None or last.name != ASKING:
+    info = environment.verifier.require_execution(execution, environment.run_arn)
+    last_state = environment.verifier.get_last_state(execution) if info.status == RUNNING else None
+    if last_state is None or last_state.name != APPROVAL_STATE:
         return {"reminded": False}
-    environment.witness.check_opened(seen)
-    run = parse(Run, last.given, "a run of a plan")
+    environment.verifier.verify_parent(info)
+    run = parse_input(RunInput, last_state.input, "a run of a plan")
     # Used only to build the notification. The original request stored the token.
-    asked = approval_of(run, execution, asked_at=last.at, seconds=environment.approval_seconds)
-    plan = environment.archive.plan(run.ref, run.plan_id)
-    _publish(environment, reminder_notice(asked, plan, _where_to_decide(environment, plan)))
+    approval = build_approval_request(
+        run, execution, requested_at=last_state.entered_at, timeout_seconds=environment.approval_seconds
+    )
+    plan = environment.audit_store.get_plan(run.ref, run.plan_id)
+    _publish(
+        environment, build_reminder_notification(approval, plan, _build_approval_links(environment, plan))
+    )
     return {"reminded": True}
 
 
-def _wait(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    run, state = environment.run_at(execution, _LOCKED)
-    locked = state.given.get("locked")
-    why = message_of(locked if isinstance(locked, dict) else None) or ""
-    _publish(environment, waiting_notice(run.ref, run.plan_id, run.number, execution, why))
+def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    run, state = environment.require_run(execution, _LOCK_WAIT_STATE)
+    locked = state.input.get("locked")
+    reason = format_execution_error(locked if isinstance(locked, dict) else None) or ""
+    _publish(environment, build_waiting_notification(run.ref, run.plan_id, run.number, execution, reason))
     return {"told": True}
 
 
-def _tell(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    seen = environment.witness.running(execution, environment.revert_arn, environment.run_arn)
-    state = environment.witness.state(execution, *_TELLING)
-    if seen.machine == environment.run_arn:
-        environment.witness.check_opened(seen)
-    return _ended(environment, seen, _TELLING[state.name], state.given)
+def _notify_outcome(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    info = environment.verifier.require_running(execution, environment.revert_arn, environment.run_arn)
+    state = environment.verifier.require_state(execution, *_STATUS_BY_STATE)
+    if info.machine == environment.run_arn:
+        environment.verifier.verify_parent(info)
+    return _record_outcome(environment, info, _STATUS_BY_STATE[state.name], state.input)
 
 
-def _stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
-    seen = environment.witness.described(execution, environment.run_arn)
-    if seen.status not in STOPPED:
-        raise ForgedCall(f"{execution} was not stopped ({seen.status}). No outcome was published.")
-    environment.witness.check_opened(seen)
-    last = environment.witness.last_state(execution)
-    at = last.name if last else "its start"
-    why = {"Error": seen.status, "Cause": f"at {at}; {seen.cause or 'no cause given'}"}
-    return _ended(environment, seen, Ending.STOPPED.value, {**(last.given if last else {}), "error": why})
-
-
-def _ended(environment: GateEnvironment, seen: Seen, ending: str, carried: dict[str, Any]) -> dict[str, Any]:
-    """Store and publish an execution's outcome."""
-    handed = carried.get("decision")
-    telling = Telling(
-        ending=ending,
-        run=Known.model_validate({**seen.given, **carried, **_own(seen), **_who(environment, seen, carried)}),
-        execution=seen.arn,
-        name=seen.name,
-        digest=handed.get("digest") if isinstance(handed, dict) else None,
+def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    info = environment.verifier.require_execution(execution, environment.run_arn)
+    if info.status not in STOPPED_STATUSES:
+        raise UnverifiedInvocationError(
+            f"{execution} was not stopped ({info.status}). No outcome was published."
+        )
+    environment.verifier.verify_parent(info)
+    last_state = environment.verifier.get_last_state(execution)
+    state_name = last_state.name if last_state else "its start"
+    error = {"Error": info.status, "Cause": f"at {state_name}; {info.cause or 'no cause given'}"}
+    return _record_outcome(
+        environment,
+        info,
+        RunStatus.STOPPED.value,
+        {**(last_state.input if last_state else {}), "error": error},
     )
-    outcome = telling.outcome(environment.archive)
+
+
+def _record_outcome(
+    environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any]
+) -> dict[str, Any]:
+    """Store and publish an execution's outcome."""
+    decision = state_input.get("decision")
+    outcome_event = OutcomeEvent(
+        status=status,
+        run=PartialRunInput.model_validate(
+            {
+                **info.input,
+                **state_input,
+                **_get_verified_run_id(info),
+                **_resolve_identities(environment, info, state_input),
+            }
+        ),
+        execution=info.arn,
+        name=info.name,
+        digest=decision.get("digest") if isinstance(decision, dict) else None,
+    )
+    outcome = outcome_event.build_outcome(environment.audit_store)
     # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
-    name = seen.name if seen.machine == environment.run_arn else request_name(seen.name)
-    key = environment.archive.keep_outcome(outcome, name)
-    where = Where(
-        document=environment.archive.location(key),
+    name = info.name if info.machine == environment.run_arn else build_request_name(info.name)
+    key = environment.audit_store.put_outcome(outcome, name)
+    links = NotificationLinks(
+        document=environment.audit_store.get_location(key),
         decide=environment.decide_arn,
         revert=environment.revert_arn,
     )
-    note_reverted(outcome, environment)
-    _publish(environment, outcome_notice(outcome, where))
-    uri = where.document.uri
-    return {"ending": outcome.ending.value, "outcome": uri, "cause": cause_text(outcome.plain(), uri)}
+    record_reverted_findings(outcome, environment)
+    _publish(environment, build_outcome_notification(outcome, links))
+    uri = links.document.uri
+    return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome.to_dict(), uri)}
 
 
-def _who(environment: GateEnvironment, seen: Seen, carried: dict[str, Any]) -> dict[str, str | None]:
+def _resolve_identities(
+    environment: GateEnvironment, info: ExecutionInfo, state_input: dict[str, Any]
+) -> dict[str, str | None]:
     """Return the requester and approver ARNs from the Identify state or, if available, from CloudTrail."""
-    known = carried.get("identity")
-    if isinstance(known, dict):
-        return {"requester": known.get("requester"), "approver": known.get("approver")}
-    decision = carried.get("decision")
+    identity = state_input.get("identity")
+    if isinstance(identity, dict):
+        return {"requester": identity.get("requester"), "approver": identity.get("approver")}
+    decision = state_input.get("decision")
     executions = {
-        "requester": seen.given.get("request", seen.arn),
+        "requester": info.input.get("request", info.arn),
         "approver": decision.get("execution") if isinstance(decision, dict) else None,
     }
-    found: dict[str, str | None] = {}
+    identities: dict[str, str | None] = {}
     for name, execution in executions.items():
         try:
-            one = environment.witness.described(
+            source = environment.verifier.require_execution(
                 str(execution or ""), environment.revert_arn, environment.decide_arn
             )
-            found[name] = identity_of(caller(environment.clients, one.arn, one.started)).arn
-        except (ForgedCall, IdentityUnknown, NotAnswered):
-            found[name] = None
-    return found
+            identities[name] = parse_identity(
+                lookup_execution_caller(environment.clients, source.arn, source.started_at)
+            ).arn
+        except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError):
+            identities[name] = None
+    return identities
 
 
-def _own(seen: Seen) -> dict[str, Any]:
+def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     """Return the input's plan id and run number only if they match the execution name."""
-    plan_id, number = seen.given.get("planId"), seen.given.get("number")
-    if isinstance(plan_id, str) and isinstance(number, int) and run_name(plan_id, number) == seen.name:
+    plan_id, number = info.input.get("planId"), info.input.get("number")
+    if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}
 
 
-def _where_to_decide(environment: GateEnvironment, plan: PlanDocument) -> Where:
-    location = environment.archive.location(plan_key(plan.plan.ref, plan.plan_id))
-    return Where(
+def _build_approval_links(environment: GateEnvironment, plan: PlanDocument) -> NotificationLinks:
+    location = environment.audit_store.get_location(build_plan_key(plan.plan.ref, plan.plan_id))
+    return NotificationLinks(
         document=location,
         decide=environment.decide_arn,
         revert=environment.revert_arn,
@@ -169,5 +209,5 @@ def _where_to_decide(environment: GateEnvironment, plan: PlanDocument) -> Where:
     )
 
 
-def _publish(environment: GateEnvironment, notice: Alert) -> None:
-    publish_alert(environment.clients, environment.approvals_topic_arn, notice)
+def _publish(environment: GateEnvironment, notification: Alert) -> None:
+    publish_alert(environment.clients, environment.approvals_topic_arn, notification)

@@ -6,49 +6,58 @@ from collections.abc import Iterator
 from typing import Final
 
 from driftwarden.errors import DriftwardenError
-from driftwarden.gate.chosen import covers, name_of, pushed_back, removable
-from driftwarden.gate.documents import Decision, Proof, RunOutcome
-from driftwarden.life.findings import reverted
-from driftwarden.life.store import load, save
+from driftwarden.gate.chosen import covers_path, get_logical_id, get_removable_paths, get_revertible_paths
+from driftwarden.gate.documents import Decision, RunOutcome, VerificationStatus
+from driftwarden.life.findings import mark_reverted
+from driftwarden.life.store import load_history, save_history
 from driftwarden.model import StackId
-from driftwarden.remedy.steps import PlanContent, Status
+from driftwarden.remedy.steps import PlanContent, RevertStatus
 from driftwarden.reports_bucket.bucket import ReportBucket
 from runtime.function import logger
 from runtime.gate import GateEnvironment
 
-_TRIES: Final = 3
+_MAX_ATTEMPTS: Final = 3
 
 
-def _places(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
+def _iter_approved_paths(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
     """Yield `(logical_id, path)` for each approved change and removal."""
     if decision is None:
         return
-    for chosen, offer in ((decision.resources, pushed_back(plan)), (decision.removals, removable(plan))):
-        for one in chosen:
-            yield from ((name_of(one), path) for path in offer.get(name_of(one), ()) if covers(one, path))
+    for selection, plan_paths in (
+        (decision.resources, get_revertible_paths(plan)),
+        (decision.removals, get_removable_paths(plan)),
+    ):
+        for entry in selection:
+            yield from (
+                (get_logical_id(entry), path)
+                for path in plan_paths.get(get_logical_id(entry), ())
+                if covers_path(entry, path)
+            )
 
 
-def note_reverted(outcome: RunOutcome, environment: GateEnvironment) -> None:
+def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:
     """Mark the findings that a verified revert resolved.
 
     Failures are only logged, because the next scan resolves the findings anyway.
     """
-    proof = outcome.verification.resources if outcome.verification else ()
-    done = {one.logical_id for one in outcome.results if one.status is Status.REVERTED}
-    names = done & {one.logical_id for one in proof if one.proof is Proof.IN_SYNC}
-    if not names or outcome.plan_id is None:
+    verified = outcome.verification.resources if outcome.verification else ()
+    reverted_ids = {entry.logical_id for entry in outcome.results if entry.status is RevertStatus.REVERTED}
+    verified_ids = reverted_ids & {
+        entry.logical_id for entry in verified if entry.proof is VerificationStatus.IN_SYNC
+    }
+    if not verified_ids or outcome.plan_id is None:
         return
     try:
-        plan = environment.archive.plan(outcome.ref, outcome.plan_id).plan
-        places = {place for place in _places(plan, outcome.decision) if place[0] in names}
+        plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
+        paths = {path for path in _iter_approved_paths(plan, outcome.decision) if path[0] in verified_ids}
         bucket = ReportBucket(
             environment.clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )
-        stack = StackId.of(outcome.ref, plan.account)
-        for _ in range(_TRIES):
-            kept = load(bucket, stack)
-            if kept.etag is None or save(
-                bucket, stack, reverted(kept.history, places, outcome.ended_at), kept.etag
+        stack = StackId.from_ref(outcome.ref, plan.account)
+        for _ in range(_MAX_ATTEMPTS):
+            stored = load_history(bucket, stack)
+            if stored.etag is None or save_history(
+                bucket, stack, mark_reverted(stored.history, paths, outcome.ended_at), stored.etag
             ):
                 return
     except DriftwardenError:

@@ -12,11 +12,11 @@ from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from driftwarden.clients import hang_up_own
-from driftwarden.errors import ConfigurationError, DriftwardenError, in_words
-from driftwarden.report.document import Document
+from driftwarden.clients import close_default_connections
+from driftwarden.errors import ConfigurationError, DriftwardenError, summarize_error
+from driftwarden.report.document import ScanReport
 from driftwarden.secrets.redact import Redactor
-from driftwarden.wording.plain_json import dumps, plain
+from driftwarden.wording.plain_json import dumps, to_json_value
 
 SERVICE: Final = "driftwarden-lambda"
 NAMESPACE: Final = "Driftwarden"
@@ -26,11 +26,11 @@ _LIBRARY_LEVELS: Final = {
     "botocore": logging.WARNING,
     "urllib3": logging.WARNING,
 }
-MetricsOf: TypeAlias = Literal["stack", "deployment", "none"]
+MetricScope: TypeAlias = Literal["stack", "deployment", "none"]
 """Granularity of metric dimensions. CloudWatch bills each combination of name and dimensions."""
 
-_SHORTEST_CREDENTIAL: Final = 20
-_MAX_DIMENSION: Final = 1024
+_MIN_CREDENTIAL_LENGTH: Final = 20
+_MAX_DIMENSION_LENGTH: Final = 1024
 
 redactor: Final = Redactor()
 """Holds the current invocation's secrets. Cleared after every invocation."""
@@ -41,7 +41,7 @@ class RedactingFormatter(LambdaPowertoolsFormatter):
 
     def serialize(self, log: Any) -> str:
         """Redact and serialize a log record. All log output passes through this method."""
-        return dumps(redactor.redact(plain(log))).decode()
+        return dumps(redactor.redact(to_json_value(log))).decode()
 
     def formatException(self, ei: Any) -> str:
         """Format chained tracebacks, latest first. Third-party error messages are left out."""
@@ -50,7 +50,7 @@ class RedactingFormatter(LambdaPowertoolsFormatter):
             seen.add(id(error))
             trace = "".join(traceback.format_tb(error.__traceback__))
             parts.append(
-                f"Traceback (most recent call last):\n{trace}{type(error).__name__}: {in_words(error)}"
+                f"Traceback (most recent call last):\n{trace}{type(error).__name__}: {summarize_error(error)}"
             )
             error = error.__cause__ or (None if error.__suppress_context__ else error.__context__)
         return "\ncaused by: ".join(parts)
@@ -84,11 +84,12 @@ class FunctionEnvironment(BaseModel):
             return cls.model_validate({name: value for name, value in variables.items() if value})
         except ValidationError as error:
             raise ConfigurationError(
-                f"The function's environment is invalid: {explain(error)}. Deploy the infrastructure again."
+                f"The function's environment is invalid: {format_validation_error(error)}. "
+                f"Deploy the infrastructure again."
             ) from None
 
 
-class Environment(FunctionEnvironment):
+class ScannerEnvironment(FunctionEnvironment):
     """Environment variables of a scanner function."""
 
     reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
@@ -104,25 +105,25 @@ class Environment(FunctionEnvironment):
     security_hub: bool = Field(alias="SECURITY_HUB", default=False)
     event_bus: str | None = Field(alias="EVENT_BUS", default=None)
     chat_topic_arn: str | None = Field(alias="CHAT_TOPIC_ARN", default=None)
-    metrics: MetricsOf = Field(alias="METRICS", default="stack")
+    metrics: MetricScope = Field(alias="METRICS", default="stack")
 
 
-def explain(error: ValidationError) -> str:
+def format_validation_error(error: ValidationError) -> str:
     """Format a validation error as `field: reason` pairs, without the input values."""
     return "; ".join(
-        f"{'.'.join(map(str, fault['loc'])) or 'input'}: {fault['msg']}" for fault in error.errors()
+        f"{'.'.join(map(str, detail['loc'])) or 'input'}: {detail['msg']}" for detail in error.errors()
     )
 
 
-def remember_own_credentials() -> None:
+def redact_own_credentials() -> None:
     """Register the function's secret access key and session token with the redactor."""
     for name in ("AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"):
         value = os.environ.get(name, "")
-        if len(value) >= _SHORTEST_CREDENTIAL:
+        if len(value) >= _MIN_CREDENTIAL_LENGTH:
             redactor.add(value)
 
 
-def guarded(work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+def run_with_redaction(work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
     """Run a handler's body with redacted logs and errors, and return its result.
 
     Raises:
@@ -130,25 +131,25 @@ def guarded(work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
             name.
     """
     redact_library_logs()
-    remember_own_credentials()
-    hang_up_own()
+    redact_own_credentials()
+    close_default_connections()
     try:
         return work()
     except Exception as error:
         logger.exception("Invocation failed")
-        failure = _speakable(error)
+        failure = _redact_error(error)
     finally:
-        redactor.forget()
+        redactor.clear()
     # Raised outside the except block so that Lambda cannot log or return the unredacted original.
     raise failure
 
 
-def _speakable(error: Exception) -> DriftwardenError:
-    kind = type(error) if isinstance(error, DriftwardenError) else DriftwardenError
-    return kind(redactor.safe_text(in_words(error)))
+def _redact_error(error: Exception) -> DriftwardenError:
+    error_class = type(error) if isinstance(error, DriftwardenError) else DriftwardenError
+    return error_class(redactor.sanitize_text(summarize_error(error)))
 
 
-def emit_scan_metrics(document: Document, seconds: float, by: MetricsOf) -> None:
+def emit_scan_metrics(document: ScanReport, seconds: float, scope: MetricScope) -> None:
     """Write a scan's metrics as one CloudWatch embedded metric format (EMF) record.
 
     A crashed scan writes no record, which lets an alarm detect it. A scan that could not access its account
@@ -159,15 +160,15 @@ def emit_scan_metrics(document: Document, seconds: float, by: MetricsOf) -> None
         seconds: Duration of the scan.
         scope: `stack` adds a stack dimension to account and region; `none` disables metrics.
     """
-    if by == "none":
+    if scope == "none":
         return
     summary = document.summary
     # Alarms match this exact set of dimensions.
     metrics = Metrics(namespace=NAMESPACE, service="")
-    metrics.add_dimension(name="account", value=_dimension(document.account))
-    metrics.add_dimension(name="region", value=_dimension(document.region))
-    if by == "stack":
-        metrics.add_dimension(name="stack", value=_dimension(document.stack))
+    metrics.add_dimension(name="account", value=_sanitize_dimension(document.account))
+    metrics.add_dimension(name="region", value=_sanitize_dimension(document.region))
+    if scope == "stack":
+        metrics.add_dimension(name="stack", value=_sanitize_dimension(document.stack))
     if document.report:
         metrics.add_metric(name="Drifted", unit=MetricUnit.Count, value=summary.drifted)
         metrics.add_metric(name="Deleted", unit=MetricUnit.Count, value=summary.deleted)
@@ -193,6 +194,6 @@ def emit_refused_metric() -> None:
     metrics.flush_metrics()
 
 
-def _dimension(text: str) -> str:
+def _sanitize_dimension(text: str) -> str:
     """Restrict a value to printable ASCII, as CloudWatch requires."""
-    return "".join(char if " " <= char <= "~" else "?" for char in text)[:_MAX_DIMENSION]
+    return "".join(char if " " <= char <= "~" else "?" for char in text)[:_MAX_DIMENSION_LENGTH]

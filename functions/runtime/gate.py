@@ -12,42 +12,49 @@ from typing import Annotated, Any, TypeAlias, TypeVar
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.clients import Clients, own_clients
+from driftwarden.clients import Clients, get_default_clients
 from driftwarden.delivery.topic import publish_alert
-from driftwarden.errors import ForgedCall, GateError, PublishError, UsageError
-from driftwarden.examine import Undeclared
-from driftwarden.gate.archive import Archive, digest
-from driftwarden.gate.documents import PLAN_ID, Answer, Decision
-from driftwarden.gate.identity import People
-from driftwarden.gate.keys import run_name
-from driftwarden.gate.notice import refused_call
-from driftwarden.gate.watched import Settings, Watched
-from driftwarden.gate.witness import Entered, Machines, Witness
+from driftwarden.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
+from driftwarden.examine import UndeclaredMode
+from driftwarden.gate.archive import AuditStore, compute_decision_digest
+from driftwarden.gate.documents import PLAN_ID_PATTERN, Decision, DecisionType
+from driftwarden.gate.identity import ApproverPolicy
+from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.notice import build_rejected_invocation_notification
+from driftwarden.gate.watched import RevertibleStack, StackRevertSettings
+from driftwarden.gate.witness import EnteredState, ExecutionVerifier, StateMachineArns
 from driftwarden.model import StackRef
 from driftwarden.state.keys import DEFAULT_PREFIX
-from driftwarden.wording.plain_text import says_something
-from runtime.function import FunctionEnvironment, emit_refused_metric, explain, guarded, logger, redactor
+from driftwarden.wording.plain_text import has_readable_text
+from runtime.function import (
+    FunctionEnvironment,
+    emit_refused_metric,
+    format_validation_error,
+    logger,
+    redactor,
+    run_with_redaction,
+)
 
 E = TypeVar("E", bound=BaseModel)
 
 
-def _telling(text: str) -> str:
-    if not says_something(text):
+def _validate_reason(text: str) -> str:
+    if not has_readable_text(text):
         raise ValueError("must contain a written reason for the audit record")
     return text
 
 
-Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_telling)]
+Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_validate_reason)]
 """The justification for a request or decision."""
 
 
-class Event(BaseModel):
+class GateEvent(BaseModel):
     """Base model for gate events: camelCase keys, unknown keys rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
 
 
-class Call(Event):
+class StepInvocation(GateEvent):
     """The fields in every gate invocation: the step to run and the calling execution's ARN."""
 
     model_config = ConfigDict(extra="ignore")
@@ -56,7 +63,7 @@ class Call(Event):
     execution: str = Field(min_length=1, max_length=2048)
 
 
-class RevertRequest(Event):
+class RevertRequest(GateEvent):
     """Input of the `revert` state machine."""
 
     stack: str = Field(min_length=1, max_length=512)
@@ -70,42 +77,42 @@ class RevertRequest(Event):
         return StackRef(self.stack, self.region)
 
 
-class Handed(Event):
+class DecisionReference(GateEvent):
     """The task output that resumes a run. `digest` identifies the stored decision document."""
 
     model_config = ConfigDict(extra="ignore")
 
-    decision: Answer
+    decision: DecisionType
     execution: str
     digest: str
 
 
-class Run(RevertRequest):
+class RunInput(RevertRequest):
     """The data that a `run` execution passes from state to state."""
 
     model_config = ConfigDict(extra="ignore")
 
-    plan_id: str = Field(pattern=PLAN_ID)
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     number: int = Field(ge=1)
-    decision: Handed | None = None
+    decision: DecisionReference | None = None
 
     @property
     def name(self) -> str:
         """The name that its execution must have."""
-        return run_name(self.plan_id, self.number)
+        return build_run_name(self.plan_id, self.number)
 
 
-class _Own(Event):
+class _StackOverrides(GateEvent):
     """Settings of one stack that differ from the function's."""
 
     state_bucket: str | None = None
     state_prefix: str | None = None
     role_arn: str | None = None
-    undeclared: Undeclared | None = None
+    undeclared: UndeclaredMode | None = None
     extra_actions: tuple[str, ...] = ()
 
 
-def _document() -> str:
+def _read_settings_layer() -> str:
     """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
     try:
         return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
@@ -133,36 +140,38 @@ class GateEnvironment(FunctionEnvironment):
     approval_seconds: int = Field(alias="APPROVAL_SECONDS", ge=1, default=86_400)
     state_bucket: str | None = Field(alias="STATE_BUCKET", default=None)
     state_prefix: str = Field(alias="STATE_PREFIX", default=DEFAULT_PREFIX)
-    undeclared: Undeclared = Field(alias="UNDECLARED", default="drift")
+    undeclared: UndeclaredMode = Field(alias="UNDECLARED", default="drift")
     writer_arn: str | None = Field(alias="WRITER_ROLE_ARN", default=None)
-    watched: Json[dict[str, _Own]] = Field(
-        alias="REVERTIBLE_STACKS", default_factory=_document, validate_default=True
+    watched: Json[dict[str, _StackOverrides]] = Field(
+        alias="REVERTIBLE_STACKS", default_factory=_read_settings_layer, validate_default=True
     )
 
     @cached_property
     def clients(self) -> Clients:
         """Clients with the function's own role."""
-        return own_clients()
+        return get_default_clients()
 
     @cached_property
-    def archive(self) -> Archive:
+    def audit_store(self) -> AuditStore:
         """The store of the gate's documents."""
-        return Archive(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
+        return AuditStore(self.clients, self.reports_bucket, owner=self.reports_bucket_owner)
 
     @cached_property
-    def witness(self) -> Witness:
+    def verifier(self) -> ExecutionVerifier:
         """The verifier for executions of the gate's state machines."""
-        machines = Machines(revert=self.revert_arn, run=self.run_arn, decide=self.decide_arn)
-        return Witness(clients=self.clients, machines=machines)
+        machines = StateMachineArns(revert=self.revert_arn, run=self.run_arn, decide=self.decide_arn)
+        return ExecutionVerifier(clients=self.clients, machines=machines)
 
     @property
-    def people(self) -> People:
+    def approver_policy(self) -> ApproverPolicy:
         """The rules for who may approve."""
-        return People(
-            approvers=self.approvers, groups=self.approver_groups, personal=self.personal_identities
+        return ApproverPolicy(
+            approvers=self.approvers,
+            groups=self.approver_groups,
+            personal_identities=self.personal_identities,
         )
 
-    def run_at(self, execution: str, *states: str) -> tuple[Run, Entered]:
+    def require_run(self, execution: str, *states: str) -> tuple[RunInput, EnteredState]:
         """Verify that an execution is a legitimate run that is currently in one of `states`.
 
         Returns:
@@ -173,19 +182,19 @@ class GateEnvironment(FunctionEnvironment):
             ServiceUnavailableError: A Step Functions call failed.
             UsageError: The execution's input is invalid.
         """
-        seen = self.witness.running(execution, self.run_arn)
-        state = self.witness.state(execution, *states)
-        run = parse(Run, state.given, "a run of a plan")
-        began = parse(Run, seen.given, "a run of a plan")
-        if run.name != seen.name or (run.name, run.ref) != (began.name, began.ref):
-            raise ForgedCall(
-                f"The execution is named {seen.name}, but its plan requires {run.name}. No action was taken. "
+        info = self.verifier.require_running(execution, self.run_arn)
+        state = self.verifier.require_state(execution, *states)
+        run = parse_input(RunInput, state.input, "a run of a plan")
+        initial_input = parse_input(RunInput, info.input, "a run of a plan")
+        if run.name != info.name or (run.name, run.ref) != (initial_input.name, initial_input.ref):
+            raise UnverifiedInvocationError(
+                f"The execution is named {info.name}, but its plan requires {run.name}. No action was taken. "
                 "To request a revert, start the revert state machine with stack, region and reason."
             )
-        self.witness.check_opened(seen)
+        self.verifier.verify_parent(info)
         return run, state
 
-    def decision_of(self, run: Run) -> Decision:
+    def load_verified_decision(self, run: RunInput) -> Decision:
         """Load the run's decision and check it against the digest in the execution.
 
         An S3 object can be overwritten during a run, but execution data cannot.
@@ -193,54 +202,62 @@ class GateEnvironment(FunctionEnvironment):
         Raises:
             UnverifiedInvocationError: The decision is missing or was modified.
         """
-        decision = self.archive.decision(run.plan_id, run.number)
+        decision = self.audit_store.get_decision(run.plan_id, run.number)
         if decision is None or run.decision is None:
-            raise ForgedCall(f"Plan {run.plan_id} has no stored decision. No action was taken.")
-        if digest(decision) != run.decision.digest or decision.execution != run.decision.execution:
-            raise ForgedCall(
+            raise UnverifiedInvocationError(
+                f"Plan {run.plan_id} has no stored decision. No action was taken."
+            )
+        if (
+            compute_decision_digest(decision) != run.decision.digest
+            or decision.execution != run.decision.execution
+        ):
+            raise UnverifiedInvocationError(
                 f"The stored decision on plan {run.plan_id} does not match the one that the run received. "
                 "No action was taken. Check the object's version history to find who wrote it."
             )
         return decision
 
-    def watched_stack(self, ref: StackRef) -> Watched:
+    def get_revertible_stack(self, ref: StackRef) -> RevertibleStack:
         """Return the stack with its effective settings.
 
         Raises:
             GateError: Reverts are not enabled for the stack.
         """
-        own = self.watched.get(f"{ref.region}/{ref.name}")
-        if own is None:
+        overrides = self.watched.get(f"{ref.region}/{ref.name}")
+        if overrides is None:
             raise GateError(
                 f"Stack {ref.name} in {ref.region} does not allow reverts here. Set revert = true for it in "
                 "infra/watched-stacks.toml and deploy, or correct the name and the region."
             )
-        settings = Settings(
-            state_bucket=own.state_bucket or self.state_bucket,
-            state_prefix=own.state_prefix or self.state_prefix,
-            role_arn=own.role_arn,
-            undeclared=own.undeclared or self.undeclared,
+        settings = StackRevertSettings(
+            state_bucket=overrides.state_bucket or self.state_bucket,
+            state_prefix=overrides.state_prefix or self.state_prefix,
+            role_arn=overrides.role_arn,
+            undeclared=overrides.undeclared or self.undeclared,
             writer_arn=self.writer_arn,
-            extra_actions=own.extra_actions,
+            extra_actions=overrides.extra_actions,
         )
-        return Watched(
-            ref=ref, settings=settings, redactor=redactor, neighbours=tuple(self._neighbours(ref, own))
+        return RevertibleStack(
+            ref=ref,
+            settings=settings,
+            redactor=redactor,
+            sibling_stacks=tuple(self._find_sibling_stacks(ref, overrides)),
         )
 
-    def _neighbours(self, ref: StackRef, own: _Own) -> Iterator[StackRef]:
-        place = (own.role_arn, own.state_bucket, own.state_prefix)
+    def _find_sibling_stacks(self, ref: StackRef, overrides: _StackOverrides) -> Iterator[StackRef]:
+        source = (overrides.role_arn, overrides.state_bucket, overrides.state_prefix)
         for key, other in self.watched.items():
             region, _, name = key.partition("/")
-            there = (other.role_arn, other.state_bucket, other.state_prefix)
-            if region == ref.region and name != ref.name and there == place:
+            other_source = (other.role_arn, other.state_bucket, other.state_prefix)
+            if region == ref.region and name != ref.name and other_source == source:
                 yield StackRef(name, region)
 
 
-Step: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]
+StepHandler: TypeAlias = Callable[[dict[str, Any], str, GateEnvironment], dict[str, Any]]
 """Called with the event, the calling execution's ARN and the environment."""
 
 
-def gated(event: Any, steps: Mapping[str, Step]) -> dict[str, Any]:
+def dispatch_step(event: Any, steps: Mapping[str, StepHandler]) -> dict[str, Any]:
     """Run the handler for the event's `step` and return its response.
 
     Raises:
@@ -250,29 +267,31 @@ def gated(event: Any, steps: Mapping[str, Step]) -> dict[str, Any]:
 
     def work() -> dict[str, Any]:
         environment = GateEnvironment.load()
-        call = parse(Call, event, "a call of the gate's state machines")
+        call = parse_input(StepInvocation, event, "a call of the gate's state machines")
         if call.step not in steps:
             raise UsageError(f"Unknown step. This function supports: {', '.join(sorted(steps))}.")
         try:
             return steps[call.step](event, call.execution, environment)
-        except ForgedCall as error:
-            tell_refused(environment, str(error))
+        except UnverifiedInvocationError as error:
+            report_rejected_invocation(environment, str(error))
             raise
 
-    return guarded(work)
+    return run_with_redaction(work)
 
 
-def tell_refused(environment: GateEnvironment, why: str) -> None:
+def report_rejected_invocation(environment: GateEnvironment, reason: str) -> None:
     """Emit a metric and notify approvers that an invocation or document failed verification."""
     emit_refused_metric()
-    notice = refused_call(redactor.redact_text(why), function=os.environ.get("AWS_LAMBDA_FUNCTION_NAME", ""))
+    notification = build_rejected_invocation_notification(
+        redactor.redact_text(reason), function=os.environ.get("AWS_LAMBDA_FUNCTION_NAME", "")
+    )
     try:
-        publish_alert(environment.clients, environment.approvals_topic_arn, notice)
+        publish_alert(environment.clients, environment.approvals_topic_arn, notification)
     except PublishError:
         logger.exception("Failed to publish the rejected-invocation notification")
 
 
-def parse(model: type[E], raw: Any, what: str) -> E:
+def parse_input(model: type[E], raw: Any, description: str) -> E:
     """Validate `raw` against `model`. `description` names the expected input, such as "a decision".
 
     Raises:
@@ -281,9 +300,9 @@ def parse(model: type[E], raw: Any, what: str) -> E:
     try:
         return model.model_validate(raw)
     except ValidationError as error:
-        raise UsageError(f"The input is not {what}: {explain(error)}.") from None
+        raise UsageError(f"The input is not {description}: {format_validation_error(error)}.") from None
 
 
-def now() -> datetime:
+def get_current_time() -> datetime:
     """Return the current time in UTC."""
     return datetime.now(UTC)

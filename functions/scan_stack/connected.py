@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from driftwarden.attribution.inquiry import Inquiry
+from driftwarden.attribution.inquiry import Attributor
 from driftwarden.clients import Clients
-from runtime.function import Environment, redactor
+from runtime.function import ScannerEnvironment, redactor
 
 if TYPE_CHECKING:
-    from driftwarden.delivery.receivers import Receiver
-    from driftwarden.delivery.relay import Relay
+    from driftwarden.delivery.receivers import Sink
+    from driftwarden.delivery.relay import SinkDispatcher
 
 
-def relay_of(environment: Environment, clients: Clients, inquiry: Inquiry | None) -> Relay | None:
+def build_dispatcher(
+    environment: ScannerEnvironment, clients: Clients, attributor: Attributor | None
+) -> SinkDispatcher | None:
     """Build the sink dispatcher, or return None if no sink is enabled.
 
     Security Hub accepts findings only from the stack's account and region. It needs the scan's credentials
@@ -22,19 +24,19 @@ def relay_of(environment: Environment, clients: Clients, inquiry: Inquiry | None
     if not (environment.security_hub or environment.event_bus or environment.chat_topic_arn):
         return None
     # Imported lazily: most stacks have no sinks.
-    from driftwarden.delivery.event_bus import EventBus
-    from driftwarden.delivery.relay import Relay
-    from driftwarden.delivery.security_hub import SecurityHub
+    from driftwarden.delivery.event_bus import EventBridgeSink
+    from driftwarden.delivery.relay import SinkDispatcher
+    from driftwarden.delivery.security_hub import SecurityHubSink
 
-    receivers: list[Receiver] = []
-    if environment.security_hub and inquiry:
-        receivers.append(SecurityHub(inquiry.clients, inquiry.state.ref.region))
+    sinks: list[Sink] = []
+    if environment.security_hub and attributor:
+        sinks.append(SecurityHubSink(attributor.clients, attributor.state.ref.region))
     if environment.event_bus:
-        receivers.append(EventBus(clients, environment.event_bus))
-    return Relay(
+        sinks.append(EventBridgeSink(clients, environment.event_bus))
+    return SinkDispatcher(
         clients=clients,
         topic_arn=environment.alerts_topic_arn,
         redactor=redactor,
-        receivers=receivers,
+        sinks=sinks,
         chat_topic=environment.chat_topic_arn,
     )

@@ -7,21 +7,23 @@ from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationErro
 from pydantic.alias_generators import to_camel
 
 from driftwarden.errors import ConfigurationError, UsageError
-from driftwarden.examine import Undeclared
+from driftwarden.examine import UndeclaredMode
 from driftwarden.model import StackRef
-from runtime.function import Environment, explain
+from runtime.function import ScannerEnvironment, format_validation_error
 
 UNKNOWN_REGION: Final = "unknown"
-_ROLE: Final = r"^arn:[^:]+:iam::(\d{12}):role/.+$"
+_ROLE_ARN_PATTERN: Final = r"^arn:[^:]+:iam::(\d{12}):role/.+$"
 
 
-_MODEL = ConfigDict(frozen=True, extra="forbid", strict=True, alias_generator=to_camel, defer_build=True)
+_MODEL_CONFIG = ConfigDict(
+    frozen=True, extra="forbid", strict=True, alias_generator=to_camel, defer_build=True
+)
 
 
-class TouchEntry(BaseModel):
+class ResourceWriteEntry(BaseModel):
     """A write to a resource: its time, and whether a deployment principal made it."""
 
-    model_config = _MODEL
+    model_config = _MODEL_CONFIG
 
     logical_id: str = Field(min_length=1, max_length=512)
     at: AwareDatetime = Field(strict=False)
@@ -31,16 +33,16 @@ class TouchEntry(BaseModel):
 class Shard(BaseModel):
     """The zero-based index of a shard and the total number of shards."""
 
-    model_config = _MODEL
+    model_config = _MODEL_CONFIG
 
     number: int = Field(ge=0)
     of: int = Field(ge=1)
 
 
-class Connections(BaseModel):
+class IntegrationSettings(BaseModel):
     """Per-stack overrides of the attribution and sink settings, for a scanner that serves many stacks."""
 
-    model_config = _MODEL
+    model_config = _MODEL_CONFIG
 
     attribution: bool = False
     security_hub: bool = False
@@ -61,20 +63,20 @@ class ScanEvent(BaseModel):
         shard: The shard to scan, set by the coordinating invocation.
     """
 
-    model_config = _MODEL
+    model_config = _MODEL_CONFIG
 
     stack: str = Field(min_length=1, max_length=512)
     region: str = Field(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$")
     state_bucket: str | None = None
     state_prefix: str | None = None
-    role_arn: str | None = Field(default=None, pattern=_ROLE)
-    undeclared: Undeclared = "drift"
+    role_arn: str | None = Field(default=None, pattern=_ROLE_ARN_PATTERN)
+    undeclared: UndeclaredMode = "drift"
     owner: str | None = Field(default=None, max_length=256)
     owner_tag: str | None = Field(default=None, max_length=128)
-    connections: Connections | None = None
+    connections: IntegrationSettings | None = None
     digest: bool = False
     scheduled_time: str | None = None
-    touched: list[TouchEntry] = Field(default=[])
+    touched: list[ResourceWriteEntry] = Field(default=[])
     postponed: int = Field(default=0, ge=0)
     shard_resources: int | None = Field(default=None, ge=1)
     shard: Shard | None = None
@@ -85,12 +87,12 @@ class ScanEvent(BaseModel):
         return StackRef(self.stack, self.region)
 
     @property
-    def looked_at(self) -> tuple[str, ...]:
+    def selected_ids(self) -> tuple[str, ...]:
         """The sorted logical ids of a partial scan; empty for a full scan."""
-        return tuple(sorted({touch.logical_id for touch in self.touched}))
+        return tuple(sorted({write.logical_id for write in self.touched}))
 
 
-def parse_event(raw: object, environment: Environment) -> ScanEvent:
+def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
     """Validate an event and fill in the state bucket, prefix and role from the environment.
 
     Raises:
@@ -101,12 +103,13 @@ def parse_event(raw: object, environment: Environment) -> ScanEvent:
         event = ScanEvent.model_validate(raw)
     except ValidationError as error:
         raise UsageError(
-            f"The event is not a scan request: {explain(error)}. Send stack and region, and optionally "
+            f"The event is not a scan request: {format_validation_error(error)}. "
+            f"Send stack and region, and optionally "
             "stateBucket, statePrefix, roleArn, undeclared, scheduledTime and touched."
         ) from None
     for name in ("state_bucket", "state_prefix", "role_arn"):
-        asked, fixed = getattr(event, name), getattr(environment, name)
-        if asked is not None and fixed is not None and asked != fixed:
+        requested, configured = getattr(event, name), getattr(environment, name)
+        if requested is not None and configured is not None and requested != configured:
             raise ConfigurationError(
                 f"The event's {to_camel(name)} differs from the function's configuration. "
                 f"Remove {to_camel(name)} from the event, or deploy a function for it."
@@ -119,13 +122,13 @@ def parse_event(raw: object, environment: Environment) -> ScanEvent:
     )
 
 
-def account_of(role_arn: object) -> str | None:
+def parse_role_account(role_arn: object) -> str | None:
     """Return the account id in a role ARN, or None if the value is not a role ARN."""
-    found = re.match(_ROLE, role_arn) if isinstance(role_arn, str) else None
-    return found[1] if found else None
+    match = re.match(_ROLE_ARN_PATTERN, role_arn) if isinstance(role_arn, str) else None
+    return match[1] if match else None
 
 
-def named_stack(raw: Any) -> StackRef | None:
+def extract_stack_ref(raw: Any) -> StackRef | None:
     """Return the stack that an unvalidated event names, or None if it names none."""
     stack = raw.get("stack") if isinstance(raw, dict) else None
     if not isinstance(stack, str) or not stack:
@@ -134,11 +137,11 @@ def named_stack(raw: Any) -> StackRef | None:
     return StackRef(stack, region if isinstance(region, str) and region else UNKNOWN_REGION)
 
 
-def asks_for_a_part(raw: Any) -> bool:
+def is_partial_request(raw: Any) -> bool:
     """Return whether an unvalidated event requests a scan of selected resources."""
     return isinstance(raw, dict) and bool(raw.get("touched"))
 
 
-def asks_for_a_shard(raw: Any) -> bool:
+def is_shard_request(raw: Any) -> bool:
     """Return whether an unvalidated event requests a scan of one shard."""
     return isinstance(raw, dict) and bool(raw.get("shard"))

@@ -5,10 +5,10 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.start import importing
+from driftwarden.start import pause_gc_for_imports
 
-with importing():
-    from runtime.function import Environment, guarded, logger
+with pause_gc_for_imports():
+    from runtime.function import ScannerEnvironment, logger, run_with_redaction
     from scan_stack.run import Invocation, run
 
 if TYPE_CHECKING:
@@ -22,10 +22,10 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
     Raises an error if the scan or its delivery fails, so that Lambda counts the failure and sends the event
     to the dead-letter queue.
     """
-    return guarded(lambda: run(event, _invocation(context), Environment.load()))
+    return run_with_redaction(lambda: run(event, _parse_context(context), ScannerEnvironment.load()))
 
 
-def _invocation(context: LambdaContext) -> Invocation:
+def _parse_context(context: LambdaContext) -> Invocation:
     account = context.invoked_function_arn.split(":")[4:5]
     return Invocation(
         request_id=context.aws_request_id,

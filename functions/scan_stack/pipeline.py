@@ -5,31 +5,33 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
-from driftwarden.attribution.inquiry import Inquiry
+from driftwarden.attribution.inquiry import Attributor
 from driftwarden.clients import Clients
 from driftwarden.frozen import dataclass
-from driftwarden.memory import Keeper
+from driftwarden.memory import SnapshotStore
 from driftwarden.model import StackReport, StackState
-from driftwarden.scan import ScanSettings, scan
+from driftwarden.scan import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor
 from driftwarden.state.keys import DEFAULT_PREFIX
-from driftwarden.state.settled import settled
+from driftwarden.state.settled import rescan_if_deployed
 from driftwarden.state.store import StateStore
 from scan_stack.event import ScanEvent
-from scan_stack.part import Left, chosen, waits
-from scan_stack.session import for_record, for_resources
-from scan_stack.shards import Large, is_large, resources_of
+from scan_stack.part import SkippedScan, postpone_if_deploying, select_resources
+from scan_stack.session import create_resource_clients, create_state_clients
+from scan_stack.shards import ShardPlan, needs_sharding, select_shard_resources
 
 
 @dataclass(frozen=True, slots=True)
-class Scanned:
+class CompletedScan:
     """The results of a scan, and an attributor that uses the same state and credentials."""
 
     report: StackReport
-    inquiry: Inquiry | None
+    attributor: Attributor | None
 
 
-def scan_one(event: ScanEvent, redactor: Redactor, keeper: Keeper, own: Clients) -> Scanned | Left | Large:
+def run_scan(
+    event: ScanEvent, redactor: Redactor, snapshots: SnapshotStore, default_clients: Clients
+) -> CompletedScan | SkippedScan | ShardPlan:
     """Compare the requested resources with the recorded state and the snapshot.
 
     Returns:
@@ -39,33 +41,37 @@ def scan_one(event: ScanEvent, redactor: Redactor, keeper: Keeper, own: Clients)
         StateError: The state is missing or unusable.
         ConfigurationError: The credentials or the role do not work.
     """
-    record = for_record(event, own)
-    store = StateStore(record, bucket=event.state_bucket, prefix=event.state_prefix or DEFAULT_PREFIX)
-    if wait := waits(event, store.under_way(event.ref) if event.touched else ""):
-        return wait
-    with ThreadPoolExecutor(1) as aside:
-        rules = aside.submit(store.ignore_rules)
+    state_clients = create_state_clients(event, default_clients)
+    store = StateStore(state_clients, bucket=event.state_bucket, prefix=event.state_prefix or DEFAULT_PREFIX)
+    if skipped := postpone_if_deploying(
+        event, store.describe_active_lock(event.ref) if event.touched else ""
+    ):
+        return skipped
+    with ThreadPoolExecutor(1) as pool:
+        rules = pool.submit(store.load_ignore_rules)
         state = store.load(event.ref)
-    only = chosen(event, state)
-    if isinstance(only, Left):
-        return only
-    settings = ScanSettings(undeclared=event.undeclared, ignore=rules.result(), only=only)
-    clients = for_resources(event, state.records.values(), record)
-    if is_large(event, state):
-        return Large(event=event, state=state, settings=settings, store=store, clients=clients)
+    selector = select_resources(event, state)
+    if isinstance(selector, SkippedScan):
+        return selector
+    settings = ScanSettings(undeclared=event.undeclared, ignore=rules.result(), only=selector)
+    clients = create_resource_clients(event, state.records.values(), state_clients)
+    if needs_sharding(event, state):
+        return ShardPlan(event=event, state=state, settings=settings, store=store, clients=clients)
     if event.shard:
-        settings = replace(settings, only=resources_of(event.shard, state))
+        settings = replace(settings, only=select_shard_resources(event.shard, state))
 
-    def look(state: StackState) -> StackReport:
-        (report,) = scan([state], clients, settings=settings, redactor=redactor, recall=keeper.recalled)
-        return keeper.marked(report)
+    def scan_state(state: StackState) -> StackReport:
+        (report,) = scan_stacks(
+            [state], clients, settings=settings, redactor=redactor, compare_snapshot=snapshots.compare
+        )
+        return snapshots.add_warning(report)
 
-    report = look(state)
+    report = scan_state(state)
     if not event.shard:
         # Shards skip this step: they must all use the same state version to be merged.
-        state, report = settled(state, report, store, look)
+        state, report = rescan_if_deployed(state, report, store, scan_state)
     if not report.during_deployment:
-        report = replace(report, during_deployment=store.under_way(event.ref))
-    if wait := waits(event, report.during_deployment):
-        return wait
-    return Scanned(report, Inquiry(state=state, look=lambda _: report, clients=clients))
+        report = replace(report, during_deployment=store.describe_active_lock(event.ref))
+    if skipped := postpone_if_deploying(event, report.during_deployment):
+        return skipped
+    return CompletedScan(report, Attributor(state=state, scan_resources=lambda _: report, clients=clients))

@@ -9,36 +9,36 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from driftwarden.attribution.inquiry import Inquiry
-from driftwarden.clients import own_clients
-from driftwarden.delivery.courier import Courier, Delivery, Mute
+from driftwarden.attribution.inquiry import Attributor
+from driftwarden.clients import get_default_clients
+from driftwarden.delivery.courier import MuteMode, PublishResult, ReportPublisher
 from driftwarden.errors import DriftwardenError, PublishError, RoleNotAssumed
-from driftwarden.fleet.owners import owner_by_tag
+from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.frozen import dataclass
-from driftwarden.memory import Keeper
+from driftwarden.memory import SnapshotStore
 from driftwarden.model import StackId, StackRef, StackState
-from driftwarden.report.document import Document, ScanId, completed, crashed
+from driftwarden.report.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.keys import names_key
-from driftwarden.reports_bucket.running import Mine, Theirs, claim, release
-from driftwarden.watching.queue import postpone
-from runtime.function import Environment, emit_scan_metrics, logger, redactor
+from driftwarden.reports_bucket.keys import build_resource_index_key
+from driftwarden.reports_bucket.running import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
+from driftwarden.watching.queue import postpone_scan
+from runtime.function import ScannerEnvironment, emit_scan_metrics, logger, redactor
 from scan_stack import pipeline
-from scan_stack.connected import relay_of
+from scan_stack.connected import build_dispatcher
 from scan_stack.event import (
+    ResourceWriteEntry,
     ScanEvent,
-    TouchEntry,
-    account_of,
-    asks_for_a_part,
-    asks_for_a_shard,
-    named_stack,
+    extract_stack_ref,
+    is_partial_request,
+    is_shard_request,
     parse_event,
+    parse_role_account,
 )
-from scan_stack.part import MOST_PAUSES, Left
-from scan_stack.shards import Large, Shards
+from scan_stack.part import MAX_POSTPONEMENTS, SkippedScan
+from scan_stack.shards import ShardCoordinator, ShardPlan
 
-_GRACE: Final = timedelta(seconds=5)
-_LAST_WORDS: Final = timedelta(seconds=20)
+_LEASE_GRACE: Final = timedelta(seconds=5)
+_TIMEOUT_ALERT_MARGIN: Final = timedelta(seconds=20)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,193 +51,218 @@ class Invocation:
     remaining: timedelta
 
 
-class Run:
+class ScanRunner:
     """One invocation of the scanner for one stack."""
 
     def __init__(
-        self, stack: StackId, invocation: Invocation, environment: Environment, role_arn: str | None = None
+        self,
+        stack: StackId,
+        invocation: Invocation,
+        environment: ScannerEnvironment,
+        role_arn: str | None = None,
     ) -> None:
-        self._clients = clients = own_clients()
+        self._clients = clients = get_default_clients()
         self._stack = stack
         self._role_arn = role_arn
-        self._part = False
+        self._is_partial = False
         self._digest = False
         self._invocation = invocation
         self._environment = environment
-        self._scan = ScanId(scan_id=invocation.request_id, account=stack.account, started=datetime.now(UTC))
+        self._scan = ScanMetadata(
+            scan_id=invocation.request_id, account=stack.account, started=datetime.now(UTC)
+        )
         self._bucket = ReportBucket(
             clients, environment.reports_bucket, owner=environment.reports_bucket_owner
         )
-        self._keeper = Keeper(clients, self._bucket, environment.memory_key)
-        self._inquiry: Inquiry | None = None
-        topic, owners = environment.alerts_topic_arn, environment.owner_topics
-        self._courier = Courier(clients, self._bucket, topic, redactor, owners=owners)
+        self._snapshots = SnapshotStore(clients, self._bucket, environment.memory_key)
+        self._attributor: Attributor | None = None
+        topic, owner_topic_prefix = environment.alerts_topic_arn, environment.owner_topics
+        self._publisher = ReportPublisher(
+            clients, self._bucket, topic, redactor, owner_topic_prefix=owner_topic_prefix
+        )
 
     def __call__(self, raw: object) -> dict[str, Any]:
         """Scan the stack and publish the results. Raises `DriftwardenError` if either step fails."""
         logger.append_keys(account=self._stack.account, region=self._stack.region, stack=self._stack.name)
-        self._part = asks_for_a_part(raw)
-        if self._part and not self._environment.changes_queue:
-            return self._leave(raw, Left(why="change events are disabled for this stack"))
-        marker = self._claim()
-        if isinstance(marker, Theirs):
-            why = f"scan {marker.scan_id} of this stack is running; its lease expires at {marker.expires}"
-            return self._leave(raw, Left(why=why, later=self._part))
+        self._is_partial = is_partial_request(raw)
+        if self._is_partial and not self._environment.changes_queue:
+            return self._skip(raw, SkippedScan(reason="change events are disabled for this stack"))
+        lease = self._acquire_lease()
+        if isinstance(lease, LeaseHeld):
+            reason = f"scan {lease.scan_id} of this stack is running; its lease expires at {lease.expires}"
+            return self._skip(raw, SkippedScan(reason=reason, retry_later=self._is_partial))
         try:
-            with self._last_words():
-                document = self._document(raw)
-            if isinstance(document, Left):
-                return self._leave(raw, document)
-            ask = self._inquiry.ask if self._inquiry and self._environment.attribution else None
-            relay = relay_of(self._environment, self._clients, self._inquiry)
-            shut = self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
-            mute: Mute = "account" if shut else "digest" if self._digest else ""
-            delivery = self._courier.deliver(document, ask, relay, mute=mute)
-            if self._role_arn and (shut or delivery.recovered):
-                self._tell_of_account(self._role_arn, document)
-            if shut and not delivery.lost:
-                return self._leave(raw, Left(why="the account is inaccessible; an alert has been sent"))
-            self._remember(document)
-            self._look_after_the_deploy(raw, delivery.held)
+            with self._alert_before_timeout():
+                document = self._run_scan(raw)
+            if isinstance(document, SkippedScan):
+                return self._skip(raw, document)
+            attribute = (
+                self._attributor.attribute if self._attributor and self._environment.attribution else None
+            )
+            dispatcher = build_dispatcher(self._environment, self._clients, self._attributor)
+            role_denied = (
+                self._role_arn and document.error and document.error.error_class == RoleNotAssumed.__name__
+            )
+            mute: MuteMode = "account" if role_denied else "digest" if self._digest else ""
+            delivery = self._publisher.publish(document, attribute, dispatcher, mute=mute)
+            if self._role_arn and (role_denied or delivery.recovered):
+                self._report_account_access(self._role_arn, document)
+            if role_denied and not delivery.failed:
+                return self._skip(
+                    raw, SkippedScan(reason="the account is inaccessible; an alert has been sent")
+                )
+            self._save_snapshot_and_index(document)
+            self._schedule_rescan(raw, delivery.deferred_ids)
         finally:
-            self._release(marker)
-        return _result(document, delivery)
+            self._release_lease(lease)
+        return _build_response(document, delivery)
 
-    def _leave(self, raw: object, left: Left) -> dict[str, Any]:
+    def _skip(self, raw: object, skipped: SkippedScan) -> dict[str, Any]:
         """Build the response for a skipped scan, queueing the request again if it should be retried."""
-        logger.info("Scan skipped: %s", left.why)
-        answer = {
+        logger.info("Scan skipped: %s", skipped.reason)
+        response = {
             "stack": self._stack.name,
             "region": self._stack.region,
-            "skipped": redactor.safe_text(left.why),
+            "skipped": redactor.sanitize_text(skipped.reason),
         }
-        event = parse_event(raw, self._environment) if left.later else None
-        if event is None or event.postponed >= MOST_PAUSES or self._environment.changes_queue is None:
-            return answer
+        event = parse_event(raw, self._environment) if skipped.retry_later else None
+        if event is None or event.postponed >= MAX_POSTPONEMENTS or self._environment.changes_queue is None:
+            return response
         self._postpone(event, event.touched, self._environment.changes_queue)
-        return answer | {"postponed": event.postponed + 1}
+        return response | {"postponed": event.postponed + 1}
 
-    def _postpone(self, event: ScanEvent, touched: Sequence[TouchEntry], queue: str) -> None:
-        again = event.model_copy(update={"touched": touched, "postponed": event.postponed + 1})
-        postpone(self._clients, queue, again.model_dump(mode="json", by_alias=True, exclude_none=True))
+    def _postpone(self, event: ScanEvent, writes: Sequence[ResourceWriteEntry], queue: str) -> None:
+        retry_event = event.model_copy(update={"touched": writes, "postponed": event.postponed + 1})
+        postpone_scan(
+            self._clients, queue, retry_event.model_dump(mode="json", by_alias=True, exclude_none=True)
+        )
 
-    def _look_after_the_deploy(self, raw: object, held: Iterable[str]) -> None:
+    def _schedule_rescan(self, raw: object, deferred_ids: Iterable[str]) -> None:
         """Queue a rescan of deferred findings. Without a queue, the next scheduled scan covers them."""
         queue = self._environment.changes_queue
-        touched = [TouchEntry.model_validate({"logicalId": each, "at": self._scan.started}) for each in held]
-        if queue is None or self._part or not touched:
+        writes = [
+            ResourceWriteEntry.model_validate({"logicalId": logical_id, "at": self._scan.started})
+            for logical_id in deferred_ids
+        ]
+        if queue is None or self._is_partial or not writes:
             return
         try:
-            self._postpone(parse_event(raw, self._environment), touched, queue)
+            self._postpone(parse_event(raw, self._environment), writes, queue)
         except PublishError as error:
             logger.warning("%s", error)
 
-    def _document(self, raw: object) -> Document | Left:
+    def _run_scan(self, raw: object) -> ScanReport | SkippedScan:
         try:
             event = parse_event(raw, self._environment)
-            self._scan = replace(self._scan, looked_at=event.looked_at)
-            self._courier.owner = None if event.owner_tag else event.owner
+            self._scan = replace(self._scan, scanned_resources=event.selected_ids)
+            self._publisher.owner = None if event.owner_tag else event.owner
             self._digest = event.digest
             if event.connections:
                 self._environment = self._environment.model_copy(update=dict(event.connections))
-            scanned = pipeline.scan_one(event, redactor, self._keeper, self._clients)
-            if isinstance(scanned, Left):
+            scanned = pipeline.run_scan(event, redactor, self._snapshots, self._clients)
+            if isinstance(scanned, SkippedScan):
                 return scanned
-            if isinstance(scanned, Large):
-                self._belongs(event, scanned.state)
-                return self._in_shards(scanned)
-            self._inquiry = scanned.inquiry
-            if self._inquiry and not self._part:
-                self._belongs(event, self._inquiry.state)
-            if self._part:
-                looked_at = tuple(finding.logical_id for finding in scanned.report.findings)
-                self._scan = replace(self._scan, looked_at=looked_at)
-            document = completed(
+            if isinstance(scanned, ShardPlan):
+                self._set_owner(event, scanned.state)
+                return self._scan_in_shards(scanned)
+            self._attributor = scanned.attributor
+            if self._attributor and not self._is_partial:
+                self._set_owner(event, self._attributor.state)
+            if self._is_partial:
+                scanned_ids = tuple(finding.logical_id for finding in scanned.report.findings)
+                self._scan = replace(self._scan, scanned_resources=scanned_ids)
+            document = build_scan_report(
                 scanned.report, scan=self._scan, finished=datetime.now(UTC), redactor=redactor
             )
         except Exception as error:
             logger.exception("Scan failed")
-            return self._crash(error)
-        if not self._part:
+            return self._build_failure_report(error)
+        if not self._is_partial:
             self._emit_metrics(document)
         return document
 
-    def _belongs(self, event: ScanEvent, state: StackState) -> None:
-        tagged = owner_by_tag(state, event.owner_tag) if event.owner_tag else ""
-        self._courier.owner = tagged or event.owner or ""
+    def _set_owner(self, event: ScanEvent, state: StackState) -> None:
+        tagged = get_owner_from_tag(state, event.owner_tag) if event.owner_tag else ""
+        self._publisher.owner = tagged or event.owner or ""
 
-    def _in_shards(self, large: Large) -> Document:
-        logger.info("Scanning the stack in %d shards", len(large.shards))
-        shards = Shards(
+    def _scan_in_shards(self, plan: ShardPlan) -> ScanReport:
+        logger.info("Scanning the stack in %d shards", len(plan.shards))
+        coordinator = ShardCoordinator(
             clients=self._clients,
             function=self._invocation.function,
-            time=self._invocation.remaining,
+            timeout=self._invocation.remaining,
             scan=self._scan,
             redactor=redactor,
         )
-        document, large = shards(large)
-        self._inquiry = large.inquiry(redactor)
+        document, plan = coordinator(plan)
+        self._attributor = plan.create_attributor(redactor)
         self._emit_metrics(document)
         return document
 
-    def shard(self, raw: object) -> dict[str, Any]:
+    def scan_shard(self, raw: object) -> dict[str, Any]:
         """Scan one shard and return `{"document": report}`. Raises `DriftwardenError` on failure."""
-        self._part = True
-        document = self._document(raw)
-        if isinstance(document, Left) or document.error:
+        self._is_partial = True
+        document = self._run_scan(raw)
+        if isinstance(document, SkippedScan) or document.error:
             raise DriftwardenError("The shard scan failed. See the scanner's log for details.")
         if not document.during_deployment:
-            self._write(self._keeper.remember)
+            self._write_best_effort(self._snapshots.save)
         return {"document": document.model_dump(mode="json", by_alias=True, exclude_unset=True)}
 
-    def _tell_of_account(self, role_arn: str, document: Document) -> None:
+    def _report_account_access(self, role_arn: str, document: ScanReport) -> None:
         # Imported lazily: role failures are rare.
-        from driftwarden.delivery.closed import Door
+        from driftwarden.delivery.closed import AccountAccessTracker
 
         topic = self._environment.alerts_topic_arn
-        door = Door(clients=self._clients, bucket=self._bucket, topic_arn=topic, role_arn=role_arn)
+        tracker = AccountAccessTracker(
+            clients=self._clients, bucket=self._bucket, topic_arn=topic, role_arn=role_arn
+        )
         if document.error is None:
-            door.found_open()
+            tracker.report_accessible()
             return
-        door.found_shut(document.error.message, datetime.now(UTC))
+        tracker.report_inaccessible(document.error.message, datetime.now(UTC))
         self._emit_metrics(document)
 
-    def _emit_metrics(self, document: Document) -> None:
+    def _emit_metrics(self, document: ScanReport) -> None:
         seconds = (datetime.now(UTC) - self._scan.started).total_seconds()
         emit_scan_metrics(document, seconds, self._environment.metrics)
 
-    def _remember(self, document: Document) -> None:
+    def _save_snapshot_and_index(self, document: ScanReport) -> None:
         """Save only after a full scan outside a deployment, when live values are a reliable baseline."""
-        if document.error or document.during_deployment or document.is_part:
+        if document.error or document.during_deployment or document.is_partial:
             return
-        self._write(self._keeper.remember)
-        self._write(self._tell_names)
+        self._write_best_effort(self._snapshots.save)
+        self._write_best_effort(self._save_resource_index)
 
-    def _write(self, what: Callable[[], None]) -> None:
+    def _write_best_effort(self, write: Callable[[], None]) -> None:
         """Log a failed write instead of raising, because the next scan repeats it."""
         try:
-            what()
+            write()
         except PublishError as error:
             logger.warning("%s", error)
 
-    def _tell_names(self) -> None:
-        if self._environment.changes_queue is None or self._inquiry is None:
+    def _save_resource_index(self) -> None:
+        if self._environment.changes_queue is None or self._attributor is None:
             return
         # Imported lazily: most stacks are only scanned on a schedule.
-        from driftwarden.watching.names import names_of
+        from driftwarden.watching.names import build_resource_index
 
-        names = names_of(self._inquiry.state, account=self._scan.account, scanner=self._invocation.function)
-        self._bucket.put(names_key(self._stack), names.json_bytes())
+        index = build_resource_index(
+            self._attributor.state, account=self._scan.account, scanner=self._invocation.function
+        )
+        self._bucket.put(build_resource_index_key(self._stack), index.to_json_bytes())
 
-    def _crash(self, error: Exception) -> Document:
+    def _build_failure_report(self, error: Exception) -> ScanReport:
         ref = StackRef(self._stack.name, self._stack.region)
-        return crashed(ref, error, scan=self._scan, finished=datetime.now(UTC), redactor=redactor)
+        return build_failure_report(
+            ref, error, scan=self._scan, finished=datetime.now(UTC), redactor=redactor
+        )
 
     @contextmanager
-    def _last_words(self) -> Iterator[None]:
+    def _alert_before_timeout(self) -> Iterator[None]:
         """Publish a failure alert shortly before Lambda terminates the function."""
-        margin = min(_LAST_WORDS, self._invocation.remaining / 2)
-        timer = threading.Timer((self._invocation.remaining - margin).total_seconds(), self._out_of_time)
+        margin = min(_TIMEOUT_ALERT_MARGIN, self._invocation.remaining / 2)
+        timer = threading.Timer((self._invocation.remaining - margin).total_seconds(), self._publish_timeout)
         timer.daemon = True
         timer.start()
         try:
@@ -245,55 +270,55 @@ class Run:
         finally:
             timer.cancel()
 
-    def _out_of_time(self) -> None:
+    def _publish_timeout(self) -> None:
         logger.error("Scan is about to time out")
         error = TimeoutError(
             "The scan did not finish before the Lambda timeout. Raise the function's timeout, or look "
             "for throttling in its log."
         )
-        self._courier.deliver(self._crash(error), mute="digest" if self._digest else "")
+        self._publisher.publish(self._build_failure_report(error), mute="digest" if self._digest else "")
 
-    def _claim(self) -> Mine | Theirs | None:
+    def _acquire_lease(self) -> LeaseAcquired | LeaseHeld | None:
         """Return None if S3 fails, because a duplicate scan is better than no scan."""
         now = datetime.now(UTC)
         try:
-            return claim(
+            return acquire_lease(
                 self._bucket,
                 self._stack,
                 scan_id=self._scan.scan_id,
                 now=now,
-                expires=now + self._invocation.remaining + _GRACE,
-                part=self._part,
+                expires=now + self._invocation.remaining + _LEASE_GRACE,
+                is_partial=self._is_partial,
             )
         except PublishError as error:
             logger.warning("%s", error)
             return None
 
-    def _release(self, marker: Mine | None) -> None:
-        if marker is None:
+    def _release_lease(self, lease: LeaseAcquired | None) -> None:
+        if lease is None:
             return
         try:
-            release(self._bucket, self._stack, marker)
+            release_lease(self._bucket, self._stack, lease)
         except PublishError as error:
             logger.warning("%s", error)
 
 
-def run(raw: object, invocation: Invocation, environment: Environment) -> dict[str, Any]:
+def run(raw: object, invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:
     """Handle a scan request. Raises `UsageError`, without a report, if the event names no stack."""
-    ref = named_stack(raw) or parse_event(raw, environment).ref
+    ref = extract_stack_ref(raw) or parse_event(raw, environment).ref
     role = environment.role_arn or (raw.get("roleArn") if isinstance(raw, dict) else None)
-    stack = StackId.of(ref, account_of(role) or invocation.account)
-    made = Run(stack, invocation, environment, role if account_of(role) else None)
-    return made.shard(raw) if asks_for_a_shard(raw) else made(raw)
+    stack = StackId.from_ref(ref, parse_role_account(role) or invocation.account)
+    runner = ScanRunner(stack, invocation, environment, role if parse_role_account(role) else None)
+    return runner.scan_shard(raw) if is_shard_request(raw) else runner(raw)
 
 
-def _result(document: Document, delivery: Delivery) -> dict[str, Any]:
+def _build_response(document: ScanReport, delivery: PublishResult) -> dict[str, Any]:
     if document.error:
-        told = f"{document.error.error_class}: {document.error.message}"
-        raise DriftwardenError("; ".join((redactor.safe_text(told), *delivery.problems)))
-    if delivery.lost:
+        message = f"{document.error.error_class}: {document.error.message}"
+        raise DriftwardenError("; ".join((redactor.sanitize_text(message), *delivery.problems)))
+    if delivery.failed:
         raise PublishError("; ".join(delivery.problems))
-    answer = {
+    response = {
         "stack": document.stack,
         "region": document.region,
         "scanId": document.scan_id,
@@ -304,5 +329,5 @@ def _result(document: Document, delivery: Delivery) -> dict[str, Any]:
         "repeat": delivery.repeat,
         "problems": list(delivery.problems),
     }
-    logger.info("Scan completed", extra={"result": answer})
-    return answer
+    logger.info("Scan completed", extra={"result": response})
+    return response

@@ -6,16 +6,16 @@ import json
 from collections.abc import Collection
 from typing import Final
 
-from driftwarden.clients import Clients, session_name
+from driftwarden.clients import Clients, build_session_name
 from driftwarden.errors import ConfigurationError
-from driftwarden.model import Record
-from driftwarden.refusals import code_of
+from driftwarden.model import ResourceState
+from driftwarden.refusals import get_error_code
 from driftwarden.resources.cloud_control import SERVICE
-from driftwarden.resources.registry import reader_of
-from driftwarden.resources.skipped import is_read
+from driftwarden.resources.registry import select_reader
+from driftwarden.resources.skipped import should_read
 from scan_stack.event import ScanEvent
 
-_RECORD: Final = json.dumps(
+_STATE_READ_POLICY: Final = json.dumps(
     {
         "Version": "2012-10-17",
         "Statement": [
@@ -28,21 +28,23 @@ _RECORD: Final = json.dumps(
     },
     separators=(",", ":"),
 )
-_TOO_LARGE: Final = "PackedPolicyTooLarge"
+_POLICY_TOO_LARGE_CODE: Final = "PackedPolicyTooLarge"
 """STS measures a session policy after compressing it, so the limit cannot be checked in advance."""
 
 
-def for_record(event: ScanEvent, own: Clients | None = None) -> Clients:
+def create_state_clients(event: ScanEvent, default_clients: Clients | None = None) -> Clients:
     """Return clients for reading the state, limited to S3 reads and decryption if a role is assumed.
 
     `default_clients` is reused if the event has no role and names the same region.
     """
-    if own and event.role_arn is None and event.region == own.region:
-        return own
-    return _clients(event, _RECORD)
+    if default_clients and event.role_arn is None and event.region == default_clients.region:
+        return default_clients
+    return _create_clients(event, _STATE_READ_POLICY)
 
 
-def for_resources(event: ScanEvent, records: Collection[Record], record: Clients) -> Clients:
+def create_resource_clients(
+    event: ScanEvent, records: Collection[ResourceState], state_clients: Clients
+) -> Clients:
     """Return clients whose session policy allows only reading the stack's resource types.
 
     Without a role to assume, `state_clients` is reused. If STS rejects the policy as too large, the role is
@@ -52,27 +54,29 @@ def for_resources(event: ScanEvent, records: Collection[Record], record: Clients
         ConfigurationError: The role cannot be assumed.
     """
     if event.role_arn is None:
-        return record
+        return state_clients
     # Imported lazily: only assumed roles need a session policy.
-    from driftwarden.permissions import reading_session
+    from driftwarden.permissions import build_read_session_policy
 
-    read = [each for each in records if is_read(each.resource_type)]
-    types = {each.resource_type for each in read}
-    by_cloud_control = {each.resource_type for each in read if reader_of(each).service == SERVICE}
-    narrowed = _clients(event, reading_session(types, by_cloud_control))
+    readable = [resource for resource in records if should_read(resource.resource_type)]
+    types = {resource.resource_type for resource in readable}
+    by_cloud_control = {
+        resource.resource_type for resource in readable if select_reader(resource).service == SERVICE
+    }
+    scoped = _create_clients(event, build_read_session_policy(types, by_cloud_control))
     try:
-        _ = narrowed.account_id
+        _ = scoped.account_id
     except ConfigurationError as error:
-        if code_of(error.__cause__) == _TOO_LARGE:
-            return _clients(event, "")
+        if get_error_code(error.__cause__) == _POLICY_TOO_LARGE_CODE:
+            return _create_clients(event, "")
         raise
-    return narrowed
+    return scoped
 
 
-def _clients(event: ScanEvent, policy: str) -> Clients:
+def _create_clients(event: ScanEvent, policy: str) -> Clients:
     return Clients(
         region=event.region,
         role_arn=event.role_arn,
         session_policy=policy or None,
-        session_name=session_name("scan", event.stack),
+        session_name=build_session_name("scan", event.stack),
     )

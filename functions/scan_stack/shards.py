@@ -13,30 +13,30 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 from pydantic import ValidationError
 
-from driftwarden.attribution.inquiry import Inquiry
-from driftwarden.choice import Choice
+from driftwarden.attribution.inquiry import Attributor
+from driftwarden.choice import ResourceSelector
 from driftwarden.clients import Clients
 from driftwarden.errors import DriftwardenError
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackReport, StackState
-from driftwarden.report.document import Document, ScanId, completed
-from driftwarden.report.merge import merged
-from driftwarden.scan import ONLY_A_PART, ScanSettings, scan, unread
+from driftwarden.report.document import ScanMetadata, ScanReport, build_scan_report
+from driftwarden.report.merge import merge_reports
+from driftwarden.scan import PARTIAL_SCAN_WARNING, ScanSettings, build_unscanned_report, scan_stacks
 from driftwarden.secrets.redact import Redactor
 from driftwarden.state.store import StateStore
 from scan_stack.event import ScanEvent, Shard
 
 log = logging.getLogger(__name__)
 
-MARGIN: Final = timedelta(seconds=60)
+PUBLISH_MARGIN: Final = timedelta(seconds=60)
 """Time reserved for storing the report and publishing the alert."""
-LOST: Final = "the shard containing this resource failed or timed out; see the scanner's log"
-LOOKS: Final = 3
-REPLACED: Final = "the state changed while shards were being scanned"
+SHARD_FAILED_REASON: Final = "the shard containing this resource failed or timed out; see the scanner's log"
+MAX_ATTEMPTS: Final = 3
+STATE_CHANGED_REASON: Final = "the state changed while shards were being scanned"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Large:
+class ShardPlan:
     """The inputs for scanning a stack that is too large for one invocation."""
 
     event: ScanEvent
@@ -45,50 +45,52 @@ class Large:
     store: StateStore
     clients: Clients
 
-    def inquiry(self, redactor: Redactor) -> Inquiry:
+    def create_attributor(self, redactor: Redactor) -> Attributor:
         """Create an attributor that rescans the few resources it needs to attribute."""
 
-        def look(logical_ids: Sequence[str]) -> StackReport:
-            only = replace(self.settings, only=Choice(paths=dict.fromkeys(logical_ids, ())))
-            (report,) = scan([self.state], self.clients, settings=only, redactor=redactor)
+        def scan_resources(logical_ids: Sequence[str]) -> StackReport:
+            settings = replace(self.settings, only=ResourceSelector(paths=dict.fromkeys(logical_ids, ())))
+            (report,) = scan_stacks([self.state], self.clients, settings=settings, redactor=redactor)
             return report
 
-        return Inquiry(state=self.state, look=look, clients=self.clients)
+        return Attributor(state=self.state, scan_resources=scan_resources, clients=self.clients)
 
     @property
     def shards(self) -> list[Shard]:
         """The fewest shards that cover all resources."""
-        most = self.event.shard_resources or 1
-        number = -(-len(_names(self.state)) // most)
-        return [Shard(number=each, of=number) for each in range(number)]
+        shard_size = self.event.shard_resources or 1
+        count = -(-len(_list_logical_ids(self.state)) // shard_size)
+        return [Shard(number=index, of=count) for index in range(count)]
 
 
-def is_large(event: ScanEvent, state: StackState) -> bool:
+def needs_sharding(event: ScanEvent, state: StackState) -> bool:
     """Return whether a full scan exceeds `shard_resources`. Shards and partial scans are never split."""
-    most = event.shard_resources
-    return bool(most and not event.shard and not event.touched and len(_names(state)) > most)
+    shard_size = event.shard_resources
+    return bool(
+        shard_size and not event.shard and not event.touched and len(_list_logical_ids(state)) > shard_size
+    )
 
 
-def resources_of(shard: Shard, state: StackState) -> Choice:
+def select_shard_resources(shard: Shard, state: StackState) -> ResourceSelector:
     """Select every n-th resource by logical id, so that shards have similar sizes and resource types."""
-    return Choice(paths=dict.fromkeys(_names(state)[shard.number :: shard.of], ()))
+    return ResourceSelector(paths=dict.fromkeys(_list_logical_ids(state)[shard.number :: shard.of], ()))
 
 
-def _names(state: StackState) -> list[str]:
+def _list_logical_ids(state: StackState) -> list[str]:
     return sorted({*state.records, *(row.logical_id for row in state.unreadable)})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Shards:
+class ShardCoordinator:
     """Invokes the scanner (`function`, an ARN) for all shards concurrently, within `timeout`."""
 
     clients: Clients
     function: str
-    time: timedelta
-    scan: ScanId
+    timeout: timedelta
+    scan: ScanMetadata
     redactor: Redactor
 
-    def __call__(self, large: Large) -> tuple[Document, Large]:
+    def __call__(self, plan: ShardPlan) -> tuple[ScanReport, ShardPlan]:
         """Scan all shards and merge their reports.
 
         Resources of a failed shard are reported as not compared. If a deployment changes the state, all
@@ -97,59 +99,71 @@ class Shards:
         Returns:
             The merged report, and the plan with the most recently loaded state.
         """
-        end = datetime.now(UTC) + self.time - MARGIN
-        for _ in range(LOOKS):
+        deadline = datetime.now(UTC) + self.timeout - PUBLISH_MARGIN
+        for _ in range(MAX_ATTEMPTS):
             start = datetime.now(UTC)
-            parts = self._looked_at(large, end)
-            document = self._merged(parts)
-            if not _replaced(large, parts):
-                return document, large
+            parts = self._scan_shards(plan, deadline)
+            document = self._merge(parts)
+            if not _has_state_changed(plan, parts):
+                return document, plan
             now = datetime.now(UTC)
-            if now + (now - start) > end:
+            if now + (now - start) > deadline:
                 break
-            large = replace(large, state=large.store.load(large.event.ref))
-        return document.model_copy(update={"during_deployment": REPLACED}), large
+            plan = replace(plan, state=plan.store.load(plan.event.ref))
+        return document.model_copy(update={"during_deployment": STATE_CHANGED_REASON}), plan
 
-    def _merged(self, parts: Sequence[Document]) -> Document:
-        told = [text for part in parts if part.report for text in part.report.warnings if text != ONLY_A_PART]
-        return merged(parts, scan=self.scan, finished=datetime.now(UTC), warnings=dict.fromkeys(told))
+    def _merge(self, parts: Sequence[ScanReport]) -> ScanReport:
+        warnings = [
+            text
+            for part in parts
+            if part.report
+            for text in part.report.warnings
+            if text != PARTIAL_SCAN_WARNING
+        ]
+        return merge_reports(
+            parts, scan=self.scan, finished=datetime.now(UTC), warnings=dict.fromkeys(warnings)
+        )
 
-    def _looked_at(self, large: Large, end: datetime) -> list[Document]:
-        pool = ThreadPoolExecutor(len(large.shards))
+    def _scan_shards(self, plan: ShardPlan, deadline: datetime) -> list[ScanReport]:
+        pool = ThreadPoolExecutor(len(plan.shards))
         try:
-            running = [(shard, pool.submit(self._invoke, large.event, shard)) for shard in large.shards]
-            return list(self._parts(large, running, end))
+            running = [(shard, pool.submit(self._invoke, plan.event, shard)) for shard in plan.shards]
+            return list(self._collect_reports(plan, running, deadline))
         finally:
             # Waiting for late shards would leave no time to report the others.
             pool.shutdown(wait=False, cancel_futures=True)
 
-    def _parts(
-        self, large: Large, running: list[tuple[Shard, Future[Document]]], end: datetime
-    ) -> Iterator[Document]:
+    def _collect_reports(
+        self, plan: ShardPlan, running: list[tuple[Shard, Future[ScanReport]]], deadline: datetime
+    ) -> Iterator[ScanReport]:
         for shard, future in running:
             try:
-                yield future.result(max((end - datetime.now(UTC)).total_seconds(), 0))
+                yield future.result(max((deadline - datetime.now(UTC)).total_seconds(), 0))
             except (DriftwardenError, BotoCoreError, ClientError, ValidationError, TimeoutError):
                 log.exception("Shard %d of %d failed", shard.number + 1, shard.of)
-                yield self._lost(large, shard)
+                yield self._build_failed_shard_report(plan, shard)
 
-    def _invoke(self, event: ScanEvent, shard: Shard) -> Document:
-        asked = event.model_copy(update={"shard": shard})
-        payload = json.dumps(asked.model_dump(mode="json", by_alias=True, exclude_none=True))
-        answer = self.clients.caller("lambda").invoke(FunctionName=self.function, Payload=payload.encode())
-        body: Any = json.loads(answer["Payload"].read())
-        if answer.get("FunctionError") or not isinstance(body, dict):
+    def _invoke(self, event: ScanEvent, shard: Shard) -> ScanReport:
+        shard_event = event.model_copy(update={"shard": shard})
+        payload = json.dumps(shard_event.model_dump(mode="json", by_alias=True, exclude_none=True))
+        response = self.clients.long_running_client("lambda").invoke(
+            FunctionName=self.function, Payload=payload.encode()
+        )
+        body: Any = json.loads(response["Payload"].read())
+        if response.get("FunctionError") or not isinstance(body, dict):
             raise DriftwardenError("The shard invocation failed. See the scanner's log for details.")
-        return Document.model_validate(body.get("document"))
+        return ScanReport.model_validate(body.get("document"))
 
-    def _lost(self, large: Large, shard: Shard) -> Document:
-        only = resources_of(shard, large.state)
-        report = unread(large.state, replace(large.settings, only=only), LOST)
-        return completed(report, scan=self.scan, finished=datetime.now(UTC), redactor=self.redactor)
+    def _build_failed_shard_report(self, plan: ShardPlan, shard: Shard) -> ScanReport:
+        selector = select_shard_resources(shard, plan.state)
+        report = build_unscanned_report(
+            plan.state, replace(plan.settings, only=selector), SHARD_FAILED_REASON
+        )
+        return build_scan_report(report, scan=self.scan, finished=datetime.now(UTC), redactor=self.redactor)
 
 
-def _replaced(large: Large, parts: Sequence[Document]) -> bool:
+def _has_state_changed(plan: ShardPlan, parts: Sequence[ScanReport]) -> bool:
     """Return whether a shard used another state version, or found drift against an outdated one."""
-    known = {part.state.etag for part in parts if part.state}
-    found = any(part.summary.drifted or part.summary.deleted for part in parts)
-    return known != {large.state.origin.etag} or (found and large.store.replaced(large.state))
+    etags = {part.state.etag for part in parts if part.state}
+    has_drift = any(part.summary.drifted or part.summary.deleted for part in parts)
+    return etags != {plan.state.origin.etag} or (has_drift and plan.store.is_stale(plan.state))

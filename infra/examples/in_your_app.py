@@ -2,7 +2,14 @@
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
-from driftwarden_cdk.library import ApprovalGate, Defaults, DriftScanner, Fleet, FleetTable, WatchedStack
+from driftwarden_cdk.library import (
+    ApprovalGate,
+    DeploymentDefaults,
+    DriftScanner,
+    FleetScanner,
+    ScheduledFleet,
+    WatchedStack,
+)
 
 app = cdk.App()
 stack = cdk.Stack(app, "Operations")
@@ -13,10 +20,14 @@ scanner = DriftScanner(
         WatchedStack(name="Shop", region="eu-central-1", revert=True, watch_events=True),
         WatchedStack(name="Billing", region="us-east-1", schedule="rate(6 hours)"),
     ],
-    settings=Defaults(alert_subscriptions=["ops@example.com"], approval_subscriptions=["leads@example.com"]),
+    settings=DeploymentDefaults(
+        alert_subscriptions=["ops@example.com"], approval_subscriptions=["leads@example.com"]
+    ),
 )
 gate = ApprovalGate(stack, "Reverts", scanner=scanner)
-Fleet(stack, "Others", scanner=scanner, fleets=[FleetTable(name="previews", include=["Preview-*"])])
+FleetScanner(
+    stack, "Others", scanner=scanner, fleets=[ScheduledFleet(name="previews", include=["Preview-*"])]
+)
 iam.Group(stack, "Developers", managed_policies=[gate.requesters])
 iam.Group(stack, "Leads", managed_policies=[gate.approvers])
 app.synth()

@@ -10,9 +10,9 @@ from functools import cache
 from typing import Final, TypeAlias
 
 from driftwarden.clients import Clients
-from driftwarden.read.limits import CONCURRENCY, DEFAULT_CONCURRENCY, quota_for
-from driftwarden.read.pool import THREADS
-from tests.benchmarks.history import keep
+from driftwarden.read.limits import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
+from driftwarden.read.pool import MAX_ACTIVE_THREADS
+from tests.benchmarks.history import append_history
 from tests.e2e.emulator import REGION
 
 _SAMPLES: Final = 100
@@ -35,27 +35,30 @@ class Floor:
         return max(self.cpu, self.latency, self.quota)
 
     @classmethod
-    def of(cls, requests: Requests, *, delay: float, cpu_per_call: float) -> Floor:
+    def estimate(cls, requests: Requests, *, delay: float, cpu_per_call: float) -> Floor:
         """Estimate the bounds for `requests` with a latency of `delay` seconds."""
         by_service: Counter[str] = Counter()
         by_quota: Counter[tuple[str, str]] = Counter()
-        spare: dict[tuple[str, str], tuple[float, float]] = {}
+        quotas: dict[tuple[str, str], tuple[float, float]] = {}
         for (service, operation), number in requests.items():
             by_service[service] += number
-            if quota := quota_for(service, operation):
+            if quota := get_quota(service, operation):
                 by_quota[service, quota.group] += number
-                spare[service, quota.group] = quota.burst, quota.rate
+                quotas[service, quota.group] = quota.burst, quota.rate
         total = sum(by_service.values())
-        widths = {name: CONCURRENCY.get(name, DEFAULT_CONCURRENCY) for name in by_service}
-        rounds = [total / THREADS, *(by_service[name] / width for name, width in widths.items())]
-        beyond = [(number - spare[group][0]) / spare[group][1] for group, number in by_quota.items()]
-        return cls(cpu=total * cpu_per_call, latency=delay * max(rounds), quota=max([0.0, *beyond]))
+        concurrency = {name: CONCURRENCY.get(name, DEFAULT_CONCURRENCY) for name in by_service}
+        rounds = [
+            total / MAX_ACTIVE_THREADS,
+            *(by_service[name] / limit for name, limit in concurrency.items()),
+        ]
+        quota_delays = [(number - quotas[group][0]) / quotas[group][1] for group, number in by_quota.items()]
+        return cls(cpu=total * cpu_per_call, latency=delay * max(rounds), quota=max([0.0, *quota_delays]))
 
 
 @cache
-def cpu_per_call() -> float:
+def measure_cpu_per_call() -> float:
     """Measure the CPU seconds of one small request on a warm client."""
-    client = Clients(region=REGION).reader("sts")
+    client = Clients(region=REGION).retrying_client("sts")
     client.get_caller_identity()
     before = time.process_time()
     for _ in range(_SAMPLES):
@@ -63,11 +66,11 @@ def cpu_per_call() -> float:
     return (time.process_time() - before) / _SAMPLES
 
 
-def told(name: str, seconds: float, requests: Requests, floor: Floor) -> str:
+def record_result(name: str, seconds: float, requests: Requests, floor: Floor) -> str:
     """Append a result to the history and return a one-line summary."""
     ratio = seconds / floor.seconds
     total = sum(requests.values())
-    keep(
+    append_history(
         name,
         seconds=round(seconds, 3),
         requests=total,

@@ -14,10 +14,10 @@ HISTORY: Final = ROOT / "tests" / "benchmarks" / "history.jsonl"
 """One line for each commit and name: the first that was measured."""
 
 
-def keep(name: str, **figures: Any) -> None:
+def append_history(name: str, **metrics: Any) -> None:
     """Append a result, unless the source has uncommitted changes or the result is already stored."""
-    commit = _git("rev-parse", "--short=10", "HEAD")
-    if not commit or _git("status", "--porcelain", "functions"):
+    commit = _run_git("rev-parse", "--short=10", "HEAD")
+    if not commit or _run_git("status", "--porcelain", "functions"):
         return
     HISTORY.touch()
     known = map(json.loads, HISTORY.read_text(encoding="utf-8").splitlines())
@@ -29,12 +29,12 @@ def keep(name: str, **figures: Any) -> None:
         "name": name,
         # Durations are unreliable when the load exceeds the number of cores.
         "load": round(os.getloadavg()[0], 1),
-        **figures,
+        **metrics,
     }
     with HISTORY.open("a", encoding="utf-8") as history:
         history.write(json.dumps(line) + "\n")
 
 
-def _git(*words: str) -> str:
-    done = subprocess.run(["git", "-C", str(ROOT), *words], capture_output=True, text=True, check=False)
-    return done.stdout.strip()
+def _run_git(*arguments: str) -> str:
+    result = subprocess.run(["git", "-C", str(ROOT), *arguments], capture_output=True, text=True, check=False)
+    return result.stdout.strip()

@@ -11,10 +11,10 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.clients import Clients
-from driftwarden.model import Live, Record, StackRef, StackState, StateOrigin
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import LiveResource, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from tests.e2e.emulator import REGION
 
 _TRUST: Final = json.dumps(
@@ -30,31 +30,31 @@ _POLICY: Final = json.dumps(
 )
 
 
-def _queue(client: Callable[[str], Any], name: str) -> str:
+def _create_queue(client: Callable[[str], Any], name: str) -> str:
     return str(client("sqs").create_queue(QueueName=name)["QueueUrl"])
 
 
-def _topic(client: Callable[[str], Any], name: str) -> str:
+def _create_topic(client: Callable[[str], Any], name: str) -> str:
     return str(client("sns").create_topic(Name=name)["TopicArn"])
 
 
-def _parameter(client: Callable[[str], Any], name: str) -> str:
+def _create_parameter(client: Callable[[str], Any], name: str) -> str:
     client("ssm").put_parameter(Name=f"/{name}", Value="v", Type="String")
     return f"/{name}"
 
 
-def _log_group(client: Callable[[str], Any], name: str) -> str:
+def _create_log_group(client: Callable[[str], Any], name: str) -> str:
     client("logs").create_log_group(logGroupName=name)
     return name
 
 
-def _role(client: Callable[[str], Any], name: str) -> str:
+def _create_role(client: Callable[[str], Any], name: str) -> str:
     client("iam").create_role(RoleName=name, AssumeRolePolicyDocument=_TRUST)
     client("iam").put_role_policy(RoleName=name, PolicyName="inline", PolicyDocument=_POLICY)
     return name
 
 
-def _table(client: Callable[[str], Any], name: str) -> str:
+def _create_table(client: Callable[[str], Any], name: str) -> str:
     client("dynamodb").create_table(
         TableName=name,
         KeySchema=[{"AttributeName": "k", "KeyType": "HASH"}],
@@ -64,61 +64,63 @@ def _table(client: Callable[[str], Any], name: str) -> str:
     return name
 
 
-def _bucket(client: Callable[[str], Any], name: str) -> str:
+def _create_bucket(client: Callable[[str], Any], name: str) -> str:
     client("s3").create_bucket(Bucket=name)
     return name
 
 
 _MIX: Final = (
-    ("AWS::SQS::Queue", 60, _queue),
-    ("AWS::SNS::Topic", 50, _topic),
-    ("AWS::SSM::Parameter", 70, _parameter),
-    ("AWS::Logs::LogGroup", 50, _log_group),
-    ("AWS::IAM::Role", 30, _role),
-    ("AWS::DynamoDB::Table", 20, _table),
-    ("AWS::S3::Bucket", 20, _bucket),
+    ("AWS::SQS::Queue", 60, _create_queue),
+    ("AWS::SNS::Topic", 50, _create_topic),
+    ("AWS::SSM::Parameter", 70, _create_parameter),
+    ("AWS::Logs::LogGroup", 50, _create_log_group),
+    ("AWS::IAM::Role", 30, _create_role),
+    ("AWS::DynamoDB::Table", 20, _create_table),
+    ("AWS::S3::Bucket", 20, _create_bucket),
 )
 
 
 def build(client: Callable[[str], Any], *, times: int = 1) -> StackState:
     """Create `300 * times` resources and return their state."""
-    records: dict[str, Record] = {}
-    access = Access(region=REGION, clients=Clients(region=REGION), limits=Limits())
+    records: dict[str, ResourceState] = {}
+    access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
     for resource_type, count, create in _MIX:
         service = resource_type.split("::")[1].lower()
         for number in range(count * times):
             logical_id = f"{service}{number}"
             physical_id = create(client, f"bench-{service}-{number}")
-            record = Record(
+            record = ResourceState(
                 logical_id=logical_id,
                 resource_type=resource_type,
                 physical_id=physical_id,
                 properties={},
                 observed={},
             )
-            live = read_record(record, access, {})
-            assert isinstance(live, Live)
+            live = read_resource(record, access, {})
+            assert isinstance(live, LiveResource)
             records[logical_id] = replace(record, observed=dict(live.properties))
     origin = StateOrigin(bucket="bench", key="bench", etag="bench")
     return StackState(ref=StackRef("Bench", REGION), version=8, records=records, origin=origin)
 
 
-class FarAwayClients(Clients):
+class DelayedClients(Clients):
     """Clients that delay each request by `delay` seconds and count requests by operation."""
 
     def __init__(self, delay: float) -> None:
         super().__init__(region=REGION)
         self.requests: Counter[tuple[str, str]] = Counter()
         self._delay = delay
-        self._far: set[Any] = set()
+        self._instrumented: set[Any] = set()
 
-    def reader(self, service: str, region: str | None = None) -> Any:
-        client = super().reader(service, region)
-        if client not in self._far:
-            self._far.add(client)
-            client.meta.events.register("before-send", partial(self._travel, service), unique_id="travel")
+    def retrying_client(self, service: str, region: str | None = None) -> Any:
+        client = super().retrying_client(service, region)
+        if client not in self._instrumented:
+            self._instrumented.add(client)
+            client.meta.events.register(
+                "before-send", partial(self._delay_request, service), unique_id="travel"
+            )
         return client
 
-    def _travel(self, service: str, event_name: str, **_: Any) -> None:
+    def _delay_request(self, service: str, event_name: str, **_: Any) -> None:
         self.requests[service, event_name.rpartition(".")[2]] += 1
         time.sleep(self._delay)

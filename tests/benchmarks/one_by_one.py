@@ -10,13 +10,13 @@ from typing import Any, Final
 from botocore import xform_name
 from botocore.exceptions import ClientError
 
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 
 _ARN: Final = "arn:aws:{}:us-east-1:000000000000:{}"
 _ROLE: Final = {"RoleName": "*"}
 _TABLE: Final = {"TableName": "*"}
 _TABLE_ARN: Final = {"ResourceArn": _ARN.format("dynamodb", "table/*")}
-_OF_BUCKETS: Final = (
+_BUCKET_OPERATIONS: Final = (
     "HeadBucket",
     "GetBucketAccelerateConfiguration",
     "GetBucketCors",
@@ -70,31 +70,31 @@ _CALLS: Final[Mapping[str, Mapping[str, Mapping[str, Any]]]] = {
         "DescribeKinesisStreamingDestination": _TABLE,
         "DescribeContributorInsights": _TABLE,
     },
-    "s3": {operation: {"Bucket": "*"} for operation in _OF_BUCKETS},
+    "s3": {operation: {"Bucket": "*"} for operation in _BUCKET_OPERATIONS},
 }
 """The requests for one resource, by service. `*` is replaced with the physical id."""
 
 
-def _filled(template: Any, name: str) -> Any:
+def _fill_template(template: Any, name: str) -> Any:
     if isinstance(template, Mapping):
-        return {key: _filled(value, name) for key, value in template.items()}
+        return {key: _fill_template(value, name) for key, value in template.items()}
     if isinstance(template, list):
-        return [_filled(value, name) for value in template]
+        return [_fill_template(value, name) for value in template]
     return template.replace("*", name)
 
 
-def seconds_for(records: Sequence[Record], client: Callable[[str], Any]) -> float:
+def time_sequential_reads(records: Sequence[ResourceState], client: Callable[[str], Any]) -> float:
     """Return the seconds needed to read the resources sequentially, excluding client creation."""
     clients = {service: client(service) for service in _CALLS}
     requests = [
-        (getattr(clients[service], xform_name(operation)), _filled(params, record.physical_id))
+        (getattr(clients[service], xform_name(operation)), _fill_template(params, record.physical_id))
         for record in records
         for service in [record.resource_type.split("::")[1].lower()]
         for operation, params in _CALLS[service].items()
     ]
     started = time.perf_counter()
-    for ask, params in requests:
+    for call, params in requests:
         # AWS reports settings that are not configured as errors.
         with suppress(ClientError):
-            ask(**params)
+            call(**params)
     return time.perf_counter() - started

@@ -12,8 +12,8 @@ from typing import Any
 import boto3
 import pytest
 
-from infra.bundling import HERE, Sources, dependencies
-from tests.benchmarks.history import keep
+from infra.bundling import LOCAL_TARGET, SourceBundler, build_dependency_layer
+from tests.benchmarks.history import append_history
 
 ROUNDS = 10
 
@@ -22,14 +22,14 @@ ROUNDS = 10
 def bundle(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     """Return the import paths of the function code and its layer."""
     task = tmp_path_factory.mktemp("task")
-    Sources(HERE).try_bundle(str(task))
-    return [task, dependencies(HERE) / "python"]
+    SourceBundler(LOCAL_TARGET).try_bundle(str(task))
+    return [task, build_dependency_layer(LOCAL_TARGET) / "python"]
 
 
 @pytest.mark.parametrize("module", ["boto3", "scan_stack.handler"])
 def test_import(benchmark: Any, module: str, bundle: list[Path]) -> None:
-    places = [Path(boto3.__file__).parents[1]] if module == "boto3" else bundle
-    environment = {"PYTHONPATH": os.pathsep.join(map(str, places)), "AWS_DEFAULT_REGION": "us-east-1"}
+    paths = [Path(boto3.__file__).parents[1]] if module == "boto3" else bundle
+    environment = {"PYTHONPATH": os.pathsep.join(map(str, paths)), "AWS_DEFAULT_REGION": "us-east-1"}
     spent: list[float] = []
 
     def run() -> None:
@@ -40,4 +40,4 @@ def test_import(benchmark: Any, module: str, bundle: list[Path]) -> None:
 
     benchmark.pedantic(run, rounds=ROUNDS, iterations=1, warmup_rounds=1)
     benchmark.extra_info["cpu_seconds"] = round(min(spent), 3)
-    keep(f"import {module}", cpu=round(min(spent), 3))
+    append_history(f"import {module}", cpu=round(min(spent), 3))

@@ -18,20 +18,20 @@ import botocore.endpoint
 import pytest
 
 from driftwarden.clients import Clients
-from driftwarden.delivery.courier import Courier
-from driftwarden.memory import Keeper
+from driftwarden.delivery.courier import ReportPublisher
+from driftwarden.memory import SnapshotStore
 from driftwarden.read import limits
-from driftwarden.report.document import Document, ScanId, completed
+from driftwarden.report.document import ScanMetadata, ScanReport, build_scan_report
 from driftwarden.reports_bucket.bucket import ReportBucket
 from driftwarden.secrets import Redactor
 from scan_stack.event import ScanEvent
-from scan_stack.pipeline import Scanned, scan_one
+from scan_stack.pipeline import CompletedScan, run_scan
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
-from tests.faults.proxy import Proxy
-from tests.faults.quotas import Account, Clock
+from tests.faults.proxy import FaultProxy
+from tests.faults.quotas import AccountThrottler, VirtualClock
 
 STACKS: Final = int(os.environ.get("FLEET_STACKS", "1000"))
-AT_ONCE: Final = 20
+MAX_CONCURRENCY: Final = 20
 """Matches the concurrency of the Distributed Map."""
 
 _TRUST: Final = {"Version": "2012-10-17", "Statement": []}
@@ -57,17 +57,19 @@ class Fleet:
         timeout = "77" if name in self.drifted else "60"
         queue = self._client["sqs"].create_queue(QueueName=name, Attributes={"VisibilityTimeout": timeout})
         rows: dict[str, Any] = {
-            "Queue": _row("AWS::SQS::Queue", queue["QueueUrl"], {"QueueName": name, "VisibilityTimeout": 60})
+            "Queue": _build_row(
+                "AWS::SQS::Queue", queue["QueueUrl"], {"QueueName": name, "VisibilityTimeout": 60}
+            )
         }
         self._client["iam"].create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(_TRUST))
         properties = {"RoleName": name, "AssumeRolePolicyDocument": _TRUST}
-        rows["Role"] = _row("AWS::IAM::Role", name, properties)
+        rows["Role"] = _build_row("AWS::IAM::Role", name, properties)
         state = {"version": 8, "stackName": name, "region": REGION, "resources": rows}
         self._client["s3"].put_object(
             Bucket=f"cdkd-state-{ACCOUNT}", Key=f"cdkd/{name}/{REGION}/state.json", Body=json.dumps(state)
         )
 
-    def alerts(self) -> Counter[str]:
+    def count_alerts(self) -> Counter[str]:
         found: Counter[str] = Counter()
         while (
             messages := self._client["sqs"]
@@ -83,64 +85,67 @@ class Fleet:
         return found
 
 
-def _row(kind: str, physical_id: str, properties: dict[str, Any]) -> dict[str, Any]:
+def _build_row(kind: str, physical_id: str, properties: dict[str, Any]) -> dict[str, Any]:
     return {"resourceType": kind, "physicalId": physical_id, "properties": properties}
 
 
-def _scan(stack: str, topic: str) -> Document:
+def _scan(stack: str, topic: str) -> ScanReport:
     """Scan one stack as the scanner function does."""
     clients, redactor = Clients(region=REGION), Redactor()
     bucket = ReportBucket(clients, "reports")
     event = ScanEvent(stack=stack, region=REGION)
     started = datetime.now(UTC)
-    scanned = scan_one(event, redactor, Keeper(clients, bucket, None), clients)
-    assert isinstance(scanned, Scanned)
-    scan = ScanId(scan_id=f"scan-{stack}", account=ACCOUNT, started=started)
-    document = completed(scanned.report, scan=scan, finished=datetime.now(UTC), redactor=redactor)
-    assert Courier(clients, bucket, topic, redactor).deliver(document).problems == ()
+    scanned = run_scan(event, redactor, SnapshotStore(clients, bucket, None), clients)
+    assert isinstance(scanned, CompletedScan)
+    scan = ScanMetadata(scan_id=f"scan-{stack}", account=ACCOUNT, started=started)
+    document = build_scan_report(scanned.report, scan=scan, finished=datetime.now(UTC), redactor=redactor)
+    assert ReportPublisher(clients, bucket, topic, redactor).publish(document).problems == ()
     return document
 
 
 @pytest.fixture
-def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+def clock(monkeypatch: pytest.MonkeyPatch) -> VirtualClock:
     """Use simulated time for scans and quotas."""
-    made = Clock(per_second=500)
-    monkeypatch.setattr(botocore.endpoint, "time", made)
-    monkeypatch.setattr(limits, "time", made)
-    return made
+    simulated = VirtualClock(per_second=500)
+    monkeypatch.setattr(botocore.endpoint, "time", simulated)
+    monkeypatch.setattr(limits, "time", simulated)
+    return simulated
 
 
 @pytest.fixture
-def fleet(clock: Clock) -> Iterator[tuple[Fleet, Account]]:
-    with Emulator() as emulator, Proxy(emulator.port).running() as proxy, emulator.as_environment():
-        made, account = Fleet(emulator), Account(clock=clock.tick)
-        proxy.plan(account)
+def fleet(clock: VirtualClock) -> Iterator[tuple[Fleet, AccountThrottler]]:
+    with Emulator() as emulator, FaultProxy(emulator.port).running() as proxy, emulator.as_environment():
+        stacks, account = Fleet(emulator), AccountThrottler(clock=clock.tick)
+        proxy.set_plan(account)
         os.environ["AWS_ENDPOINT_URL"] = proxy.endpoint
-        yield made, account
+        yield stacks, account
 
 
 def test_a_thousand_stacks_under_the_quotas_of_one_account(
-    benchmark: Any, clock: Clock, fleet: tuple[Fleet, Account], capsys: pytest.CaptureFixture[str]
+    benchmark: Any,
+    clock: VirtualClock,
+    fleet: tuple[Fleet, AccountThrottler],
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     stacks, account = fleet
 
-    def run() -> list[Document]:
-        with ThreadPoolExecutor(AT_ONCE) as pool:
+    def run() -> list[ScanReport]:
+        with ThreadPoolExecutor(MAX_CONCURRENCY) as pool:
             return list(pool.map(lambda name: _scan(name, stacks.topic), stacks.names))
 
     documents = benchmark.pedantic(run, rounds=1, iterations=1)
-    alerts = stacks.alerts()
+    alerts = stacks.count_alerts()
     lost = sum(document.summary.not_compared for document in documents)
-    figures = {
+    metrics = {
         "seconds": round(clock.monotonic(), 1),
-        "quota floor": round(account.floor, 1),
-        "requests": account.asked.total(),
+        "quota floor": round(account.min_seconds, 1),
+        "requests": account.requests.total(),
         "throttled": account.throttled.total(),
         "reads lost": lost,
         "alerts": alerts.total(),
     }
-    benchmark.extra_info.update(figures)
+    benchmark.extra_info.update(metrics)
     with capsys.disabled():
-        print(f"\n{STACKS:,} stacks: " + ", ".join(f"{name} {n:,}" for name, n in figures.items()))
+        print(f"\n{STACKS:,} stacks: " + ", ".join(f"{name} {n:,}" for name, n in metrics.items()))
     assert lost == 0
     assert alerts == Counter(stacks.drifted)

@@ -36,16 +36,16 @@ def frozen() -> Iterator[Emulator]:
         yield emulator
 
 
-def by_hand(emulator: Emulator) -> list[dict[str, Any]]:
+def scan_with_cli(emulator: Emulator) -> list[dict[str, Any]]:
     """Return the CLI's reports with the settings of a deployed scanner."""
-    done = subprocess.run(
+    result = subprocess.run(
         ["driftwarden", "drift", "--all", "--json", "--undeclared", "drift"],
         env=emulator.environment,
         capture_output=True,
         text=True,
         check=False,
     )
-    return list(json.loads(done.stdout))
+    return list(json.loads(result.stdout))
 
 
 def test_fleet_reports_match_the_cli(benchmark: Any, frozen: Emulator) -> None:
@@ -53,8 +53,8 @@ def test_fleet_reports_match_the_cli(benchmark: Any, frozen: Emulator) -> None:
     deployment.deploy()
     run = benchmark.pedantic(lambda: run_fleet(frozen), rounds=1, iterations=1)
     assert run["status"] == "SUCCEEDED", run
-    told = by_hand(frozen)
-    found = [deployment.latest_report(each["stack"], each["region"])["report"] for each in told]
-    assert len(told) > 100
-    assert sum(bool(each["drifted"]) for each in told) > 50
-    assert [each["stack"] for each, ours in zip(told, found, strict=True) if each != ours] == []
+    expected = scan_with_cli(frozen)
+    found = [deployment.get_latest_report(item["stack"], item["region"])["report"] for item in expected]
+    assert len(expected) > 100
+    assert sum(bool(item["drifted"]) for item in expected) > 50
+    assert [item["stack"] for item, actual in zip(expected, found, strict=True) if item != actual] == []

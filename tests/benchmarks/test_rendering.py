@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.console import Output
+from driftwarden.cli.console import ConsoleOutput
 from driftwarden.model import Change, Finding, Outcome, StackRef, StackReport, StateOrigin
-from driftwarden.report.formats import FORMATS, Scan
+from driftwarden.report.formats import FORMATS, ReportView
 from driftwarden.secrets import Redactor
 
 RESOURCES = 1_000
@@ -37,7 +37,7 @@ def report() -> StackReport:
     return StackReport(ref=StackRef("Shop", "eu-west-1"), findings=findings, origin=origin)
 
 
-def _redactor() -> Redactor:
+def _build_redactor() -> Redactor:
     redactor = Redactor()
     for number in range(SECRETS):
         redactor.add(f"a-secret-of-the-stack-{number:04}")
@@ -49,7 +49,7 @@ def test_printing(benchmark: Any, report: StackReport, kind: str, monkeypatch: p
     def run() -> int:
         stream = io.TextIOWrapper(io.BytesIO(), encoding="utf-8")
         monkeypatch.setattr(sys, "stdout", stream)
-        Output(json=kind == "json", redactor=_redactor()).reports([report])
+        ConsoleOutput(json=kind == "json", redactor=_build_redactor()).print_reports([report])
         stream.flush()
         return len(stream.buffer.getvalue())
 
@@ -59,7 +59,7 @@ def test_printing(benchmark: Any, report: StackReport, kind: str, monkeypatch: p
 @pytest.mark.parametrize("kind", sorted(FORMATS))
 def test_writing(benchmark: Any, report: StackReport, kind: str) -> None:
     def run() -> int:
-        clean = _redactor().redact_report(report)
-        return len(FORMATS[kind]([Scan.of(clean, "123456789012", datetime.now(UTC))]))
+        clean = _build_redactor().redact_report(report)
+        return len(FORMATS[kind]([ReportView.from_stack_report(clean, "123456789012", datetime.now(UTC))]))
 
     assert benchmark.pedantic(run, rounds=3, iterations=1) > RESOURCES * 20

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from driftwarden.model import Outcome, StackReport, StackState
-from driftwarden.scan import scan
-from tests.benchmarks.floor import Floor, cpu_per_call, told
-from tests.benchmarks.mixed_stack import FarAwayClients, build
+from driftwarden.scan import scan_stacks
+from tests.benchmarks.floor import Floor, measure_cpu_per_call, record_result
+from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import Emulator
 
 
@@ -25,16 +25,16 @@ def stack() -> Iterator[StackState]:
 def test_scan_of_300_resources(
     benchmark: Any, stack: StackState, milliseconds: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    clients = FarAwayClients(0)
+    clients = DelayedClients(0)
 
     def run() -> list[StackReport]:
         nonlocal clients
-        clients = FarAwayClients(milliseconds / 1000)
-        return scan([stack], clients)
+        clients = DelayedClients(milliseconds / 1000)
+        return scan_stacks([stack], clients)
 
     (report,) = benchmark.pedantic(run, rounds=3, iterations=1)
     assert [f for f in report.findings if f.outcome is not Outcome.CLEAN] == []
-    floor = Floor.of(clients.requests, delay=milliseconds / 1000, cpu_per_call=cpu_per_call())
+    floor = Floor.estimate(clients.requests, delay=milliseconds / 1000, cpu_per_call=measure_cpu_per_call())
     with capsys.disabled():
         name = f"300 resources at {milliseconds} ms"
-        sys.stdout.write(f"\n{told(name, benchmark.stats.stats.min, clients.requests, floor)}\n")
+        sys.stdout.write(f"\n{record_result(name, benchmark.stats.stats.min, clients.requests, floor)}\n")

@@ -14,34 +14,34 @@ from typing import Any, Final
 import pytest
 
 import driftwarden.scan
-from driftwarden.attribution.inquiry import Inquiry
+from driftwarden.attribution.inquiry import Attributor
 from driftwarden.delivery import courier
-from driftwarden.delivery.courier import Courier
-from driftwarden.delivery.event_bus import EventBus
-from driftwarden.delivery.relay import Relay
+from driftwarden.delivery.courier import ReportPublisher
+from driftwarden.delivery.event_bus import EventBridgeSink
+from driftwarden.delivery.relay import SinkDispatcher
 from driftwarden.life import store as life_store
-from driftwarden.memory import Keeper
-from driftwarden.report.document import ScanId, completed
+from driftwarden.memory import SnapshotStore
+from driftwarden.report.document import ScanMetadata, build_scan_report
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.scan import scan
+from driftwarden.scan import scan_stacks
 from driftwarden.secrets.redact import Redactor
-from tests.benchmarks.mixed_stack import FarAwayClients, build
+from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import ACCOUNT, Emulator
 
 DELAY: Final = 0.04
-MOST: Final = "5 % at the most"
+TARGET_OVERHEAD: Final = "5 % at the most"
 ROUNDS: Final = 5
 PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
-    ("severity", driftwarden.scan, "judged"),
-    ("memory", Keeper, "recalled"),
-    ("memory", Keeper, "remember"),
+    ("severity", driftwarden.scan, "classify_report"),
+    ("memory", SnapshotStore, "recalled"),
+    ("memory", SnapshotStore, "remember"),
     ("life", life_store, "load"),
     ("life", courier, "advanced"),
     ("life", courier, "news"),
     ("life", courier, "_with_lives"),
-    ("life", Courier, "_remember"),
-    ("attribution", Courier, "_who"),
-    ("delivery", Relay, "tell"),
+    ("life", ReportPublisher, "_remember"),
+    ("attribution", ReportPublisher, "_who"),
+    ("delivery", SinkDispatcher, "tell"),
     ("page", courier, "_page"),
 )
 
@@ -50,13 +50,13 @@ class Meter:
     """Request counts and durations per stage. Nested calls count toward the outer stage."""
 
     def __init__(self) -> None:
-        self.clients = FarAwayClients(DELAY)
+        self.clients = DelayedClients(DELAY)
         self.calls: Counter[str] = Counter()
         self.seconds: Counter[str] = Counter()
         self._inside = False
 
     @contextmanager
-    def measured(self, part: str) -> Iterator[None]:
+    def measure(self, part: str) -> Iterator[None]:
         if self._inside:
             yield
             return
@@ -68,9 +68,9 @@ class Meter:
             self.calls[part] += self.clients.requests.total() - calls
             self.seconds[part] += time.perf_counter() - start  # type: ignore[assignment]  # a Counter adds any number
 
-    def around(self, part: str, work: Callable[..., Any]) -> Callable[..., Any]:
+    def wrap(self, part: str, work: Callable[..., Any]) -> Callable[..., Any]:
         def timed(*arguments: Any, **named: Any) -> Any:
-            with self.measured(part):
+            with self.measure(part):
                 return work(*arguments, **named)
 
         return timed
@@ -83,7 +83,7 @@ def test_overhead_of_a_scan_without_alerts(
     for part, owner, name in PARTS:
         work = getattr(owner, name)
         monkeypatch.setattr(
-            owner, name, lambda *a, part=part, work=work, **n: meters[-1].around(part, work)(*a, **n)
+            owner, name, lambda *a, part=part, work=work, **n: meters[-1].wrap(part, work)(*a, **n)
         )
     with Emulator() as emulator, emulator.as_environment():
         state = build(emulator.client)
@@ -98,25 +98,27 @@ def test_overhead_of_a_scan_without_alerts(
             meters.append(Meter())
             clients, redactor = meters[-1].clients, Redactor()
             bucket = ReportBucket(clients, "reports")
-            keeper = Keeper(clients, bucket, None)
-            (report,) = scan([state], clients, redactor=redactor, recall=keeper.recalled)
+            snapshots = SnapshotStore(clients, bucket, None)
+            (report,) = scan_stacks([state], clients, redactor=redactor, compare_snapshot=snapshots.compare)
             now = datetime.now(UTC) + later
-            document = completed(
+            document = build_scan_report(
                 report,
-                scan=ScanId(scan_id=str(len(meters)), account=ACCOUNT, started=now),
+                scan=ScanMetadata(scan_id=str(len(meters)), account=ACCOUNT, started=now),
                 finished=now,
                 redactor=redactor,
             )
-            relay = Relay(
+            dispatcher = SinkDispatcher(
                 clients=clients,
                 topic_arn=topic,
                 redactor=redactor,
-                receivers=(EventBus(clients, "default"),),
+                sinks=(EventBridgeSink(clients, "default"),),
                 chat_topic=topic,
             )
-            inquiry = Inquiry(state=state, look=lambda _: report, clients=clients)
-            delivery = Courier(clients, bucket, topic, redactor).deliver(document, inquiry.ask, relay)
-            keeper.remember()
+            attributor = Attributor(state=state, scan_resources=lambda _: report, clients=clients)
+            delivery = ReportPublisher(clients, bucket, topic, redactor).publish(
+                document, attributor.attribute, dispatcher
+            )
+            snapshots.save()
             return delivery
 
         first = run(timedelta())
@@ -128,11 +130,11 @@ def test_overhead_of_a_scan_without_alerts(
     whole = benchmark.stats.stats.median
     parts = {part for part, _, _ in PARTS}
     seconds = {part: median(meter.seconds[part] for meter in meters) for part in parts}
-    figures = "; ".join(
+    metrics = "; ".join(
         f"{part} {meters[-1].calls[part]} calls, {1000 * seconds[part]:.1f} ms" for part in sorted(parts)
     )
     share = sum(seconds.values()) / (whole - sum(seconds.values()))
     with capsys.disabled():
         sys.stdout.write(
-            f"\nof {whole:.2f} s: {figures}; together {100 * share:.1f} % more (wanted: {MOST})\n"
+            f"\nof {whole:.2f} s: {metrics}; together {100 * share:.1f} % more (wanted: {TARGET_OVERHEAD})\n"
         )

@@ -13,29 +13,29 @@ import sys
 import time
 from urllib.parse import urlsplit
 
-from tests.faults.proxy import Proxy
-from tests.faults.quotas import Account
+from tests.faults.proxy import FaultProxy
+from tests.faults.quotas import AccountThrottler
 
 
 def main(command: list[str]) -> int:
     """Print the quota table to stderr and return the command's exit status."""
     port = urlsplit(os.environ["AWS_ENDPOINT_URL"]).port
-    account = Account()
-    with Proxy(port or 80).running() as proxy:
-        proxy.plan(account)
+    account = AccountThrottler()
+    with FaultProxy(port or 80).running() as proxy:
+        proxy.set_plan(account)
         started = time.monotonic()
-        done = subprocess.run(command, env={**os.environ, "AWS_ENDPOINT_URL": proxy.endpoint}, check=False)
+        result = subprocess.run(command, env={**os.environ, "AWS_ENDPOINT_URL": proxy.endpoint}, check=False)
         seconds = time.monotonic() - started
-    told = [
-        f"{account.asked.total():,} requests in {seconds:.1f} s, {account.throttled.total():,} throttled; "
-        f"the quotas alone take {account.floor:.1f} s",
+    lines = [
+        f"{account.requests.total():,} requests in {seconds:.1f} s, {account.throttled.total():,} throttled; "
+        f"the quotas alone take {account.min_seconds:.1f} s",
         "| quota | requests | per second | burst |",
         "| --- | --- | --- | --- |",
     ]
     groups = sorted(account.groups, key=lambda group: -group[2] / group[1].rate)
-    told += [f"| {name} | {number} | {quota.rate:g} | {quota.burst:g} |" for name, quota, number in groups]
-    sys.stderr.write("\n".join(told) + "\n")
-    return done.returncode
+    lines += [f"| {name} | {number} | {quota.rate:g} | {quota.burst:g} |" for name, quota, number in groups]
+    sys.stderr.write("\n".join(lines) + "\n")
+    return result.returncode
 
 
 if __name__ == "__main__":

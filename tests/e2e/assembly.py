@@ -36,5 +36,7 @@ def install(assembly: Path, emulator: Emulator) -> None:
                 TemplateURL=f"{emulator.endpoint}/{_BUCKET}/{template.name}",
                 Capabilities=["CAPABILITY_NAMED_IAM"],
             )
-            often = {"Delay": 1, "MaxAttempts": 120}
-            cloudformation.get_waiter("stack_create_complete").wait(StackName=name, WaiterConfig=often)
+            waiter_config = {"Delay": 1, "MaxAttempts": 120}
+            cloudformation.get_waiter("stack_create_complete").wait(
+                StackName=name, WaiterConfig=waiter_config
+            )

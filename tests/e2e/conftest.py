@@ -9,13 +9,13 @@ import pytest
 
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import Emulator
-from tests.shared import made_once
+from tests.shared import build_once
 
 
 @pytest.fixture(scope="session")
 def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Callable[[Deployment], Path]:
     """Return a function that synthesizes the cloud assembly once per test run."""
-    return lambda deployment: made_once(tmp_path_factory, "deployment", deployment.synthesize)
+    return lambda deployment: build_once(tmp_path_factory, "deployment", deployment.synthesize)
 
 
 @pytest.fixture(scope="session")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import World
+from tests.e2e.world import SampleStacks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -17,12 +17,12 @@ class Edit:
 
     stack: str
     logical_id: str
-    what: str
+    description: str
     path: str
-    make: Callable[[Emulator, str], Any]
+    apply: Callable[[Emulator, str], Any]
 
 
-def _backdoor(emulator: Emulator, role: str) -> None:
+def _add_admin_policy(emulator: Emulator, role: str) -> None:
     everything = {"Effect": "Allow", "Action": "*", "Resource": "*"}
     emulator.client("iam").put_role_policy(
         RoleName=role,
@@ -37,7 +37,7 @@ def _open_ssh(emulator: Emulator, group: str) -> None:
     emulator.client("ec2").authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
 
 
-def _public_addresses(emulator: Emulator, subnet: str) -> None:
+def _enable_public_addresses(emulator: Emulator, subnet: str) -> None:
     emulator.client("ec2").modify_subnet_attribute(SubnetId=subnet, MapPublicIpOnLaunch={"Value": True})
 
 
@@ -47,7 +47,7 @@ def _suspend_versioning(emulator: Emulator, bucket: str) -> None:
     )
 
 
-def _debug_logging(emulator: Emulator, function: str) -> None:
+def _enable_debug_logging(emulator: Emulator, function: str) -> None:
     client = emulator.client("lambda")
     variables = client.get_function_configuration(FunctionName=function)["Environment"]["Variables"]
     client.update_function_configuration(
@@ -63,49 +63,49 @@ EDITS: Final = (
     Edit(
         stack="Shop",
         logical_id="WorkerRole",
-        what="give the worker's role a second inline policy that allows everything",
+        description="give the worker's role a second inline policy that allows everything",
         path="Policies",
-        make=_backdoor,
+        apply=_add_admin_policy,
     ),
     Edit(
         stack="Shop",
         logical_id="Invoices",
-        what="suspend the versioning of the invoices bucket",
+        description="suspend the versioning of the invoices bucket",
         path="VersioningConfiguration.Status",
-        make=_suspend_versioning,
+        apply=_suspend_versioning,
     ),
     Edit(
         stack="Shop",
         logical_id="Worker",
-        what="change an environment variable of the worker function",
+        description="change an environment variable of the worker function",
         path="Environment.Variables.LOG_LEVEL",
-        make=_debug_logging,
+        apply=_enable_debug_logging,
     ),
     Edit(
         stack="Shop",
         logical_id="OrdersRetry",
-        what="delete the retry queue",
+        description="delete the retry queue",
         path="",
-        make=_delete_queue,
+        apply=_delete_queue,
     ),
     Edit(
         stack="Network",
         logical_id="WebGroup",
-        what="open ssh to the whole world in the web security group",
+        description="open ssh to the whole world in the web security group",
         path="SecurityGroupIngress",
-        make=_open_ssh,
+        apply=_open_ssh,
     ),
     Edit(
         stack="Network",
         logical_id="PrivateSubnet",
-        what="assign public IP addresses on launch in the private subnet",
+        description="assign public IP addresses on launch in the private subnet",
         path="MapPublicIpOnLaunch",
-        make=_public_addresses,
+        apply=_enable_public_addresses,
     ),
 )
 """An empty path means that the resource is deleted."""
 
 
-def make_all(emulator: Emulator, world: World) -> None:
+def apply_edits(emulator: Emulator, world: SampleStacks) -> None:
     for edit in EDITS:
-        edit.make(emulator, world.physical_id(edit.stack, edit.logical_id))
+        edit.apply(emulator, world.get_physical_id(edit.stack, edit.logical_id))

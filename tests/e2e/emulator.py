@@ -25,7 +25,7 @@ ROOT: Final = Path(__file__).resolve().parents[2]
 PROGRAM: Final = (ROOT / ".emulator" / "bin" / "python", "-P", Path(__file__).with_name("start_emulator.py"))
 REGION: Final = "us-east-1"
 ACCOUNT: Final = "000000000000"
-_PATIENCE: Final = 60.0
+_TIMEOUT_SECONDS: Final = 60.0
 
 
 class Emulator:
@@ -33,7 +33,7 @@ class Emulator:
 
     def __init__(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="driftwarden-emulator-"))
-        self.port = _free_port()
+        self.port = _find_free_port()
         self.endpoint = f"http://127.0.0.1:{self.port}"
         self.settings: dict[str, str] = {}
         """Variables for the emulator itself."""
@@ -56,7 +56,7 @@ class Emulator:
                 start_new_session=True,
             )
         try:
-            self._wait_until_it_answers()
+            self._wait_until_ready()
         except BaseException:
             self.stop()
             raise
@@ -81,9 +81,9 @@ class Emulator:
     @property
     def environment(self) -> dict[str, str]:
         """Environment variables that point a process at the emulator instead of the user's AWS account."""
-        kept = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "CDKD_"))}
+        inherited = {k: v for k, v in os.environ.items() if not k.startswith(("AWS_", "CDKD_"))}
         return {
-            **kept,
+            **inherited,
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath))),
             "AWS_ENDPOINT_URL": self.endpoint,
             "AWS_ACCESS_KEY_ID": "test",
@@ -124,29 +124,29 @@ class Emulator:
         with urllib.request.urlopen(f"{self.endpoint}/_ministack/config", data=setting, timeout=10):  # noqa: S310 - our own
             pass
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Empty all accounts."""
         with urllib.request.urlopen(f"{self.endpoint}/_ministack/reset", data=b"", timeout=60):  # noqa: S310 - our own
             pass
 
-    def log(self) -> str:
+    def read_log(self) -> str:
         """Return the end of the emulator's log."""
         return (self.folder / "emulator.log").read_text(errors="replace")[-4000:]
 
-    def _wait_until_it_answers(self) -> None:
-        end = time.monotonic() + _PATIENCE
-        while time.monotonic() < end:
+    def _wait_until_ready(self) -> None:
+        deadline = time.monotonic() + _TIMEOUT_SECONDS
+        while time.monotonic() < deadline:
             try:
                 with urllib.request.urlopen(f"{self.endpoint}/_ministack/health", timeout=1):  # noqa: S310 - our own
                     return
             except OSError:
                 if self._process is None or self._process.poll() is not None:
-                    raise RuntimeError(f"the emulator stopped: {self.log()}") from None
+                    raise RuntimeError(f"the emulator stopped: {self.read_log()}") from None
                 time.sleep(0.2)
-        raise RuntimeError(f"the emulator did not respond within {_PATIENCE:.0f} s: {self.log()}")
+        raise RuntimeError(f"the emulator did not respond within {_TIMEOUT_SECONDS:.0f} s: {self.read_log()}")
 
 
-def _free_port() -> int:
+def _find_free_port() -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return int(probe.getsockname()[1])

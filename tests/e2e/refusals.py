@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import Stack, worker_code
+from tests.e2e.world import Stack, build_worker_code
 
 REFUSALS: Final[Mapping[str, tuple[str, str]]] = {
     "Receipts": ("deleted", "the resource was deleted"),
@@ -44,7 +44,9 @@ def build_archive(emulator: Emulator) -> Stack:
     }
     variables = {"MODE": "full", "API_KEY": "****"}
     client("lambda").create_function(
-        **settings, Code={"ZipFile": worker_code()}, Environment={"Variables": {**variables, "API_KEY": "k"}}
+        **settings,
+        Code={"ZipFile": build_worker_code()},
+        Environment={"Variables": {**variables, "API_KEY": "k"}},
     )
     properties = {**settings, "Environment": {"Variables": variables}}
     stack.add("Exporter", "AWS::Lambda::Function", "archive-exporter", properties)

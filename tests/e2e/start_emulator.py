@@ -7,20 +7,20 @@ from typing import Any
 from ministack.app import main
 from ministack.core import lambda_runtime as runtime
 
-ENDING = '{"status": "error", "error": str(e), "trace"'
-GOING_ON = ENDING.replace('"error"', '"ok"', 1)
+ERROR_STATUS = '{"status": "error", "error": str(e), "trace"'
+OK_STATUS = ERROR_STATUS.replace('"error"', '"ok"', 1)
 
-answer = runtime.Worker.invoke
+original_invoke = runtime.Worker.invoke
 
 
-def invoke(worker: Any, *given: Any, **named: Any) -> dict[str, Any]:
+def invoke(worker: Any, *args: Any, **kwargs: Any) -> dict[str, Any]:
     """Invoke the function and restore the error status if it raised."""
-    answered: dict[str, Any] = answer(worker, *given, **named)
-    return answered | {"status": "error"} if "trace" in answered else answered
+    response: dict[str, Any] = original_invoke(worker, *args, **kwargs)
+    return response | {"status": "error"} if "trace" in response else response
 
 
 if __name__ == "__main__":
-    assert ENDING in runtime._PYTHON_WORKER_SCRIPT
-    runtime._PYTHON_WORKER_SCRIPT = runtime._PYTHON_WORKER_SCRIPT.replace(ENDING, GOING_ON)
+    assert ERROR_STATUS in runtime._PYTHON_WORKER_SCRIPT
+    runtime._PYTHON_WORKER_SCRIPT = runtime._PYTHON_WORKER_SCRIPT.replace(ERROR_STATUS, OK_STATUS)
     runtime.Worker.invoke = invoke
     main()

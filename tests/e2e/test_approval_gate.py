@@ -13,21 +13,21 @@ import pytest
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS
 from tests.e2e.emulator import REGION, Emulator
-from tests.e2e.gate import Operators, Run
+from tests.e2e.gate import GateDriver, PendingRun
 from tests.e2e.refusals import REFUSALS, build_archive, edit_archive
-from tests.e2e.world import DATABASE_PASSWORD, World
+from tests.e2e.world import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = pytest.mark.e2e
 
-TIME_TO_DECIDE = 100
+APPROVAL_TIMEOUT_SECONDS = 100
 """Must match `watched-stacks.toml`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Ended:
+class FinishedRun:
     """A finished revert run."""
 
-    run: Run
+    run: PendingRun
     execution: dict[str, Any]
     states: list[str]
     outcome: dict[str, Any]
@@ -35,41 +35,41 @@ class Ended:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Story:
+class Scenario:
     """The results of the scenario's steps, in order."""
 
-    operators: Operators
-    world: World
-    subset: Ended
+    operators: GateDriver
+    world: SampleStacks
+    subset: FinishedRun
     tags_after_removal: dict[str, str]
     reopened: dict[str, Any]
     refused_decisions: dict[str, dict[str, Any]]
-    rejected: Ended
+    rejected: FinishedRun
     currency_after_rejection: str
-    moved: Ended
+    moved: FinishedRun
     log_level_after_moved: str
-    secret: Ended
+    secret: FinishedRun
     variables_after_secret: dict[str, str]
     foreign: dict[str, Any]
     refused_calls: dict[str, str]
     currency_after_attacks: str
     own_run: dict[str, Any]
-    expired: Ended
-    stopped: Run
-    refusals: Ended
+    expired: FinishedRun
+    stopped: PendingRun
+    refusals: FinishedRun
 
 
 @pytest.fixture(scope="module")
-def story(deployed: Callable[[Emulator], Deployment]) -> Iterator[Story]:
+def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world = World(emulator)
+        world = SampleStacks(emulator)
         world.build()
         world.add(build_archive(emulator))
-        operators = Operators(emulator=emulator, deployment=deployed(emulator))
-        yield _tell(emulator, world, operators)
+        operators = GateDriver(emulator=emulator, deployment=deployed(emulator))
+        yield _run_scenario(emulator, world, operators)
 
 
-def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
+def _run_scenario(emulator: Emulator, world: SampleStacks, operators: GateDriver) -> Scenario:
     refused: dict[str, dict[str, Any]] = {}
     _edit_ledger(emulator)
     run = operators.open("Ledger")
@@ -80,35 +80,35 @@ def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
     refused["a removal of nothing"] = operators.decide(run, "approve", removals=["Currency"])
     chosen = {"logicalId": "Audit", "paths": ["RetentionInDays"]}
     operators.decide(run, "approve", resources=[chosen], removals=["Audit"])
-    subset = _ended(operators, run, "Ledger")
+    subset = _wait_for_outcome(operators, run, "Ledger")
     tags = emulator.client("logs").list_tags_log_group(logGroupName="/ledger/audit")["tags"]
     refused["a second decision"] = operators.decide(run, "reject")
-    unknown = Run(plan_id="0" * 64, number=1, execution="")
+    unknown = PendingRun(plan_id="0" * 64, number=1, execution="")
     refused["an unknown plan"] = operators.decide(unknown, "approve")
 
     run = operators.open("Ledger")
     operators.decide(run, "reject")
-    rejected = _ended(operators, run, "Ledger")
-    currency = _currency(emulator)
+    rejected = _wait_for_outcome(operators, run, "Ledger")
+    currency = _get_currency(emulator)
 
     for edit in (edit for edit in EDITS if edit.logical_id in ("Worker", "Invoices")):
-        edit.make(emulator, world.physical_id(edit.stack, edit.logical_id))
+        edit.apply(emulator, world.get_physical_id(edit.stack, edit.logical_id))
     run = operators.open("Shop")
     _set_log_level(emulator, "trace")
     operators.decide(run, "approve")
-    moved = _ended(operators, run, "Shop")
-    log_level = _variables(emulator)["LOG_LEVEL"]
+    moved = _wait_for_outcome(operators, run, "Shop")
+    log_level = _get_variables(emulator)["LOG_LEVEL"]
 
     run = operators.open("Shop")
     operators.decide(run, "approve")
-    secret = _ended(operators, run, "Shop")
-    variables = _variables(emulator)
+    secret = _wait_for_outcome(operators, run, "Shop")
+    variables = _get_variables(emulator)
 
     foreign = operators.request("Elsewhere")
     waiting = operators.open("Ledger")
     calls = _attack(operators, waiting)
-    own_run = operators.start_own_run(waiting)
-    attacked = _currency(emulator)
+    own_run = operators.start_unrequested_run(waiting)
+    attacked = _get_currency(emulator)
 
     # The pending run expires during the next steps.
     edit_archive(emulator)
@@ -116,17 +116,17 @@ def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
     for name in REFUSALS:
         refused[f"an approval of {name}"] = operators.decide(run, "approve", resources=[name])
     operators.decide(run, "approve")
-    refusals = _ended(operators, run, "Archive")
+    refusals = _wait_for_outcome(operators, run, "Archive")
 
-    expired = _ended(operators, waiting, "Ledger")
+    expired = _wait_for_outcome(operators, waiting, "Ledger")
     refused["a decision after the time"] = operators.decide(waiting, "approve")
 
     stopped = operators.open("Ledger")
     operators.stop(stopped)
     refused["a decision on a run that was stopped"] = operators.decide(stopped, "approve")
-    calls["execution after a stop"] = operators.invoke("Executor", _execute(stopped))
-    calls["execution after the time"] = operators.invoke("Executor", _execute(waiting))
-    return Story(
+    calls["execution after a stop"] = operators.invoke("Executor", _build_execute_event(stopped))
+    calls["execution after the time"] = operators.invoke("Executor", _build_execute_event(waiting))
+    return Scenario(
         operators=operators,
         world=world,
         subset=subset,
@@ -149,7 +149,7 @@ def _tell(emulator: Emulator, world: World, operators: Operators) -> Story:
     )
 
 
-def _attack(operators: Operators, run: Run) -> dict[str, str]:
+def _attack(operators: GateDriver, run: PendingRun) -> dict[str, str]:
     """Try to bypass the gate during a pending run, and return the error for each attempt."""
     decide = operators.deployment.outputs["DecideStateMachineArn"].replace(":stateMachine:", ":execution:")
     forged = {"planId": run.plan_id, "decision": "approve", "reason": "forged", "decidedBy": "the boss"}
@@ -162,31 +162,31 @@ def _attack(operators: Operators, run: Run) -> dict[str, str]:
         **{"decidedBy": "the boss", "decidedAt": "2025-01-01T00:00:00Z", "execution": f"{decide}:forged"},
     }
     operators.forge(key, document)
-    calls["a forged decision"] = operators.invoke("Executor", _execute(run))
-    operators.unforge(key)
+    calls["a forged decision"] = operators.invoke("Executor", _build_execute_event(run))
+    operators.delete_forged(key)
     event = {"step": "tell", "ending": "executed", "execution": run.execution}
     calls["a forged outcome"] = operators.invoke("Requester", event)
     return calls
 
 
-def _execute(run: Run) -> dict[str, Any]:
+def _build_execute_event(run: PendingRun) -> dict[str, Any]:
     own = {"planId": run.plan_id, "number": run.number, "stack": "Ledger", "region": REGION, "reason": "x"}
     return {"step": "execute", "execution": run.execution, "run": own}
 
 
-def _currency(emulator: Emulator) -> str:
+def _get_currency(emulator: Emulator) -> str:
     return str(emulator.client("ssm").get_parameter(Name="/ledger/currency")["Parameter"]["Value"])
 
 
-def _ended(operators: Operators, run: Run, stack: str) -> Ended:
-    execution = operators.finished(run.execution)
+def _wait_for_outcome(operators: GateDriver, run: PendingRun, stack: str) -> FinishedRun:
+    execution = operators.wait_for_execution(run.execution)
     key = f"outcomes/{stack}/{REGION}/{run.plan_id}-{run.number}.json"
-    return Ended(
+    return FinishedRun(
         run=run,
         execution=execution,
-        states=operators.history(run.execution),
-        outcome=operators.stored(key),
-        drifted=operators.drifted(stack),
+        states=operators.list_states(run.execution),
+        outcome=operators.load_document(key),
+        drifted=operators.list_drifted(stack),
     )
 
 
@@ -196,59 +196,59 @@ def _edit_ledger(emulator: Emulator) -> None:
     emulator.client("ssm").put_parameter(Name="/ledger/currency", Value="USD", Type="String", Overwrite=True)
 
 
-def _variables(emulator: Emulator) -> dict[str, str]:
+def _get_variables(emulator: Emulator) -> dict[str, str]:
     found = emulator.client("lambda").get_function_configuration(FunctionName="shop-worker")
     return dict(found["Environment"]["Variables"])
 
 
 def _set_log_level(emulator: Emulator, level: str) -> None:
-    variables = {**_variables(emulator), "LOG_LEVEL": level}
+    variables = {**_get_variables(emulator), "LOG_LEVEL": level}
     emulator.client("lambda").update_function_configuration(
         FunctionName="shop-worker", Environment={"Variables": variables}
     )
 
 
-def _statuses(ended: Ended) -> dict[str, str]:
+def _get_statuses(ended: FinishedRun) -> dict[str, str]:
     return {result["logicalId"]: result["status"] for result in ended.outcome["results"]}
 
 
-def test_an_approval_of_one_resource_reverts_it_and_leaves_exactly_the_other(story: Story) -> None:
-    assert story.subset.states[-1] == "Reverted"
-    assert _statuses(story.subset) == {"Audit": "reverted"}
-    assert story.subset.drifted == ["Currency"]
+def test_an_approval_of_one_resource_reverts_it_and_leaves_exactly_the_other(scenario: Scenario) -> None:
+    assert scenario.subset.states[-1] == "Reverted"
+    assert _get_statuses(scenario.subset) == {"Audit": "reverted"}
+    assert scenario.subset.drifted == ["Currency"]
 
 
-def test_undeclared_value_is_removed_when_its_removal_is_approved(story: Story) -> None:
-    notice = story.operators.notice("approvalWanted", story.subset.run)
-    (offered,) = notice.body["removals"]
+def test_undeclared_value_is_removed_when_its_removal_is_approved(scenario: Scenario) -> None:
+    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.subset.run)
+    (offered,) = notification.body["removals"]
     assert (offered["logicalId"], offered["items"][0]["how"]) == ("Audit", "UntagResource")
-    assert story.tags_after_removal == {}
+    assert scenario.tags_after_removal == {}
 
 
-def test_reverted_resource_is_verified(story: Story) -> None:
-    (proof,) = story.subset.outcome["verification"]["resources"]
+def test_reverted_resource_is_verified(scenario: Scenario) -> None:
+    (proof,) = scenario.subset.outcome["verification"]["resources"]
     assert proof == {"logicalId": "Audit", "proof": "inSync", "reason": ""}
 
 
-def test_approval_request_has_changes_reason_expiry_and_decision_input(story: Story) -> None:
-    notice = story.operators.notice("approvalWanted", story.subset.run)
-    assert notice.subject == "[revert] Ledger us-east-1: 2 resources to approve"
-    changes = {r["logicalId"]: r["changes"] for r in notice.body["resources"]}
+def test_approval_request_has_changes_reason_expiry_and_decision_input(scenario: Scenario) -> None:
+    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.subset.run)
+    assert notification.subject == "[revert] Ledger us-east-1: 2 resources to approve"
+    changes = {r["logicalId"]: r["changes"] for r in notification.body["resources"]}
     assert changes == {
         "Audit": [{"path": "RetentionInDays", "from": 30, "to": 365}],
         "Currency": [{"path": "Value", "from": "USD", "to": "EUR"}],
     }
-    assert notice.body["reason"] == "undo what was changed by hand"
-    assert notice.body["decide"]["approve"]["planId"] == story.subset.run.plan_id
-    assert notice.body["expiresAt"] > notice.body["requestedAt"]
+    assert notification.body["reason"] == "undo what was changed by hand"
+    assert notification.body["decide"]["approve"]["planId"] == scenario.subset.run.plan_id
+    assert notification.body["expiresAt"] > notification.body["requestedAt"]
 
 
-def test_the_same_plan_is_not_opened_twice(story: Story) -> None:
-    assert story.operators.last_state(story.reopened["executionArn"]) == "AlreadyOpen"
+def test_the_same_plan_is_not_opened_twice(scenario: Scenario) -> None:
+    assert scenario.operators.get_last_state(scenario.reopened["executionArn"]) == "AlreadyOpen"
 
 
 @pytest.mark.parametrize(
-    ("decision", "says"),
+    ("decision", "message"),
     [
         ("a resource of another stack", "the plan does not contain: Invoices"),
         ("a path that does not change", "selects KmsKeyId of Audit, where there is nothing to revert"),
@@ -260,72 +260,72 @@ def test_the_same_plan_is_not_opened_twice(story: Story) -> None:
     ],
 )
 def test_a_decision_that_cannot_be_taken_fails_with_its_reason(
-    story: Story, decision: str, says: str
+    scenario: Scenario, decision: str, message: str
 ) -> None:
-    execution = story.refused_decisions[decision]
+    execution = scenario.refused_decisions[decision]
     assert execution["status"] == "FAILED"
-    assert says in execution["cause"]
+    assert message in execution["cause"]
 
 
 @pytest.mark.parametrize("name", REFUSALS)
-def test_approval_request_explains_each_refusal(story: Story, name: str) -> None:
-    notice = story.operators.notice("approvalWanted", story.refusals.run)
-    told = {one["logicalId"]: one for one in notice.body["refused"]}
-    assert told.keys() == REFUSALS.keys()
-    kind, says = REFUSALS[name]
-    assert told[name]["kind"] == kind
-    assert says in told[name]["reason"]
+def test_approval_request_explains_each_refusal(scenario: Scenario, name: str) -> None:
+    notification = scenario.operators.wait_for_notification("approvalWanted", scenario.refusals.run)
+    notified = {item["logicalId"]: item for item in notification.body["refused"]}
+    assert notified.keys() == REFUSALS.keys()
+    kind, message = REFUSALS[name]
+    assert notified[name]["kind"] == kind
+    assert message in notified[name]["reason"]
 
 
 @pytest.mark.parametrize("name", REFUSALS)
-def test_refused_resource_cannot_be_approved(story: Story, name: str) -> None:
-    execution = story.refused_decisions[f"an approval of {name}"]
+def test_refused_resource_cannot_be_approved(scenario: Scenario, name: str) -> None:
+    execution = scenario.refused_decisions[f"an approval of {name}"]
     assert execution["status"] == "FAILED"
     assert f"the plan cannot revert: {name}" in execution["cause"]
 
 
-def test_refusals_do_not_block_other_resources(story: Story) -> None:
-    assert _statuses(story.refusals) == {"Retention": "reverted"}
-    assert story.refusals.states[-1] == "Reverted"
-    assert "Retention" not in story.refusals.drifted
-    assert {"Receipts", "Reader", "Notices"} <= set(story.refusals.drifted)
+def test_refusals_do_not_block_other_resources(scenario: Scenario) -> None:
+    assert _get_statuses(scenario.refusals) == {"Retention": "reverted"}
+    assert scenario.refusals.states[-1] == "Reverted"
+    assert "Retention" not in scenario.refusals.drifted
+    assert {"Receipts", "Reader", "Notices"} <= set(scenario.refusals.drifted)
 
 
-def test_a_rejection_changes_nothing(story: Story) -> None:
-    assert story.rejected.states[-1] == "Rejected"
-    assert "Execute" not in story.rejected.states
-    assert story.currency_after_rejection == "USD"
-    assert story.rejected.drifted == ["Currency"]
+def test_a_rejection_changes_nothing(scenario: Scenario) -> None:
+    assert scenario.rejected.states[-1] == "Rejected"
+    assert "Execute" not in scenario.rejected.states
+    assert scenario.currency_after_rejection == "USD"
+    assert scenario.rejected.drifted == ["Currency"]
 
 
-def test_a_plan_that_was_rejected_can_be_requested_again(story: Story) -> None:
-    assert story.expired.run.plan_id == story.rejected.run.plan_id
-    assert story.expired.run.number == story.rejected.run.number + 1
+def test_a_plan_that_was_rejected_can_be_requested_again(scenario: Scenario) -> None:
+    assert scenario.expired.run.plan_id == scenario.rejected.run.plan_id
+    assert scenario.expired.run.number == scenario.rejected.run.number + 1
 
 
-def test_an_expired_request_changes_nothing_and_says_so(story: Story) -> None:
-    assert story.expired.states[-1] == "Expired"
-    assert "Execute" not in story.expired.states
-    assert story.expired.drifted == ["Currency"]
-    assert story.operators.notice("expired", story.expired.run)
+def test_an_expired_request_changes_nothing_and_says_so(scenario: Scenario) -> None:
+    assert scenario.expired.states[-1] == "Expired"
+    assert "Execute" not in scenario.expired.states
+    assert scenario.expired.drifted == ["Currency"]
+    assert scenario.operators.wait_for_notification("expired", scenario.expired.run)
 
 
-def test_only_the_resource_changed_since_the_plan_is_refused(story: Story) -> None:
-    assert _statuses(story.moved) == {"Invoices": "reverted", "Worker": "changedSincePlanned"}
-    assert story.log_level_after_moved == "trace"
-    assert story.moved.states[-1] == "PartiallyReverted"
-    assert story.moved.execution["status"] == "FAILED"
-    notice = story.operators.notice("partiallyReverted", story.moved.run)
-    assert notice.body["results"][0]["logicalId"] == "Worker"
+def test_only_the_resource_changed_since_the_plan_is_refused(scenario: Scenario) -> None:
+    assert _get_statuses(scenario.moved) == {"Invoices": "reverted", "Worker": "changedSincePlanned"}
+    assert scenario.log_level_after_moved == "trace"
+    assert scenario.moved.states[-1] == "PartiallyReverted"
+    assert scenario.moved.execution["status"] == "FAILED"
+    notification = scenario.operators.wait_for_notification("partiallyReverted", scenario.moved.run)
+    assert notification.body["results"][0]["logicalId"] == "Worker"
 
 
-def test_a_revert_writes_the_secrets_value_and_not_its_reference(story: Story) -> None:
-    assert _statuses(story.secret) == {"Worker": "reverted"}
-    assert story.variables_after_secret == {"LOG_LEVEL": "info", "DATABASE_PASSWORD": DATABASE_PASSWORD}
+def test_a_revert_writes_the_secrets_value_and_not_its_reference(scenario: Scenario) -> None:
+    assert _get_statuses(scenario.secret) == {"Worker": "reverted"}
+    assert scenario.variables_after_secret == {"LOG_LEVEL": "info", "DATABASE_PASSWORD": DATABASE_PASSWORD}
 
 
 @pytest.mark.parametrize(
-    ("call", "says"),
+    ("call", "message"),
     [
         ("a forged approval", "was not found"),
         ("a forged decision", "is not in state Execute"),
@@ -334,74 +334,84 @@ def test_a_revert_writes_the_secrets_value_and_not_its_reference(story: Story) -
         ("execution after the time", "is not running (SUCCEEDED)"),
     ],
 )
-def test_direct_invocation_is_rejected_and_notified(story: Story, call: str, says: str) -> None:
-    assert says in story.refused_calls[call]
-    assert story.currency_after_attacks == "USD"
-    told = [notice.body["reason"] for notice in story.operators.seen if notice.body["kind"] == "callRefused"]
-    assert any(says in reason for reason in told)
+def test_direct_invocation_is_rejected_and_notified(scenario: Scenario, call: str, message: str) -> None:
+    assert message in scenario.refused_calls[call]
+    assert scenario.currency_after_attacks == "USD"
+    notified = [
+        notification.body["reason"]
+        for notification in scenario.operators.notifications
+        if notification.body["kind"] == "callRefused"
+    ]
+    assert any(message in reason for reason in notified)
 
 
-def test_unrequested_run_sends_no_approval_request(story: Story) -> None:
-    assert story.own_run["status"] != "SUCCEEDED"
-    asked = [n for n in story.operators.seen if n.body["kind"] == "approvalWanted" and n.body["number"] == 77]
-    assert asked == []
+def test_unrequested_run_sends_no_approval_request(scenario: Scenario) -> None:
+    assert scenario.own_run["status"] != "SUCCEEDED"
+    requested = [
+        n
+        for n in scenario.operators.notifications
+        if n.body["kind"] == "approvalWanted" and n.body["number"] == 77
+    ]
+    assert requested == []
 
 
-def test_stopped_run_is_notified(story: Story) -> None:
-    assert "wrong stack" in story.operators.notice("stopped", story.stopped).body["error"]
+def test_stopped_run_is_notified(scenario: Scenario) -> None:
+    assert (
+        "wrong stack" in scenario.operators.wait_for_notification("stopped", scenario.stopped).body["error"]
+    )
 
 
-def test_reminder_is_sent_before_expiry(story: Story) -> None:
-    assert story.operators.notice("approvalReminder", story.expired.run)
+def test_reminder_is_sent_before_expiry(scenario: Scenario) -> None:
+    assert scenario.operators.wait_for_notification("approvalReminder", scenario.expired.run)
 
 
-def test_a_stack_that_allows_no_reverts_is_refused(story: Story) -> None:
-    assert story.foreign["status"] == "FAILED"
-    assert "does not allow reverts" in story.foreign["cause"]
+def test_a_stack_that_allows_no_reverts_is_refused(scenario: Scenario) -> None:
+    assert scenario.foreign["status"] == "FAILED"
+    assert "does not allow reverts" in scenario.foreign["cause"]
 
 
-def test_the_planted_secret_is_nowhere(story: Story) -> None:
-    operators = story.operators
-    story.operators.seen.extend(operators.deployment.notices())
+def test_the_planted_secret_is_nowhere(scenario: Scenario) -> None:
+    operators = scenario.operators
+    scenario.operators.notifications.extend(operators.deployment.receive_notifications())
     outputs = [
-        operators.deployment.everything_stored(),
-        operators.deployment.everything_logged(),
-        operators.every_history(),
-        "".join(notice.raw for notice in operators.seen),
-        operators.command("revert", "show", story.secret.run.plan_id, "--json").out,
+        operators.deployment.dump_reports_bucket(),
+        operators.deployment.dump_logs(),
+        operators.dump_histories(),
+        "".join(notification.raw for notification in operators.notifications),
+        operators.run_cli("revert", "show", scenario.secret.run.plan_id, "--json").out,
     ]
     assert all(outputs)
     assert not any(DATABASE_PASSWORD in output for output in outputs)
 
 
-def test_task_tokens_are_stored_under_approvals_and_nowhere_else(story: Story) -> None:
-    stored = story.operators.everything_stored_by_key()
+def test_task_tokens_are_stored_under_approvals_and_nowhere_else(scenario: Scenario) -> None:
+    stored = scenario.operators.load_all_objects()
     tokens = [json.loads(text)["taskToken"] for key, text in stored.items() if key.startswith("approvals/")]
     assert len(tokens) == 7
     others = "".join(text for key, text in stored.items() if not key.startswith("approvals/"))
-    told = "".join(notice.raw for notice in story.operators.seen)
-    assert not [token for token in tokens if token in others or token in told]
+    notified = "".join(notification.raw for notification in scenario.operators.notifications)
+    assert not [token for token in tokens if token in others or token in notified]
 
 
-def test_the_command_line_goes_through_the_same_gate(story: Story) -> None:
-    operators = story.operators
+def test_the_command_line_goes_through_the_same_gate(scenario: Scenario) -> None:
+    operators = scenario.operators
     (edit,) = (edit for edit in EDITS if edit.logical_id == "WebGroup")
-    edit.make(operators.emulator, story.world.physical_id("Network", "WebGroup"))
-    asked = operators.command("revert", "request", "Network", "--reason", "close ssh", "--json")
-    plan_id = json.loads(asked.out)["planId"]
-    deadline = time.monotonic() + TIME_TO_DECIDE
+    edit.apply(operators.emulator, scenario.world.get_physical_id("Network", "WebGroup"))
+    requested = operators.run_cli("revert", "request", "Network", "--reason", "close ssh", "--json")
+    plan_id = json.loads(requested.out)["planId"]
+    deadline = time.monotonic() + APPROVAL_TIMEOUT_SECONDS
     while time.monotonic() < deadline:
-        done = operators.command("revert", "approve", plan_id, "--reason", "yes", "--resource", "WebGroup")
+        done = operators.run_cli("revert", "approve", plan_id, "--reason", "yes", "--resource", "WebGroup")
         if done.status == 0:
             break
         assert "No approval is pending" in done.err, done.err
         time.sleep(0.5)
-    shown = json.loads(operators.command("revert", "show", plan_id, "--json").out)
-    operators.finished(shown["run"]["execution"])
-    assert operators.drifted("Network") == []
-    again = operators.command("revert", "reject", plan_id, "--reason", "changed my mind")
+    shown = json.loads(operators.run_cli("revert", "show", plan_id, "--json").out)
+    operators.wait_for_execution(shown["run"]["execution"])
+    assert operators.list_drifted("Network") == []
+    again = operators.run_cli("revert", "reject", plan_id, "--reason", "changed my mind")
     assert again.status == 1
     assert "was already decided" in again.err
-    shown = json.loads(operators.command("revert", "show", plan_id, "--json").out)
+    shown = json.loads(operators.run_cli("revert", "show", plan_id, "--json").out)
     assert shown["outcome"]["ending"] == "reverted"
     assert shown["decision"]["decidedBy"].startswith("arn:aws:")

@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from tests.e2e.deployment import Alert, Deployment
-from tests.e2e.edits import EDITS, make_all
+from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import DATABASE_PASSWORD, World
+from tests.e2e.world import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = pytest.mark.e2e
 
@@ -22,30 +22,32 @@ DRIFTED = sorted({edit.stack for edit in EDITS})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scene:
+class Scenario:
     """A deployment after out-of-band edits and a scheduled scan."""
 
     emulator: Emulator
-    world: World
+    world: SampleStacks
     deployment: Deployment
     untouched: subprocess.CompletedProcess[str]
     alerts: dict[str, Alert]
 
 
 @pytest.fixture(scope="module")
-def scene(synthesized: Callable[[Deployment], Path]) -> Iterator[Scene]:
+def scenario(synthesized: Callable[[Deployment], Path]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world, deployment = World(emulator), Deployment(emulator)
+        world, deployment = SampleStacks(emulator), Deployment(emulator)
         world.build()
-        untouched = _drift(emulator, "--all", "--json")
+        untouched = _run_drift(emulator, "--all", "--json")
         deployment.deploy(synthesized(deployment))
-        make_all(emulator, world)
+        apply_edits(emulator, world)
         deployment.scan_every_minute(world.stacks)
-        alerts = deployment.alerts(set(DRIFTED))
-        yield Scene(emulator=emulator, world=world, deployment=deployment, untouched=untouched, alerts=alerts)
+        alerts = deployment.wait_for_alerts(set(DRIFTED))
+        yield Scenario(
+            emulator=emulator, world=world, deployment=deployment, untouched=untouched, alerts=alerts
+        )
 
 
-def _drift(emulator: Emulator, *arguments: str) -> subprocess.CompletedProcess[str]:
+def _run_drift(emulator: Emulator, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         ["driftwarden", "drift", *arguments],
         env=emulator.environment,
@@ -55,7 +57,7 @@ def _drift(emulator: Emulator, *arguments: str) -> subprocess.CompletedProcess[s
     )
 
 
-def _shown(report: dict[str, Any]) -> set[tuple[str, str, str]]:
+def _list_findings(report: dict[str, Any]) -> set[tuple[str, str, str]]:
     """Return (stack, logical id, path) for each drifted or deleted entry."""
     rows = {
         (report["stack"], row["logicalId"], change["path"])
@@ -68,69 +70,69 @@ def _shown(report: dict[str, Any]) -> set[tuple[str, str, str]]:
 EXPECTED = {(edit.stack, edit.logical_id, edit.path) for edit in EDITS}
 
 
-def test_freshly_deployed_stacks_are_clean(scene: Scene) -> None:
-    reports = json.loads(scene.untouched.stdout)
+def test_freshly_deployed_stacks_are_clean(scenario: Scenario) -> None:
+    reports = json.loads(scenario.untouched.stdout)
     assert [r["stack"] for r in reports] == ["Ledger", "Network", "Shop"]
     assert all(r["drifted"] == r["deleted"] == r["notCompared"] == [] for r in reports), (
-        scene.untouched.stdout
+        scenario.untouched.stdout
     )
-    assert scene.untouched.returncode == 0
+    assert scenario.untouched.returncode == 0
 
 
-def test_the_schedule_reports_every_edit_to_s3_and_nothing_else(scene: Scene) -> None:
+def test_the_schedule_reports_every_edit_to_s3_and_nothing_else(scenario: Scenario) -> None:
     found = set()
-    for stack in scene.world.stacks:
-        document = scene.deployment.latest_report(stack)
-        found |= _shown(document["report"])
+    for stack in scenario.world.stacks:
+        document = scenario.deployment.get_latest_report(stack)
+        found |= _list_findings(document["report"])
         assert document["exitStatus"] == (1 if stack in DRIFTED else 0)
-        assert document["summary"]["resources"] == len(scene.world.stacks[stack].resources)
+        assert document["summary"]["resources"] == len(scenario.world.stacks[stack].resources)
     assert found == EXPECTED
 
 
-def test_each_drifted_stack_raises_an_alert_that_names_the_resources(scene: Scene) -> None:
+def test_each_drifted_stack_raises_an_alert_that_names_the_resources(scenario: Scenario) -> None:
     for stack in DRIFTED:
-        alert = scene.alerts[stack]
+        alert = scenario.alerts[stack]
         assert alert.kind == "drift"
         for edit in EDITS:
             assert (edit.logical_id in alert.raw) is (edit.stack == stack)
 
 
-def test_a_clean_stack_raises_no_alert(scene: Scene) -> None:
-    assert set(scene.alerts) == set(DRIFTED)
+def test_a_clean_stack_raises_no_alert(scenario: Scenario) -> None:
+    assert set(scenario.alerts) == set(DRIFTED)
 
 
-def test_the_command_line_says_the_same_and_exits_with_1(scene: Scene) -> None:
-    done = _drift(scene.emulator, "--all", "--json")
-    assert done.returncode == 1
-    assert set().union(*map(_shown, json.loads(done.stdout))) == EXPECTED
-    human = _drift(scene.emulator, "--all")
+def test_the_command_line_says_the_same_and_exits_with_1(scenario: Scenario) -> None:
+    result = _run_drift(scenario.emulator, "--all", "--json")
+    assert result.returncode == 1
+    assert set().union(*map(_list_findings, json.loads(result.stdout))) == EXPECTED
+    human = _run_drift(scenario.emulator, "--all")
     assert human.returncode == 1
     for edit in EDITS:
         assert edit.logical_id in human.stdout
     assert "✓ Ledger (us-east-1): no drift detected — 3 resources checked" in human.stdout
 
 
-def test_one_resource_can_be_read_alone_without_showing_a_secret(scene: Scene) -> None:
-    done = subprocess.run(
+def test_one_resource_can_be_read_alone_without_showing_a_secret(scenario: Scenario) -> None:
+    result = subprocess.run(
         ["driftwarden", "read", "Shop", "Worker"],
-        env=scene.emulator.environment,
+        env=scenario.emulator.environment,
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
-    live = json.loads(done.stdout)
+    assert result.returncode == 0, result.stderr
+    live = json.loads(result.stdout)
     assert live["Environment"]["Variables"]["LOG_LEVEL"] == "debug"
-    assert DATABASE_PASSWORD not in done.stdout
+    assert DATABASE_PASSWORD not in result.stdout
 
 
-def test_the_planted_secret_is_nowhere(scene: Scene) -> None:
-    verbose = _drift(scene.emulator, "--all", "--verbose")
+def test_the_planted_secret_is_nowhere(scenario: Scenario) -> None:
+    verbose = _run_drift(scenario.emulator, "--all", "--verbose")
     outputs = [
-        scene.deployment.everything_stored(),
-        scene.deployment.everything_logged(),
+        scenario.deployment.dump_reports_bucket(),
+        scenario.deployment.dump_logs(),
         verbose.stdout + verbose.stderr,
-        *(alert.raw for alert in scene.alerts.values()),
+        *(alert.raw for alert in scenario.alerts.values()),
     ]
     assert all(outputs[:3])
     assert not any(DATABASE_PASSWORD in output for output in outputs)

@@ -16,22 +16,22 @@ from typing import Any, Final
 import pytest
 
 from tests.e2e.deployment import Deployment
-from tests.e2e.edits import EDITS, make_all
+from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
-from tests.e2e.world import World
+from tests.e2e.world import SampleStacks
 
 pytestmark = pytest.mark.e2e
 
 DRIFTED: Final = {edit.stack for edit in EDITS}
-_PATIENCE: Final = 300.0
+_TIMEOUT_SECONDS: Final = 300.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scene:
+class Scenario:
     """A deployment after out-of-band edits and one fleet run."""
 
     emulator: Emulator
-    world: World
+    world: SampleStacks
     deployment: Deployment
     run: dict[str, Any]
 
@@ -40,13 +40,13 @@ class Scene:
 
 
 @pytest.fixture(scope="module")
-def scene(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scene]:
+def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
     with Emulator() as emulator:
-        world = World(emulator)
+        world = SampleStacks(emulator)
         world.build()
         deployment = deployed(emulator)
-        make_all(emulator, world)
-        yield Scene(emulator=emulator, world=world, deployment=deployment, run=run_fleet(emulator))
+        apply_edits(emulator, world)
+        yield Scenario(emulator=emulator, world=world, deployment=deployment, run=run_fleet(emulator))
 
 
 def run_fleet(emulator: Emulator) -> dict[str, Any]:
@@ -54,48 +54,48 @@ def run_fleet(emulator: Emulator) -> dict[str, Any]:
     states = emulator.client("stepfunctions")
     arn = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:Driftwarden-fleets-everything"
     execution = states.start_execution(stateMachineArn=arn, input="{}")["executionArn"]
-    end = time.monotonic() + _PATIENCE
+    deadline = time.monotonic() + _TIMEOUT_SECONDS
     while (found := states.describe_execution(executionArn=execution))["status"] == "RUNNING":
-        assert time.monotonic() < end, emulator.log()
+        assert time.monotonic() < deadline, emulator.read_log()
         time.sleep(1)
     return dict(found)
 
 
-def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scene: Scene) -> None:
-    assert scene.run["status"] == "SUCCEEDED", scene.run
-    states = scene.emulator.client("stepfunctions")
-    (map_run,) = states.list_map_runs(executionArn=scene.run["executionArn"])["mapRuns"]
+def test_every_stack_is_found_and_scanned_in_an_execution_of_its_own(scenario: Scenario) -> None:
+    assert scenario.run["status"] == "SUCCEEDED", scenario.run
+    states = scenario.emulator.client("stepfunctions")
+    (map_run,) = states.list_map_runs(executionArn=scenario.run["executionArn"])["mapRuns"]
     counts = states.describe_map_run(mapRunArn=map_run["mapRunArn"])["itemCounts"]
-    assert (counts["total"], counts["succeeded"]) == (len(scene.world.stacks), len(scene.world.stacks))
+    assert (counts["total"], counts["succeeded"]) == (len(scenario.world.stacks), len(scenario.world.stacks))
 
 
-def test_fleet_verdicts_match_the_cli(scene: Scene) -> None:
-    by_hand = subprocess.run(
+def test_fleet_verdicts_match_the_cli(scenario: Scenario) -> None:
+    cli_result = subprocess.run(
         ["driftwarden", "drift", "--all", "--json"],
-        env=scene.emulator.environment,
+        env=scenario.emulator.environment,
         capture_output=True,
         text=True,
         check=False,
     )
-    for report in json.loads(by_hand.stdout):
-        stored = scene.deployment.latest_report(report["stack"])["report"]
+    for report in json.loads(cli_result.stdout):
+        stored = scenario.deployment.get_latest_report(report["stack"])["report"]
         for group in ("drifted", "deleted", "notCompared"):
             assert [row["logicalId"] for row in stored[group]] == [row["logicalId"] for row in report[group]]
 
 
-def test_each_drifted_stack_raises_its_alert_at_the_topic_of_its_owner(scene: Scene) -> None:
-    alerts = scene.deployment.alerts(DRIFTED)
+def test_each_drifted_stack_raises_its_alert_at_the_topic_of_its_owner(scenario: Scenario) -> None:
+    alerts = scenario.deployment.wait_for_alerts(DRIFTED)
     assert alerts.keys() == DRIFTED
     assert {json.loads(alert.raw)["TopicArn"].rpartition(":")[2] for alert in alerts.values()} == {
         "Driftwarden-alerts-platform"
     }
 
 
-def test_fleet_report_lists_every_stack_by_severity(scene: Scene) -> None:
-    s3, bucket = scene.emulator.client("s3"), scene.deployment.outputs["ReportsBucket"]
+def test_fleet_report_lists_every_stack_by_severity(scenario: Scenario) -> None:
+    s3, bucket = scenario.emulator.client("s3"), scenario.deployment.outputs["ReportsBucket"]
     found = s3.get_object(Bucket=bucket, Key="fleets/everything/latest.json")
     report = json.loads(found["Body"].read())
     names = [row["stack"] for row in report["stacks"]]
-    assert set(names) == set(scene.world.stacks)
+    assert set(names) == set(scenario.world.stacks)
     assert set(names[: len(DRIFTED)]) == DRIFTED
-    assert not [one for one in report["unread"] if "fleet everything" in one["place"]]
+    assert not [item for item in report["unread"] if "fleet everything" in item["place"]]

@@ -20,8 +20,8 @@ pytestmark = pytest.mark.e2e
 BUCKET = f"cdkd-state-{ACCOUNT}"
 KEY = f"cdkd/Shop/{REGION}/state.json"
 LOCK = f"cdkd/Shop/{REGION}/lock.json"
-NUMBER = 10
-PATIENCE = 60
+QUEUE_COUNT = 10
+TIMEOUT_SECONDS = 60
 
 PROGRAM = """
 import signal, sys, time
@@ -47,14 +47,14 @@ main(["drift", "Shop", "--revert", "--yes", "--concurrency", "1"])
 """Creates a marker file before the fourth write, then waits for the signal."""
 
 
-class World:
+class DriftedQueues:
     """An emulated AWS that outlives the process under test."""
 
     def __init__(self, emulator: Emulator) -> None:
         self.environment = emulator.environment
         self.s3, self.sqs = emulator.client("s3"), emulator.client("sqs")
         self.s3.create_bucket(Bucket=BUCKET)
-        self.urls = [self._queue(index) for index in range(NUMBER)]
+        self.urls = [self._create_queue(index) for index in range(QUEUE_COUNT)]
         resources = {
             f"Q{index}": {
                 "physicalId": url,
@@ -66,21 +66,21 @@ class World:
         self.document = {"version": 8, "stackName": "Shop", "region": REGION, "resources": resources}
         self.s3.put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(self.document).encode())
 
-    def _queue(self, index: int) -> str:
-        answer = self.sqs.create_queue(QueueName=f"q{index}", Attributes={"VisibilityTimeout": "77"})
-        return str(answer["QueueUrl"])
+    def _create_queue(self, index: int) -> str:
+        response = self.sqs.create_queue(QueueName=f"q{index}", Attributes={"VisibilityTimeout": "77"})
+        return str(response["QueueUrl"])
 
-    def reverted(self) -> int:
-        return sum(self._timeout(url) == "60" for url in self.urls)
+    def count_reverted(self) -> int:
+        return sum(self._get_timeout(url) == "60" for url in self.urls)
 
-    def _timeout(self, url: str) -> str:
-        answer = self.sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["VisibilityTimeout"])
-        return str(answer["Attributes"]["VisibilityTimeout"])
+    def _get_timeout(self, url: str) -> str:
+        response = self.sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["VisibilityTimeout"])
+        return str(response["Attributes"]["VisibilityTimeout"])
 
-    def state(self) -> Any:
+    def load_state(self) -> Any:
         return json.loads(self.s3.get_object(Bucket=BUCKET, Key=KEY)["Body"].read())
 
-    def locked(self) -> bool:
+    def is_locked(self) -> bool:
         return bool(self.s3.list_objects_v2(Bucket=BUCKET, Prefix=LOCK)["KeyCount"])
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -90,11 +90,11 @@ class World:
             env=self.environment,
             capture_output=True,
             text=True,
-            timeout=PATIENCE * 2,
+            timeout=TIMEOUT_SECONDS * 2,
             check=False,
         )
 
-    def stopped_by(self, number: int, marker: Path) -> tuple[int, str]:
+    def interrupt_revert(self, number: int, marker: Path) -> tuple[int, str]:
         """Send a signal to a running revert, and return its exit status and output."""
         process = subprocess.Popen(
             [sys.executable, "-c", PROGRAM, str(marker)],
@@ -103,14 +103,14 @@ class World:
             stderr=subprocess.STDOUT,
             text=True,
         )
-        until = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while not marker.exists():
             assert process.poll() is None, process.communicate()[0]
-            assert time.monotonic() < until
+            assert time.monotonic() < deadline
             time.sleep(0.05)
         process.send_signal(number)
-        said, _ = process.communicate(timeout=PATIENCE)
-        return process.returncode, said
+        output, _ = process.communicate(timeout=TIMEOUT_SECONDS)
+        return process.returncode, output
 
 
 @pytest.fixture(scope="module")
@@ -120,37 +120,39 @@ def emulator() -> Iterator[Emulator]:
 
 
 @pytest.fixture
-def world(emulator: Emulator) -> World:
-    emulator.forget()
-    return World(emulator)
+def queues(emulator: Emulator) -> DriftedQueues:
+    emulator.reset()
+    return DriftedQueues(emulator)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_releases_the_lock_and_a_second_run_finishes(
-    world: World, tmp_path: Path, number: int
+    queues: DriftedQueues, tmp_path: Path, number: int
 ) -> None:
-    status, said = world.stopped_by(number, tmp_path / "fourth")
-    assert (status, "interrupted" in said) == (130, True)
-    assert 3 <= world.reverted() < NUMBER
-    assert not world.locked()
-    assert world.state() == world.document
-    again = world.run("drift", "Shop", "--revert", "--yes")
+    status, output = queues.interrupt_revert(number, tmp_path / "fourth")
+    assert (status, "interrupted" in output) == (130, True)
+    assert 3 <= queues.count_reverted() < QUEUE_COUNT
+    assert not queues.is_locked()
+    assert queues.load_state() == queues.document
+    again = queues.run("drift", "Shop", "--revert", "--yes")
     assert again.returncode == 0, again.stdout + again.stderr
-    assert world.reverted() == NUMBER
+    assert queues.count_reverted() == QUEUE_COUNT
 
 
-def test_after_a_kill_the_state_is_whole_and_the_lock_can_be_taken_over(world: World, tmp_path: Path) -> None:
-    status, _ = world.stopped_by(signal.SIGKILL, tmp_path / "fourth")
+def test_after_a_kill_the_state_is_whole_and_the_lock_can_be_taken_over(
+    queues: DriftedQueues, tmp_path: Path
+) -> None:
+    status, _ = queues.interrupt_revert(signal.SIGKILL, tmp_path / "fourth")
     assert status == -signal.SIGKILL
-    assert world.reverted() < NUMBER
-    assert world.state() == world.document
-    assert world.locked()
-    blocked = world.run("drift", "Shop", "--revert", "--yes")
+    assert queues.count_reverted() < QUEUE_COUNT
+    assert queues.load_state() == queues.document
+    assert queues.is_locked()
+    blocked = queues.run("drift", "Shop", "--revert", "--yes")
     assert blocked.returncode == 1
     assert "drift-revert" in blocked.stderr
     assert "aws s3 rm" in blocked.stderr
-    lock = json.loads(world.s3.get_object(Bucket=BUCKET, Key=LOCK)["Body"].read())
-    world.s3.put_object(Bucket=BUCKET, Key=LOCK, Body=json.dumps({**lock, "expiresAt": 1}).encode())
-    assert world.run("drift", "Shop", "--revert", "--yes").returncode == 0
-    assert world.reverted() == NUMBER
-    assert not world.locked()
+    lock = json.loads(queues.s3.get_object(Bucket=BUCKET, Key=LOCK)["Body"].read())
+    queues.s3.put_object(Bucket=BUCKET, Key=LOCK, Body=json.dumps({**lock, "expiresAt": 1}).encode())
+    assert queues.run("drift", "Shop", "--revert", "--yes").returncode == 0
+    assert queues.count_reverted() == QUEUE_COUNT
+    assert not queues.is_locked()

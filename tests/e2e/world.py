@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.clients import Clients
-from driftwarden.model import Live, Record
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import LiveResource, ResourceState
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 
 STATE_BUCKET: Final = f"cdkd-state-{ACCOUNT}"
@@ -60,7 +60,7 @@ class Stack:
         return physical_id
 
 
-class World:
+class SampleStacks:
     """The stacks on one emulator."""
 
     def __init__(self, emulator: Emulator) -> None:
@@ -84,12 +84,12 @@ class World:
         with self._emulator.as_environment():
             self._write_state(stack)
 
-    def physical_id(self, stack: str, logical_id: str) -> str:
+    def get_physical_id(self, stack: str, logical_id: str) -> str:
         return str(self.stacks[stack].resources[logical_id]["physicalId"])
 
     def _write_state(self, stack: Stack) -> None:
         records = {
-            name: Record(
+            name: ResourceState(
                 logical_id=name,
                 resource_type=row["resourceType"],
                 physical_id=row["physicalId"],
@@ -99,9 +99,9 @@ class World:
             for name, row in stack.resources.items()
         }
         for name, record in records.items():
-            more = stack.captured.get(name, {})
-            if more is not None:
-                stack.resources[name]["observedProperties"] = {**self._observe(record, records), **more}
+            overrides = stack.captured.get(name, {})
+            if overrides is not None:
+                stack.resources[name]["observedProperties"] = {**self._observe(record, records), **overrides}
         body = {
             "version": 8,
             "stackName": stack.name,
@@ -113,15 +113,19 @@ class World:
         key = f"cdkd/{stack.name}/{REGION}/state.json"
         self._emulator.client("s3").put_object(Bucket=STATE_BUCKET, Key=key, Body=json.dumps(body))
 
-    def _observe(self, record: Record, siblings: dict[str, Record]) -> dict[str, Any]:
-        result = read_record(record, Access(region=REGION, clients=self._clients, limits=Limits()), siblings)
-        assert isinstance(result, Live), f"{record.logical_id} was just created and reads back as {result}"
+    def _observe(self, record: ResourceState, siblings: dict[str, ResourceState]) -> dict[str, Any]:
+        result = read_resource(
+            record, ReadAccess(region=REGION, clients=self._clients, rate_limiter=RateLimiter()), siblings
+        )
+        assert isinstance(result, LiveResource), (
+            f"{record.logical_id} was just created and reads back as {result}"
+        )
         text = json.dumps(dict(result.properties))
         # cdkd records the dynamic reference instead of the secret value.
-        return dict(json.loads(text.replace(DATABASE_PASSWORD, _reference())))
+        return dict(json.loads(text.replace(DATABASE_PASSWORD, _get_secret_reference())))
 
 
-def _reference() -> str:
+def _get_secret_reference() -> str:
     return "{{resolve:secretsmanager:shop/database:SecretString:password}}"
 
 
@@ -144,11 +148,11 @@ def _build_shop(stack: Stack, client: Callable[[str], Any]) -> None:
         "shop-invoices",
         {"BucketName": "shop-invoices", "VersioningConfiguration": versioning},
     )
-    role = _worker_role(stack, client)
-    _worker(stack, client, role)
+    role = _create_worker_role(stack, client)
+    _create_worker(stack, client, role)
 
 
-def _worker_role(stack: Stack, client: Callable[[str], Any]) -> str:
+def _create_worker_role(stack: Stack, client: Callable[[str], Any]) -> str:
     iam = client("iam")
     role = iam.create_role(RoleName="shop-worker", AssumeRolePolicyDocument=json.dumps(_TRUST))["Role"]["Arn"]
     iam.put_role_policy(
@@ -163,14 +167,14 @@ def _worker_role(stack: Stack, client: Callable[[str], Any]) -> str:
     return str(role)
 
 
-def worker_code() -> bytes:
+def build_worker_code() -> bytes:
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w") as code:
         code.writestr("index.py", "def handler(event, context):\n    return 'shipped'\n")
     return archive.getvalue()
 
 
-def _worker(stack: Stack, client: Callable[[str], Any], role: str) -> None:
+def _create_worker(stack: Stack, client: Callable[[str], Any], role: str) -> None:
     settings = {
         "FunctionName": "shop-worker",
         "Runtime": "python3.13",
@@ -180,9 +184,9 @@ def _worker(stack: Stack, client: Callable[[str], Any], role: str) -> None:
     }
     variables = {"LOG_LEVEL": "info", "DATABASE_PASSWORD": DATABASE_PASSWORD}
     client("lambda").create_function(
-        **settings, Code={"ZipFile": worker_code()}, Environment={"Variables": variables}
+        **settings, Code={"ZipFile": build_worker_code()}, Environment={"Variables": variables}
     )
-    recorded = {**variables, "DATABASE_PASSWORD": _reference()}
+    recorded = {**variables, "DATABASE_PASSWORD": _get_secret_reference()}
     stack.add(
         "Worker", "AWS::Lambda::Function", "shop-worker", {**settings, "Environment": {"Variables": recorded}}
     )
@@ -202,7 +206,7 @@ def _build_network(stack: Stack, client: Callable[[str], Any]) -> None:
         "Description": "https",
     }
     group = ec2.create_security_group(GroupName="web", Description="web servers", VpcId=vpc)["GroupId"]
-    ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[_permission(rule)])
+    ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[_to_ip_permission(rule)])
     properties = {
         "GroupName": "web",
         "GroupDescription": "web servers",
@@ -212,7 +216,7 @@ def _build_network(stack: Stack, client: Callable[[str], Any]) -> None:
     stack.add("WebGroup", "AWS::EC2::SecurityGroup", group, properties)
 
 
-def _permission(rule: dict[str, Any]) -> dict[str, Any]:
+def _to_ip_permission(rule: dict[str, Any]) -> dict[str, Any]:
     ends = {k: rule[k] for k in ("IpProtocol", "FromPort", "ToPort")}
     return {**ends, "IpRanges": [{"CidrIp": rule["CidrIp"], "Description": rule["Description"]}]}
 

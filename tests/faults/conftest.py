@@ -15,26 +15,26 @@ from botocore.session import Session
 
 from driftwarden import clients as clients_module
 from driftwarden.clients import Clients
-from driftwarden.model import Live, Record, StackRef, StackReport
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
-from driftwarden.scan import scan
+from driftwarden.model import LiveResource, ResourceState, StackRef, StackReport
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
+from driftwarden.scan import scan_stacks
 from driftwarden.state import StateStore
-from tests.caller import command_line
+from tests.caller import invoke_cli
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
-from tests.faults.kinds import PATIENCE
-from tests.faults.proxy import Proxy
+from tests.faults.kinds import READ_TIMEOUT
+from tests.faults.proxy import FaultProxy
 
 BUCKET = f"cdkd-state-{ACCOUNT}"
 ATTEMPTS = 3
 """Read attempts in these tests; production uses ten."""
 
 
-class Line:
+class FaultHarness:
     """The emulator and its proxy, with helpers to set up and scan stacks."""
 
-    def __init__(self, emulator: Emulator, proxy: Proxy) -> None:
+    def __init__(self, emulator: Emulator, proxy: FaultProxy) -> None:
         self.emulator, self.proxy = emulator, proxy
         self.s3 = emulator.client("s3")
         self.s3.create_bucket(Bucket=BUCKET)
@@ -43,37 +43,37 @@ class Line:
         """Return a client that bypasses the proxy."""
         return self.emulator.client(service)
 
-    def save(self, stack: str, rows: Mapping[str, Any]) -> None:
+    def save_state(self, stack: str, rows: Mapping[str, Any]) -> None:
         document = {"version": 8, "stackName": stack, "region": REGION, "resources": rows}
         body = json.dumps(document, default=str).encode()
         self.s3.put_object(Bucket=BUCKET, Key=f"cdkd/{stack}/{REGION}/state.json", Body=body)
 
-    def state(self, stack: str) -> Any:
+    def load_state(self, stack: str) -> Any:
         key = f"cdkd/{stack}/{REGION}/state.json"
         return json.loads(self.s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
 
-    def captured(self, rows: dict[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    def capture_baselines(self, rows: dict[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
         """Set each row's `observedProperties` to its live properties."""
-        access = Access(region=REGION, clients=Clients(region=REGION), limits=Limits())
+        access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
         for name, row in rows.items():
-            record = Record(
+            record = ResourceState(
                 logical_id=name,
                 resource_type=row["resourceType"],
                 physical_id=row["physicalId"],
                 properties=row["properties"],
             )
-            found = read_record(record, access, {})
-            assert isinstance(found, Live), (name, found)
-            row["observedProperties"] = dict(found.properties)
+            result = read_resource(record, access, {})
+            assert isinstance(result, LiveResource), (name, result)
+            row["observedProperties"] = dict(result.properties)
         return rows
 
     def scan(self, stack: str) -> StackReport:
         """Scan with new clients, so that no connections or throttle counts carry over."""
         clients = Clients(region=REGION)
-        (report,) = scan([StateStore(clients).load(StackRef(stack, REGION))], clients)
+        (report,) = scan_stacks([StateStore(clients).load(StackRef(stack, REGION))], clients)
         return report
 
-    def queues(self, prefix: str, number: int) -> list[str]:
+    def create_queues(self, prefix: str, number: int) -> list[str]:
         sqs = self.client("sqs")
         return [
             str(
@@ -84,7 +84,7 @@ class Line:
             for n in range(number)
         ]
 
-    def outlive_the_lock(self, stack: str) -> None:
+    def expire_lock(self, stack: str) -> None:
         key = f"cdkd/{stack}/{REGION}/lock.json"
         if self.s3.list_objects_v2(Bucket=BUCKET, Prefix=key)["KeyCount"]:
             lock = json.loads(self.s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
@@ -92,33 +92,33 @@ class Line:
 
 
 @pytest.fixture(scope="package")
-def world() -> Iterator[Line]:
-    with Emulator() as emulator, Proxy(emulator.port).running() as proxy:
-        yield Line(emulator, proxy)
+def shared_harness() -> Iterator[FaultHarness]:
+    with Emulator() as emulator, FaultProxy(emulator.port).running() as proxy:
+        yield FaultHarness(emulator, proxy)
 
 
 @pytest.fixture
-def line(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
+def harness(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> Iterator[FaultHarness]:
     """Route clients through the proxy, with short timeouts and no retry backoff."""
-    configured = clients_module._config
+    build_config = clients_module._build_config
 
-    def hasty(session: Session, *, max_attempts: int, **_: int) -> Config:
-        made = configured(session, max_attempts=max_attempts)
-        return made.merge(Config(read_timeout=PATIENCE, connect_timeout=5))
+    def build_fast_config(session: Session, *, max_attempts: int, **_: int) -> Config:
+        config = build_config(session, max_attempts=max_attempts)
+        return config.merge(Config(read_timeout=READ_TIMEOUT, connect_timeout=5))
 
-    monkeypatch.setattr(clients_module, "_config", hasty)
-    monkeypatch.setitem(clients_module._ATTEMPTS, "read", ATTEMPTS)
+    monkeypatch.setattr(clients_module, "_build_config", build_fast_config)
+    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "read", ATTEMPTS)
     monkeypatch.setattr(time, "sleep", lambda seconds: None)
-    world.proxy.plan()
-    world.proxy.still = False
-    with world.emulator.as_environment():
-        os.environ["AWS_ENDPOINT_URL"] = world.proxy.endpoint
-        yield world
-    world.proxy.plan()
+    shared_harness.proxy.set_plan()
+    shared_harness.proxy.use_cache = False
+    with shared_harness.emulator.as_environment():
+        os.environ["AWS_ENDPOINT_URL"] = shared_harness.proxy.endpoint
+        yield shared_harness
+    shared_harness.proxy.set_plan()
 
 
 @pytest.fixture
-def run(line: Line, capsys: pytest.CaptureFixture[str]) -> Any:
+def run(harness: FaultHarness, capsys: pytest.CaptureFixture[str]) -> Any:
     """Run the CLI in this process: `run("drift", "Shop")`."""
 
-    return partial(command_line, capsys)
+    return partial(invoke_cli, capsys)

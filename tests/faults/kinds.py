@@ -8,20 +8,20 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Final
 
-from tests.faults.proxy import Answer, Exchange, Fault, Plan
+from tests.faults.proxy import Exchange, Fault, FaultPlan, ProxyResponse
 
 HTML: Final = b"<html><head><title>Sign in</title></head><body>Sign in to the network</body></html>"
-_PAGE: Final = {"content-type": "text/html"}
-PATIENCE: Final = 4.0
+_HTML_HEADERS: Final = {"content-type": "text/html"}
+READ_TIMEOUT: Final = 4.0
 """Seconds."""
 
 
-def an_error(exchange: Exchange, code: str, status: int) -> Answer:
+def build_error(exchange: Exchange, code: str, status: int) -> ProxyResponse:
     """Build an error in the service's protocol, with a request id."""
-    signed = {"x-amzn-requestid": "faulted", "content-type": "application/x-amz-json-1.0"}
+    headers = {"x-amzn-requestid": "faulted", "content-type": "application/x-amz-json-1.0"}
     if exchange.protocol in ("json", "rest-json"):
         body = json.dumps({"__type": code, "message": "not now"}).encode()
-        return Answer(status=status, headers={**signed, "x-amzn-errortype": code}, body=body)
+        return ProxyResponse(status=status, headers={**headers, "x-amzn-errortype": code}, body=body)
     inner = f"<Code>{code}</Code><Message>not now</Message>"
     text = {
         "rest-xml": f"<Error>{inner}</Error>",
@@ -29,7 +29,7 @@ def an_error(exchange: Exchange, code: str, status: int) -> Answer:
     }.get(exchange.protocol, f"<ErrorResponse><Error>{inner}</Error></ErrorResponse>")
     if exchange.protocol == "rest-xml" and exchange.service != "s3":
         text = f"<ErrorResponse><Error>{inner}</Error></ErrorResponse>"
-    return Answer(status=status, headers={**signed, "content-type": "text/xml"}, body=text.encode())
+    return ProxyResponse(status=status, headers={**headers, "content-type": "text/xml"}, body=text.encode())
 
 
 _THROTTLING: Final = {
@@ -44,26 +44,26 @@ _THROTTLING: Final = {
 }
 
 
-def throttled(exchange: Exchange) -> None:
+def send_throttling_error(exchange: Exchange) -> None:
     code, status = _THROTTLING.get(exchange.service, ("ThrottlingException", 400))
-    exchange.reply(an_error(exchange, code, status))
+    exchange.reply(build_error(exchange, code, status))
 
 
-def skewed(exchange: Exchange) -> None:
-    exchange.reply(an_error(exchange, "RequestTimeTooSkewed", 403))
+def send_clock_skew_error(exchange: Exchange) -> None:
+    exchange.reply(build_error(exchange, "RequestTimeTooSkewed", 403))
 
 
-def denied(exchange: Exchange) -> None:
-    exchange.reply(an_error(exchange, "AccessDenied", 403))
+def send_access_denied(exchange: Exchange) -> None:
+    exchange.reply(build_error(exchange, "AccessDenied", 403))
 
 
-def expired(exchange: Exchange) -> None:
-    exchange.reply(an_error(exchange, "ExpiredToken", 403))
+def send_expired_token(exchange: Exchange) -> None:
+    exchange.reply(build_error(exchange, "ExpiredToken", 403))
 
 
-def _instead(**answer: object) -> Fault:
-    made = Answer(**{"status": 200, **answer})  # type: ignore[arg-type]
-    return lambda exchange: exchange.reply(made)
+def _respond_with(**fields: object) -> Fault:
+    response = ProxyResponse(**{"status": 200, **fields})  # type: ignore[arg-type]
+    return lambda exchange: exchange.reply(response)
 
 
 def reset_before(exchange: Exchange) -> None:
@@ -77,33 +77,33 @@ def reset_after(exchange: Exchange) -> None:
 
 def cut_off(exchange: Exchange) -> None:
     """Reset the connection in the middle of the response."""
-    answer = exchange.forward()
-    exchange.reply(answer, cut=len(answer.body) // 2 + 1) if answer.body else exchange.reset()
+    response = exchange.forward()
+    exchange.reply(response, cut=len(response.body) // 2 + 1) if response.body else exchange.reset()
 
 
-def half(exchange: Exchange) -> None:
+def truncate_body(exchange: Exchange) -> None:
     """Send half of the body with a matching Content-Length."""
-    answer = exchange.forward()
-    body = answer.body[: len(answer.body) // 2]
-    exchange.reply(replace(answer, body=body)) if body else exchange.reset()
+    response = exchange.forward()
+    body = response.body[: len(response.body) // 2]
+    exchange.reply(replace(response, body=body)) if body else exchange.reset()
 
 
-def emptied(exchange: Exchange) -> None:
-    answer = exchange.forward()
-    kept = {name: text for name, text in answer.headers.items() if name == "content-type"}
-    exchange.reply(Answer(status=200, headers=kept))
+def send_empty_body(exchange: Exchange) -> None:
+    response = exchange.forward()
+    headers = {name: text for name, text in response.headers.items() if name == "content-type"}
+    exchange.reply(ProxyResponse(status=200, headers=headers))
 
 
-def another(exchange: Exchange) -> None:
+def send_other_response(exchange: Exchange) -> None:
     """Send another operation's response, preferably of the same service, without its request id."""
     others = [
-        answer
-        for name, (operation, answer) in sorted(exchange.proxy.others.items())
+        response
+        for name, (operation, response) in sorted(exchange.proxy.responses_by_operation.items())
         if operation != exchange.operation
     ]
     same = [
-        answer
-        for name, (operation, answer) in sorted(exchange.proxy.others.items())
+        response
+        for name, (operation, response) in sorted(exchange.proxy.responses_by_operation.items())
         if operation != exchange.operation
         and name.startswith(f"{exchange.service}:")
         and exchange.protocol in ("json", "query", "ec2")
@@ -116,72 +116,72 @@ def another(exchange: Exchange) -> None:
     exchange.reply(replace(found[0], headers=headers))
 
 
-def stale(exchange: Exchange) -> None:
+def send_stale_response(exchange: Exchange) -> None:
     """Replay an earlier response to the same request."""
-    exchange.reply(exchange.proxy.answers.get(exchange.same) or exchange.forward())
+    exchange.reply(exchange.proxy.responses.get(exchange.cache_key) or exchange.forward())
 
 
-def drips(exchange: Exchange) -> None:
+def send_slowly(exchange: Exchange) -> None:
     exchange.reply(exchange.forward(), pieces=5, pause=0.02)
 
 
-def times_out(exchange: Exchange) -> None:
-    exchange.hang(PATIENCE * 2)
+def time_out(exchange: Exchange) -> None:
+    exchange.hang(READ_TIMEOUT * 2)
 
 
 KINDS: Final[Mapping[str, Fault]] = {
-    "throttled": throttled,
-    "502 in HTML": _instead(status=502, headers=_PAGE, body=HTML),
-    "503 without a body": _instead(status=503),
+    "throttled": send_throttling_error,
+    "502 in HTML": _respond_with(status=502, headers=_HTML_HEADERS, body=HTML),
+    "503 without a body": _respond_with(status=503),
     "reset before the response": reset_before,
     "reset after it took effect": reset_after,
     "cut off": cut_off,
-    "truncated body": half,
-    "empty": emptied,
-    "204": _instead(status=204),
-    "HTML": _instead(headers=_PAGE, body=HTML),
-    "HTML as JSON": _instead(headers={"content-type": "application/json"}, body=HTML),
-    "no JSON": _instead(headers={"content-type": "application/x-amz-json-1.0"}, body=b'{"a": '),
-    "unrelated JSON": _instead(
+    "truncated body": truncate_body,
+    "empty": send_empty_body,
+    "204": _respond_with(status=204),
+    "HTML": _respond_with(headers=_HTML_HEADERS, body=HTML),
+    "HTML as JSON": _respond_with(headers={"content-type": "application/json"}, body=HTML),
+    "no JSON": _respond_with(headers={"content-type": "application/x-amz-json-1.0"}, body=b'{"a": '),
+    "unrelated JSON": _respond_with(
         headers={"content-type": "application/x-amz-json-1.0"}, body=b'{"status": "ok", "data": []}'
     ),
-    "{}": _instead(headers={"content-type": "application/x-amz-json-1.1"}, body=b"{}"),
-    "an error in JSON": _instead(
+    "{}": _respond_with(headers={"content-type": "application/x-amz-json-1.1"}, body=b"{}"),
+    "an error in JSON": _respond_with(
         status=400,
         headers={"content-type": "application/x-amz-json-1.1"},
         body=b'{"__type":"ThrottlingException"}',
     ),
-    "null": _instead(headers={"content-type": "application/json"}, body=b"null"),
-    "another operation's response": another,
-    "stale response": stale,
-    "slow drip": drips,
-    "time-out": times_out,
-    "denied": denied,
-    "clock skew": skewed,
-    "expired credentials": expired,
-    "404 in HTML": _instead(status=404, headers=_PAGE, body=HTML),
-    "404 without a body": _instead(status=404),
+    "null": _respond_with(headers={"content-type": "application/json"}, body=b"null"),
+    "another operation's response": send_other_response,
+    "stale response": send_stale_response,
+    "slow drip": send_slowly,
+    "time-out": time_out,
+    "denied": send_access_denied,
+    "clock skew": send_clock_skew_error,
+    "expired credentials": send_expired_token,
+    "404 in HTML": _respond_with(status=404, headers=_HTML_HEADERS, body=HTML),
+    "404 without a body": _respond_with(status=404),
 }
 
 
-def some(fault: Fault, seed: int, share: float, at: Callable[[Exchange], bool]) -> Plan:
+def inject_randomly(fault: Fault, seed: int, share: float, matches: Callable[[Exchange], bool]) -> FaultPlan:
     """Inject a fault into a random share of the matching requests."""
-    chance = random.Random(seed)  # noqa: S311 - the same faults with every run
-    return lambda exchange: fault if at(exchange) and chance.random() < share else None
+    rng = random.Random(seed)  # noqa: S311 - the same faults with every run
+    return lambda exchange: fault if matches(exchange) and rng.random() < share else None
 
 
-def each(fault: Fault, at: Callable[[Exchange], bool]) -> Plan:
+def inject_always(fault: Fault, matches: Callable[[Exchange], bool]) -> FaultPlan:
     """Inject a fault into every matching request."""
-    return lambda exchange: fault if at(exchange) else None
+    return lambda exchange: fault if matches(exchange) else None
 
 
-def numbers(fault: Fault, *which: int, at: Callable[[Exchange], bool]) -> Plan:
+def inject_at(fault: Fault, *positions: int, matches: Callable[[Exchange], bool]) -> FaultPlan:
     """Inject a fault into the matching requests at the given 1-based positions."""
     count = 0
 
     def plan(exchange: Exchange) -> Fault | None:
         nonlocal count
-        count += at(exchange)
-        return fault if at(exchange) and count in which else None
+        count += matches(exchange)
+        return fault if matches(exchange) and count in positions else None
 
     return plan

@@ -18,12 +18,12 @@ from typing import Final, TypeAlias
 from urllib.parse import parse_qs
 
 _SCOPE: Final = re.compile(r"Credential=[^/]+/\d+/[^/]+/([^/]+)/")
-_OWN: Final = frozenset({"connection", "transfer-encoding", "content-length", "keep-alive"})
-_XML: Final = frozenset({"s3", "route53", "cloudfront"})
+_HOP_HEADERS: Final = frozenset({"connection", "transfer-encoding", "content-length", "keep-alive"})
+_REST_XML_SERVICES: Final = frozenset({"s3", "route53", "cloudfront"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class ProxyResponse:
     """An upstream or injected HTTP response."""
 
     status: int
@@ -42,7 +42,7 @@ class Exchange:
     path: str
     headers: dict[str, str]
     body: bytes
-    proxy: Proxy
+    proxy: FaultProxy
     handler: _Handler
 
     @property
@@ -52,10 +52,10 @@ class Exchange:
             return "json"
         if "form-urlencoded" in self.headers.get("content-type", ""):
             return "ec2" if self.service == "ec2" else "query"
-        return "rest-xml" if self.service in _XML else "rest-json"
+        return "rest-xml" if self.service in _REST_XML_SERVICES else "rest-json"
 
     @property
-    def same(self) -> tuple[str, str, str, bytes]:
+    def cache_key(self) -> tuple[str, str, str, bytes]:
         return self.service, self.operation, self.path, self.body
 
     @property
@@ -63,37 +63,37 @@ class Exchange:
         """`service:Operation`, or `service:METHOD path` for REST services."""
         return f"{self.service}:{self.operation}"
 
-    def forward(self) -> Answer:
+    def forward(self) -> ProxyResponse:
         """Return the upstream response, from the cache if enabled."""
-        known = self.proxy.answers.get(self.same) if self.proxy.still else None
-        if known:
-            return known
+        cached = self.proxy.responses.get(self.cache_key) if self.proxy.use_cache else None
+        if cached:
+            return cached
         connection = HTTPConnection("127.0.0.1", self.proxy.target, timeout=60)
         try:
-            kept = {k: v for k, v in self.headers.items() if k not in _OWN and k != "expect"}
-            connection.request(self.method, self.path, self.body, kept)
-            got = connection.getresponse()
-            answer = Answer(
-                status=got.status,
-                headers={k.lower(): v for k, v in got.getheaders() if k.lower() not in _OWN},
-                body=got.read(),
+            headers = {k: v for k, v in self.headers.items() if k not in _HOP_HEADERS and k != "expect"}
+            connection.request(self.method, self.path, self.body, headers)
+            upstream = connection.getresponse()
+            response = ProxyResponse(
+                status=upstream.status,
+                headers={k.lower(): v for k, v in upstream.getheaders() if k.lower() not in _HOP_HEADERS},
+                body=upstream.read(),
             )
         finally:
             connection.close()
-        self.proxy.remember(self, answer)
-        return answer
+        self.proxy.cache_response(self, response)
+        return response
 
-    def reply(self, answer: Answer, *, pieces: int = 1, pause: float = 0.0, cut: int = 0) -> None:
+    def reply(self, response: ProxyResponse, *, pieces: int = 1, pause: float = 0.0, cut: int = 0) -> None:
         """Send a response, optionally in delayed pieces or without its last `cut` bytes."""
         handler = self.handler
-        handler.send_response_only(answer.status)
-        for name, text in answer.headers.items():
+        handler.send_response_only(response.status)
+        for name, text in response.headers.items():
             handler.send_header(name, text)
-        handler.send_header("content-length", str(len(answer.body)))
+        handler.send_header("content-length", str(len(response.body)))
         handler.end_headers()
         if self.method == "HEAD":
             return
-        body = answer.body[: len(answer.body) - cut]
+        body = response.body[: len(response.body) - cut]
         size = max(1, -(-len(body) // pieces))
         for start in range(0, len(body), size):
             handler.wfile.write(body[start : start + size])
@@ -112,19 +112,19 @@ class Exchange:
 
     def hang(self, seconds: float) -> None:
         """Wait, then reset the connection."""
-        self.proxy.over.wait(seconds)
+        self.proxy.stopped.wait(seconds)
         self.reset()
 
 
 Fault: TypeAlias = Callable[[Exchange], None]
-Plan: TypeAlias = Callable[[Exchange], Fault | None]
+FaultPlan: TypeAlias = Callable[[Exchange], Fault | None]
 
 
-def untouched(exchange: Exchange) -> None:
+def pass_through(exchange: Exchange) -> None:
     exchange.reply(exchange.forward())
 
 
-class Proxy:
+class FaultProxy:
     """Forwards requests to a local port and injects faults according to a plan.
 
     `seen` lists the requests since the plan was set, and `faulted` those that got a fault.
@@ -132,13 +132,13 @@ class Proxy:
 
     def __init__(self, target: int) -> None:
         self.target = target
-        self.over = threading.Event()
-        self.still = False
+        self.stopped = threading.Event()
+        self.use_cache = False
         self.seen: list[str] = []
-        self.met: list[str] = []
-        self.answers: dict[tuple[str, str, str, bytes], Answer] = {}
-        self.others: dict[str, tuple[str, Answer]] = {}
-        self._plan: Plan = lambda exchange: None
+        self.faulted: list[str] = []
+        self.responses: dict[tuple[str, str, str, bytes], ProxyResponse] = {}
+        self.responses_by_operation: dict[str, tuple[str, ProxyResponse]] = {}
+        self._plan: FaultPlan = lambda exchange: None
         self._lock = threading.Lock()
         self._server = _Server(("127.0.0.1", 0), _Handler)
         self._server.proxy = self
@@ -152,39 +152,39 @@ class Proxy:
         return self._server.server_port
 
     @contextmanager
-    def running(self) -> Iterator[Proxy]:
+    def running(self) -> Iterator[FaultProxy]:
         thread = threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True)
         thread.start()
         try:
             yield self
         finally:
-            self.over.set()
+            self.stopped.set()
             self._server.shutdown()
             self._server.server_close()
             thread.join()
 
-    def plan(self, plan: Plan | None = None) -> None:
+    def set_plan(self, plan: FaultPlan | None = None) -> None:
         """Replace the fault plan and clear the request logs. None disables faults."""
         with self._lock:
-            self.seen, self.met = [], []
+            self.seen, self.faulted = [], []
             self._plan = plan or (lambda exchange: None)
 
-    def remember(self, exchange: Exchange, answer: Answer) -> None:
+    def cache_response(self, exchange: Exchange, response: ProxyResponse) -> None:
         """Store a successful response for faults that replay one."""
         with self._lock:
-            if answer.status < 300 and exchange.method in ("GET", "POST"):
-                self.answers[exchange.same] = answer
-                if answer.body:
-                    self.others[exchange.name] = exchange.operation, answer
+            if response.status < 300 and exchange.method in ("GET", "POST"):
+                self.responses[exchange.cache_key] = response
+                if response.body:
+                    self.responses_by_operation[exchange.name] = exchange.operation, response
 
-    def fault_for(self, handler: _Handler, body: bytes) -> tuple[Fault, Exchange]:
+    def select_fault(self, handler: _Handler, body: bytes) -> tuple[Fault, Exchange]:
         headers = {k.lower(): v for k, v in handler.headers.items()}
         scope = _SCOPE.search(headers.get("authorization", ""))
         with self._lock:
             exchange = Exchange(
                 number=len(self.seen) + 1,
                 service=scope.group(1) if scope else "",
-                operation=_operation(handler, headers, body),
+                operation=_parse_operation(handler, headers, body),
                 method=handler.command,
                 path=handler.path,
                 headers=headers,
@@ -195,11 +195,11 @@ class Proxy:
             self.seen.append(exchange.name)
             fault = self._plan(exchange)
             if fault:
-                self.met.append(exchange.name)
-        return fault or untouched, exchange
+                self.faulted.append(exchange.name)
+        return fault or pass_through, exchange
 
 
-def _operation(handler: BaseHTTPRequestHandler, headers: dict[str, str], body: bytes) -> str:
+def _parse_operation(handler: BaseHTTPRequestHandler, headers: dict[str, str], body: bytes) -> str:
     if "x-amz-target" in headers:
         return headers["x-amz-target"].rpartition(".")[2]
     if "form-urlencoded" in headers.get("content-type", ""):
@@ -211,7 +211,7 @@ class _Server(ThreadingHTTPServer):
     daemon_threads = True
     # Scans open many connections concurrently, and a full backlog delays them by a second.
     request_queue_size = 128
-    proxy: Proxy
+    proxy: FaultProxy
 
     def handle_error(self, request: object, client_address: object) -> None:
         """Ignore client disconnects."""
@@ -223,12 +223,12 @@ class _Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
     server: _Server
 
-    def _do(self) -> None:
+    def _handle(self) -> None:
         length = int(self.headers.get("content-length") or 0)
-        fault, exchange = self.server.proxy.fault_for(self, self.rfile.read(length))
+        fault, exchange = self.server.proxy.select_fault(self, self.rfile.read(length))
         fault(exchange)
 
-    do_GET = do_POST = do_PUT = do_DELETE = do_HEAD = do_PATCH = _do
+    do_GET = do_POST = do_PUT = do_DELETE = do_HEAD = do_PATCH = _handle
 
     def log_message(self, format: str, *args: object) -> None:
         """Disable request logging."""

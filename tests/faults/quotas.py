@@ -14,64 +14,64 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from tests.faults.kinds import throttled
+from tests.faults.kinds import send_throttling_error
 from tests.faults.proxy import Exchange, Fault
 
-_QUIET: Final = 0.02
+_IDLE_SECONDS: Final = 0.02
 """Real time without a request after which all threads are assumed to be sleeping."""
 
 _SCOPE: Final = re.compile(r"Credential=[^/]+/\d+/([^/]+)/")
 
 
 @dataclass(frozen=True, slots=True)
-class Quota:
+class ServiceQuota:
     """A quota in requests per second. `service` is the signing name; `operations` is a regex."""
 
     service: str
     operations: str
     rate: float
     burst: float
-    each: bool = False
+    per_operation: bool = False
 
 
-DOCUMENTED: Final = (
-    Quota("lambda", r"GET /[\d-]+/functions/[^/?]+$", 100, 100),
-    Quota("lambda", r"/policy", 15, 15),
-    Quota("lambda", "", 15, 15),
-    Quota("apigateway", "", 10, 40),
-    Quota("cloudcontrolapi", "", 25, 25),
-    Quota("cloudfront", "", 5, 10),
-    Quota("ec2", "", 20, 100, each=True),
-    Quota("iam", "", 15, 30, each=True),
-    Quota("monitoring", r"DescribeAlarms$", 9, 9),
-    Quota("route53", "", 5, 5),
-    Quota("ssm", r"GetParameters?$", 40, 40),
-    Quota("states", "", 20, 100, each=True),
+DOCUMENTED_QUOTAS: Final = (
+    ServiceQuota("lambda", r"GET /[\d-]+/functions/[^/?]+$", 100, 100),
+    ServiceQuota("lambda", r"/policy", 15, 15),
+    ServiceQuota("lambda", "", 15, 15),
+    ServiceQuota("apigateway", "", 10, 40),
+    ServiceQuota("cloudcontrolapi", "", 25, 25),
+    ServiceQuota("cloudfront", "", 5, 10),
+    ServiceQuota("ec2", "", 20, 100, per_operation=True),
+    ServiceQuota("iam", "", 15, 30, per_operation=True),
+    ServiceQuota("monitoring", r"DescribeAlarms$", 9, 9),
+    ServiceQuota("route53", "", 5, 5),
+    ServiceQuota("ssm", r"GetParameters?$", 40, 40),
+    ServiceQuota("states", "", 20, 100, per_operation=True),
 )
 """The first match applies. Other requests are unlimited."""
 
 
 class _Bucket:
-    def __init__(self, quota: Quota, now: float) -> None:
-        self.quota, self.tokens, self.then = quota, quota.burst, now
-        self.answered = 0
+    def __init__(self, quota: ServiceQuota, now: float) -> None:
+        self.quota, self.tokens, self.updated_at = quota, quota.burst, now
+        self.accepted = 0
 
     def take(self, now: float) -> bool:
-        self.tokens = min(self.quota.burst, self.tokens + (now - self.then) * self.quota.rate)
-        self.then = now
+        self.tokens = min(self.quota.burst, self.tokens + (now - self.updated_at) * self.quota.rate)
+        self.updated_at = now
         if self.tokens < 1:
             return False
         self.tokens -= 1
-        self.answered += 1
+        self.accepted += 1
         return True
 
     @property
-    def floor(self) -> float:
+    def min_seconds(self) -> float:
         """Minimum time that the quota allows for the accepted requests."""
-        return max(0.0, self.answered - self.quota.burst) / self.quota.rate
+        return max(0.0, self.accepted - self.quota.burst) / self.quota.rate
 
 
-class Clock:
+class VirtualClock:
     """A clock independent of machine load. It advances per request, and when all threads sleep."""
 
     def __init__(self, *, per_second: float) -> None:
@@ -95,13 +95,13 @@ class Clock:
             self._sleepers.append(until)
             while self._now < until:
                 before = self._now
-                if not self._passed.wait(_QUIET) and self._now == before:
+                if not self._passed.wait(_IDLE_SECONDS) and self._now == before:
                     self._now = max(self._now, min(self._sleepers))
                     self._passed.notify_all()
             self._sleepers.remove(until)
 
 
-class Account:
+class AccountThrottler:
     """A fault plan that throttles requests over quota.
 
     `requests` and `throttled` count by `service:Operation`. `clock` returns seconds and is called once per
@@ -109,9 +109,12 @@ class Account:
     """
 
     def __init__(
-        self, quotas: Sequence[Quota] = DOCUMENTED, *, clock: Callable[[], float] = time.monotonic
+        self,
+        quotas: Sequence[ServiceQuota] = DOCUMENTED_QUOTAS,
+        *,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.asked: Counter[str] = Counter()
+        self.requests: Counter[str] = Counter()
         self.throttled: Counter[str] = Counter()
         self._quotas = quotas
         self._clock = clock
@@ -119,39 +122,39 @@ class Account:
         self._lock = threading.Lock()
 
     @property
-    def floor(self) -> float:
+    def min_seconds(self) -> float:
         """Minimum time that the quotas allow for the accepted requests."""
-        return max((bucket.floor for bucket in self._buckets.values()), default=0.0)
+        return max((bucket.min_seconds for bucket in self._buckets.values()), default=0.0)
 
     @property
-    def groups(self) -> list[tuple[str, Quota, int]]:
+    def groups(self) -> list[tuple[str, ServiceQuota, int]]:
         """(name, quota, accepted requests) for every quota used."""
         return [
-            (f"{service}:{operation or operations or '*'}", bucket.quota, bucket.answered)
+            (f"{service}:{operation or operations or '*'}", bucket.quota, bucket.accepted)
             for (service, operations, _, operation), bucket in self._buckets.items()
         ]
 
     def __call__(self, exchange: Exchange) -> Fault | None:
         with self._lock:
-            self.asked[exchange.name] += 1
+            self.requests[exchange.name] += 1
             now = self._clock()
-            bucket = self._bucket(exchange, now)
+            bucket = self._get_bucket(exchange, now)
             if bucket is None or bucket.take(now):
                 return None
             self.throttled[exchange.name] += 1
-            return throttled
+            return send_throttling_error
 
-    def _bucket(self, exchange: Exchange, now: float) -> _Bucket | None:
-        quota = next((each for each in self._quotas if _binds(each, exchange)), None)
+    def _get_bucket(self, exchange: Exchange, now: float) -> _Bucket | None:
+        quota = next((candidate for candidate in self._quotas if _applies_to(candidate, exchange)), None)
         if quota is None:
             return None
         scope = _SCOPE.search(exchange.headers.get("authorization", ""))
         region = scope.group(1) if scope else ""
-        key = (quota.service, quota.operations, region, exchange.operation if quota.each else "")
+        key = (quota.service, quota.operations, region, exchange.operation if quota.per_operation else "")
         if key not in self._buckets:
             self._buckets[key] = _Bucket(quota, now)
         return self._buckets[key]
 
 
-def _binds(quota: Quota, exchange: Exchange) -> bool:
+def _applies_to(quota: ServiceQuota, exchange: Exchange) -> bool:
     return quota.service == exchange.service and bool(re.search(quota.operations, exchange.operation))

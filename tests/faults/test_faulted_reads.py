@@ -10,9 +10,9 @@ import pytest
 from driftwarden.errors import DriftwardenError
 from driftwarden.model import Finding, Outcome, StackReport
 from driftwarden.read import pool
-from tests.faults.conftest import BUCKET, Line
-from tests.faults.kinds import KINDS, each, numbers, some
-from tests.faults.proxy import Answer, Exchange
+from tests.faults.conftest import BUCKET, FaultHarness
+from tests.faults.kinds import KINDS, inject_always, inject_at, inject_randomly
+from tests.faults.proxy import Exchange, ProxyResponse
 
 pytestmark = pytest.mark.e2e
 
@@ -25,13 +25,13 @@ TRUST = {
         {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     ],
 }
-PASSING = frozenset({"stale response", "slow drip"})
-FOR_GOOD = frozenset({"clock skew", "denied", "expired credentials"})
+HARMLESS = frozenset({"stale response", "slow drip"})
+NOT_RETRYABLE = frozenset({"clock skew", "denied", "expired credentials"})
 
 
-def rows(line: Line) -> dict[str, dict[str, Any]]:
+def create_resources(line: FaultHarness) -> dict[str, dict[str, Any]]:
     """Create resources of twelve types and return their state entries."""
-    (queue,) = line.queues("dozen", 1)
+    (queue,) = line.create_queues("dozen", 1)
     topic = line.client("sns").create_topic(Name="dozen")["TopicArn"]
     line.client("dynamodb").create_table(
         TableName="dozen",
@@ -51,7 +51,7 @@ def rows(line: Line) -> dict[str, dict[str, Any]]:
     group = ec2.create_security_group(GroupName="dozen", Description="d", VpcId=vpc)["GroupId"]
     line.client("events").put_rule(Name="dozen", ScheduleExpression="rate(1 day)")
     line.client("kinesis").create_stream(StreamName="dozen", ShardCount=1)
-    made = {
+    resources = {
         "Bucket": ("AWS::S3::Bucket", "dozen", {"BucketName": "dozen"}),
         "Group": ("AWS::EC2::SecurityGroup", group, {"GroupDescription": "d"}),
         "Key": ("AWS::KMS::Key", key, {}),
@@ -67,49 +67,49 @@ def rows(line: Line) -> dict[str, dict[str, Any]]:
     }
     return {
         name: {"resourceType": kind, "physicalId": physical, "properties": properties}
-        for name, (kind, physical, properties) in made.items()
+        for name, (kind, physical, properties) in resources.items()
     }
 
 
 @pytest.fixture(scope="package")
-def clean() -> dict[str, StackReport]:
+def report_cache() -> dict[str, StackReport]:
     return {}
 
 
 @pytest.fixture
-def dozen(line: Line, clean: dict[str, StackReport]) -> StackReport:
+def expected_report(harness: FaultHarness, report_cache: dict[str, StackReport]) -> StackReport:
     """The fault-free report on a stack with drifted, deleted and clean resources."""
-    if STACK not in clean:
-        made = line.captured(rows(line))
-        missing = made["Queue"]["physicalId"] + "-gone"
-        made["Gone"] = {**made["Queue"], "physicalId": missing}
-        line.save(STACK, made)
-        line.client("sqs").set_queue_attributes(
-            QueueUrl=made["Queue"]["physicalId"], Attributes={"VisibilityTimeout": "77"}
+    if STACK not in report_cache:
+        resources = harness.capture_baselines(create_resources(harness))
+        missing = resources["Queue"]["physicalId"] + "-gone"
+        resources["Gone"] = {**resources["Queue"], "physicalId": missing}
+        harness.save_state(STACK, resources)
+        harness.client("sqs").set_queue_attributes(
+            QueueUrl=resources["Queue"]["physicalId"], Attributes={"VisibilityTimeout": "77"}
         )
-        line.client("iam").delete_role_policy(RoleName="dozen", PolicyName="p")
-        line.client("ssm").put_parameter(Name="dozen", Value="2", Type="String", Overwrite=True)
-        line.client("logs").put_retention_policy(logGroupName="dozen", retentionInDays=7)
-        line.client("events").disable_rule(Name="dozen")
-        line.proxy.answers.clear()
-        clean[STACK] = line.scan(STACK)
-    line.proxy.still = True
-    outcomes = [finding.outcome for finding in clean[STACK].findings]
+        harness.client("iam").delete_role_policy(RoleName="dozen", PolicyName="p")
+        harness.client("ssm").put_parameter(Name="dozen", Value="2", Type="String", Overwrite=True)
+        harness.client("logs").put_retention_policy(logGroupName="dozen", retentionInDays=7)
+        harness.client("events").disable_rule(Name="dozen")
+        harness.proxy.responses.clear()
+        report_cache[STACK] = harness.scan(STACK)
+    harness.proxy.use_cache = True
+    outcomes = [finding.outcome for finding in report_cache[STACK].findings]
     assert [outcomes.count(o) for o in (Outcome.DRIFTED, Outcome.DELETED, Outcome.CLEAN)] == [5, 1, 7]
-    return clean[STACK]
+    return report_cache[STACK]
 
 
-def of_a_resource(exchange: Exchange) -> bool:
+def is_resource_read(exchange: Exchange) -> bool:
     return exchange.service != "sts" and f"/{BUCKET}" not in exchange.path
 
 
-def wrong(found: StackReport, clean: StackReport) -> list[str]:
+def find_wrong_findings(report: StackReport, expected_report: StackReport) -> list[str]:
     """List unexpected findings, other than `notCompared` ones that name the failed operation."""
-    right = {finding.logical_id: finding for finding in clean.findings}
+    expected = {finding.logical_id: finding for finding in expected_report.findings}
     return [
         f"{f.logical_id}: {f.outcome} {f.reason} {f.changes}"
-        for f in found.findings
-        if f != right[f.logical_id] and not names_its_operation(f)
+        for f in report.findings
+        if f != expected[f.logical_id] and not names_its_operation(f)
     ]
 
 
@@ -123,96 +123,104 @@ def names_its_operation(finding: Finding) -> bool:
     )
 
 
-def lost(found: StackReport) -> list[str]:
-    return [f.logical_id for f in found.findings if f.outcome is Outcome.NOT_COMPARED]
+def list_not_compared(report: StackReport) -> list[str]:
+    return [f.logical_id for f in report.findings if f.outcome is Outcome.NOT_COMPARED]
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_intermittent_faults_cause_no_wrong_finding(kind: str, dozen: StackReport, line: Line) -> None:
+def test_intermittent_faults_cause_no_wrong_finding(
+    kind: str, expected_report: StackReport, harness: FaultHarness
+) -> None:
     share = 0.03 if kind == "time-out" else 0.15
-    line.proxy.plan(some(KINDS[kind], seed=20, share=share, at=of_a_resource))
-    found = line.scan(STACK)
-    assert line.proxy.met, "no fault was injected"
-    assert wrong(found, dozen) == []
+    harness.proxy.set_plan(inject_randomly(KINDS[kind], seed=20, share=share, matches=is_resource_read))
+    report = harness.scan(STACK)
+    assert harness.proxy.faulted, "no fault was injected"
+    assert find_wrong_findings(report, expected_report) == []
 
 
-@pytest.mark.parametrize("kind", sorted(KINDS.keys() - PASSING - {"time-out"}))
-def test_persistent_faults_leave_everything_not_compared(kind: str, dozen: StackReport, line: Line) -> None:
-    line.proxy.plan(each(KINDS[kind], at=of_a_resource))
-    found = line.scan(STACK)
-    assert wrong(found, dozen) == []
-    assert len(lost(found)) == len(dozen.findings)
+@pytest.mark.parametrize("kind", sorted(KINDS.keys() - HARMLESS - {"time-out"}))
+def test_persistent_faults_leave_everything_not_compared(
+    kind: str, expected_report: StackReport, harness: FaultHarness
+) -> None:
+    harness.proxy.set_plan(inject_always(KINDS[kind], matches=is_resource_read))
+    report = harness.scan(STACK)
+    assert find_wrong_findings(report, expected_report) == []
+    assert len(list_not_compared(report)) == len(expected_report.findings)
 
 
 @pytest.mark.parametrize("name", ["expired credentials", "clock skew", "404 in HTML", "throttled"])
 def test_reads_before_an_outage_are_kept(
-    name: str, dozen: StackReport, line: Line, monkeypatch: pytest.MonkeyPatch
+    name: str, expected_report: StackReport, harness: FaultHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Read sequentially, so that some resources finish before the outage.
-    monkeypatch.setattr(pool, "THREADS", 1)
-    line.proxy.plan(numbers(KINDS[name], *range(25, 1000), at=of_a_resource))
-    found = line.scan(STACK)
-    assert wrong(found, dozen) == []
-    assert 0 < len(lost(found)) < len(dozen.findings)
+    monkeypatch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+    harness.proxy.set_plan(inject_at(KINDS[name], *range(25, 1000), matches=is_resource_read))
+    report = harness.scan(STACK)
+    assert find_wrong_findings(report, expected_report) == []
+    assert 0 < len(list_not_compared(report)) < len(expected_report.findings)
 
 
-@pytest.mark.parametrize("name", sorted(KINDS.keys() - PASSING - FOR_GOOD))
-def test_transient_fault_is_retried(name: str, dozen: StackReport, line: Line) -> None:
-    line.proxy.plan(numbers(KINDS[name], 3, at=of_a_resource))
-    found = line.scan(STACK)
-    assert len(line.proxy.met) == 1
-    assert found.findings == dozen.findings
+@pytest.mark.parametrize("name", sorted(KINDS.keys() - HARMLESS - NOT_RETRYABLE))
+def test_transient_fault_is_retried(name: str, expected_report: StackReport, harness: FaultHarness) -> None:
+    harness.proxy.set_plan(inject_at(KINDS[name], 3, matches=is_resource_read))
+    report = harness.scan(STACK)
+    assert len(harness.proxy.faulted) == 1
+    assert report.findings == expected_report.findings
 
 
 @pytest.mark.parametrize("at", ["http://nowhere.invalid", "https://127.0.0.1:{port}"], ids=["DNS", "TLS"])
 def test_unreachable_service_affects_only_its_resources(
-    at: str, dozen: StackReport, line: Line, monkeypatch: pytest.MonkeyPatch
+    at: str, expected_report: StackReport, harness: FaultHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("AWS_ENDPOINT_URL_SQS", at.format(port=line.proxy.port))
-    found = line.scan(STACK)
-    assert wrong(found, dozen) == []
-    assert lost(found) == ["Gone", "Queue"]
+    monkeypatch.setenv("AWS_ENDPOINT_URL_SQS", at.format(port=harness.proxy.port))
+    report = harness.scan(STACK)
+    assert find_wrong_findings(report, expected_report) == []
+    assert list_not_compared(report) == ["Gone", "Queue"]
 
 
-def one_page_of_two(exchange: Exchange) -> None:
+def send_page_with_marker(exchange: Exchange) -> None:
     """Send a complete page that always claims to have a next page."""
-    answer = exchange.forward()
+    response = exchange.forward()
     more = b"<IsTruncated>true</IsTruncated><Marker>again</Marker>"
-    body = answer.body.replace(b"<IsTruncated>false</IsTruncated>", more)
-    assert body != answer.body
-    exchange.reply(Answer(status=200, headers=answer.headers, body=body))
+    body = response.body.replace(b"<IsTruncated>false</IsTruncated>", more)
+    assert body != response.body
+    exchange.reply(ProxyResponse(status=200, headers=response.headers, body=body))
 
 
 def lists_policies(exchange: Exchange) -> bool:
     return exchange.operation == "ListRolePolicies"
 
 
-def test_repeated_page_token_fails_the_read(dozen: StackReport, line: Line) -> None:
-    line.proxy.plan(each(one_page_of_two, lists_policies))
-    found = line.scan(STACK)
-    assert wrong(found, dozen) == []
-    assert lost(found) == ["Role"]
+def test_repeated_page_token_fails_the_read(expected_report: StackReport, harness: FaultHarness) -> None:
+    harness.proxy.set_plan(inject_always(send_page_with_marker, lists_policies))
+    report = harness.scan(STACK)
+    assert find_wrong_findings(report, expected_report) == []
+    assert list_not_compared(report) == ["Role"]
 
 
 @pytest.mark.parametrize(
     "name", ["reset before the response", "empty", "HTML", "another operation's response"]
 )
-def test_lost_second_page_fails_the_read(name: str, dozen: StackReport, line: Line) -> None:
+def test_lost_second_page_fails_the_read(
+    name: str, expected_report: StackReport, harness: FaultHarness
+) -> None:
     def plan(exchange: Exchange) -> Any:
         if lists_policies(exchange):
-            return KINDS[name] if b"Marker" in exchange.body else one_page_of_two
+            return KINDS[name] if b"Marker" in exchange.body else send_page_with_marker
         return None
 
-    line.proxy.plan(plan)
-    found = line.scan(STACK)
-    assert wrong(found, dozen) == []
-    assert lost(found) == ["Role"]
+    harness.proxy.set_plan(plan)
+    report = harness.scan(STACK)
+    assert find_wrong_findings(report, expected_report) == []
+    assert list_not_compared(report) == ["Role"]
 
 
 @pytest.mark.parametrize(
-    "name", sorted(KINDS.keys() - PASSING - {"time-out", "another operation's response"})
+    "name", sorted(KINDS.keys() - HARMLESS - {"time-out", "another operation's response"})
 )
-def test_unreadable_state_fails_the_scan(name: str, dozen: StackReport, line: Line) -> None:
-    line.proxy.plan(each(KINDS[name], lambda exchange: f"/{BUCKET}" in exchange.path))
+def test_unreadable_state_fails_the_scan(
+    name: str, expected_report: StackReport, harness: FaultHarness
+) -> None:
+    harness.proxy.set_plan(inject_always(KINDS[name], lambda exchange: f"/{BUCKET}" in exchange.path))
     with pytest.raises(DriftwardenError, match=f"{STACK}|{BUCKET}"):
-        line.scan(STACK)
+        harness.scan(STACK)

@@ -11,8 +11,8 @@ import pytest
 
 from driftwarden.model import Outcome
 from driftwarden.read import limits, pool
-from tests.faults.conftest import Line
-from tests.faults.quotas import Account, Clock
+from tests.faults.conftest import FaultHarness
+from tests.faults.quotas import AccountThrottler, VirtualClock
 
 pytestmark = pytest.mark.e2e
 
@@ -21,23 +21,25 @@ MACHINES = 8
 
 
 @pytest.fixture
-def account(world: Line, monkeypatch: pytest.MonkeyPatch) -> Iterator[Account]:
+def account(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> Iterator[AccountThrottler]:
     """Enforce quotas, with the scans and the throttler on one virtual clock."""
-    clock = Clock(per_second=500)
+    clock = VirtualClock(per_second=500)
     monkeypatch.setattr(botocore.endpoint, "time", clock)
     monkeypatch.setattr(limits, "time", clock)
     monkeypatch.setattr(pool, "time", clock)
-    made = Account(clock=clock.tick)
-    with world.emulator.as_environment():
-        os.environ["AWS_ENDPOINT_URL"] = world.proxy.endpoint
-        world.proxy.plan(made)
-        yield made
-        world.proxy.plan()
+    throttler = AccountThrottler(clock=clock.tick)
+    with shared_harness.emulator.as_environment():
+        os.environ["AWS_ENDPOINT_URL"] = shared_harness.proxy.endpoint
+        shared_harness.proxy.set_plan(throttler)
+        yield throttler
+        shared_harness.proxy.set_plan()
 
 
-def test_concurrent_scans_lose_no_reads_to_throttling(account: Account, world: Line) -> None:
+def test_concurrent_scans_lose_no_reads_to_throttling(
+    account: AccountThrottler, shared_harness: FaultHarness
+) -> None:
     # State machines are read individually; a batched type would not reach the quota.
-    states = world.client("stepfunctions")
+    states = shared_harness.client("stepfunctions")
     definition, role = (
         '{"StartAt":"Done","States":{"Done":{"Type":"Succeed"}}}',
         "arn:aws:iam::000000000000:role/r",
@@ -45,16 +47,16 @@ def test_concurrent_scans_lose_no_reads_to_throttling(account: Account, world: L
     rows = {}
     for number in range(MACHINES):
         name = f"quota-{number}"
-        made = states.create_state_machine(name=name, definition=definition, roleArn=role)
+        machine = states.create_state_machine(name=name, definition=definition, roleArn=role)
         rows[f"M{number}"] = {
             "resourceType": "AWS::StepFunctions::StateMachine",
-            "physicalId": made["stateMachineArn"],
+            "physicalId": machine["stateMachineArn"],
             "properties": {"StateMachineName": name, "DefinitionString": definition, "RoleArn": role},
         }
-    world.save("Crowd", rows)
+    shared_harness.save_state("Crowd", rows)
     with ThreadPoolExecutor(SCANS) as threads:
-        reports = list(threads.map(world.scan, ["Crowd"] * SCANS))
-    asked = "states:DescribeStateMachine"
-    assert account.throttled[asked], "no request was throttled"
+        reports = list(threads.map(shared_harness.scan, ["Crowd"] * SCANS))
+    operation = "states:DescribeStateMachine"
+    assert account.throttled[operation], "no request was throttled"
     assert {finding.outcome for report in reports for finding in report.findings} == {Outcome.CLEAN}
-    assert account.asked[asked] - account.throttled[asked] == SCANS * MACHINES
+    assert account.requests[operation] - account.throttled[operation] == SCANS * MACHINES

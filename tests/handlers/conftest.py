@@ -22,13 +22,13 @@ from driftwarden.secrets.redact import Redactor
 from runtime import function as runtime
 from scan_stack.event import ScanEvent
 from scan_stack.handler import handler
-from scan_stack.pipeline import Scanned
+from scan_stack.pipeline import CompletedScan
 
 EVENTS = Path(__file__).parents[2] / "events"
 ACCOUNT = "123456789012"
 
 
-class World:
+class ScannerHarness:
     """Invokes the scanner and exposes its reports, alerts, logs and metrics."""
 
     def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
@@ -55,15 +55,15 @@ class World:
 
     def alerts(self) -> list[dict[str, Any]]:
         """Return the SNS envelopes received since the last call."""
-        answer = self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10)
-        found = []
-        for message in answer.get("Messages", []):
+        response = self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10)
+        envelopes = []
+        for message in response.get("Messages", []):
             self.sqs.delete_message(QueueUrl=self.queue, ReceiptHandle=message["ReceiptHandle"])
-            found.append(json.loads(message["Body"]))
-        return found
+            envelopes.append(json.loads(message["Body"]))
+        return envelopes
 
     def stored(self) -> list[str]:
-        return [each["Key"] for each in self.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
+        return [entry["Key"] for entry in self.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
 
     def report(self, key: str) -> dict[str, Any]:
         stored: dict[str, Any] = json.loads(self.body(key))
@@ -88,7 +88,7 @@ class World:
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[World]:
+def world(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[ScannerHarness]:
     for name in [name for name in os.environ if name.startswith(("AWS_", "POWERTOOLS_", "STATE_", "CDKD_"))]:
         monkeypatch.delenv(name)
     variables = {
@@ -108,8 +108,8 @@ def world(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -
             library = logging.getLogger(name)
             monkeypatch.setattr(library, attribute, getattr(library, attribute))
     with mock_aws():
-        yield World(log, capsys)
-    runtime.redactor.forget()
+        yield ScannerHarness(log, capsys)
+    runtime.redactor.clear()
 
 
 @pytest.fixture
@@ -119,7 +119,7 @@ def event() -> dict[str, Any]:
 
 
 @pytest.fixture
-def scanned(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
+def stub_scan(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
     """Stub the scan to return findings or raise an error, after registering `secrets` for redaction."""
 
     def make(
@@ -128,21 +128,21 @@ def scanned(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         secrets: tuple[str, ...] = (),
         warnings: tuple[str, ...] = (),
     ) -> None:
-        def scan_one(event: ScanEvent, redactor: Redactor, *_: object) -> Scanned:
+        def scan_one(event: ScanEvent, redactor: Redactor, *_: object) -> CompletedScan:
             for secret in secrets:
                 redactor.add(secret)
             if error is not None:
                 raise error
             ref = StackRef(event.stack, event.region)
-            return Scanned(StackReport(ref=ref, findings=findings, warnings=warnings), None)
+            return CompletedScan(StackReport(ref=ref, findings=findings, warnings=warnings), None)
 
-        monkeypatch.setattr(scan_stack.pipeline, "scan_one", scan_one)
+        monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_one)
 
     return make
 
 
 @pytest.fixture
-def denied(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
+def deny_writes(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
     """Deny s3:PutObject under a prefix, or sns:Publish."""
 
     def make(*, prefix: str | None = None, publishing: bool = False, message: str = "not today") -> None:
@@ -153,8 +153,8 @@ def denied(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         def call(self: Any, operation: str, arguments: dict[str, Any]) -> Any:
             put = prefix is not None and operation == "PutObject" and arguments["Key"].startswith(prefix)
             if put or (publishing and operation == "Publish"):
-                answer = {"Error": {"Code": "AccessDenied", "Message": message}}
-                raise ClientError(answer, operation)
+                response = {"Error": {"Code": "AccessDenied", "Message": message}}
+                raise ClientError(response, operation)
             return real(self, operation, arguments)
 
         monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", call)

@@ -15,12 +15,12 @@ from pydantic import BaseModel
 
 FUNCTIONS = Path(__file__).parents[2] / "functions"
 
-LOADED_BEFORE_THE_FIRST_EVENT: Final = {
+EAGER_MODULES: Final = {
     "botocore.session": "every scan calls AWS",
     "driftwarden.compare": "every scan compares",
     "driftwarden.report.document": "every scan leaves a report",
 }
-LOADED_WHERE_IT_IS_USED: Final = {
+LAZY_MODULES: Final = {
     "boto3": "the clients are botocore's",
     "difflib": "a clean stack has no diffs to show",
     "driftwarden.alert.message": "most scans send no alert",
@@ -47,32 +47,32 @@ def loaded() -> frozenset[str]:
         "import sys; before = set(sys.modules); import scan_stack.handler; print(*set(sys.modules) - before)"
     )
     environment = {**os.environ, "PYTHONPATH": str(FUNCTIONS), "AWS_DEFAULT_REGION": "us-east-1"}
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-c", program], env=environment, capture_output=True, text=True, check=True
     )
-    return frozenset(done.stdout.split())
+    return frozenset(process.stdout.split())
 
 
-@pytest.mark.parametrize(("module", "why"), LOADED_BEFORE_THE_FIRST_EVENT.items())
-def test_module_is_imported_eagerly(module: str, why: str, loaded: frozenset[str]) -> None:
-    assert module in loaded, why
+@pytest.mark.parametrize(("module", "reason"), EAGER_MODULES.items())
+def test_module_is_imported_eagerly(module: str, reason: str, loaded: frozenset[str]) -> None:
+    assert module in loaded, reason
 
 
-@pytest.mark.parametrize(("module", "why"), LOADED_WHERE_IT_IS_USED.items())
-def test_module_is_imported_lazily(module: str, why: str, loaded: frozenset[str]) -> None:
-    assert module not in loaded, why
+@pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
+def test_module_is_imported_lazily(module: str, reason: str, loaded: frozenset[str]) -> None:
+    assert module not in loaded, reason
 
 
 def test_models_avoid_string_annotations(loaded: frozenset[str]) -> None:
     import_module("scan_stack.handler")
-    rooms = ("driftwarden.", "runtime.", "scan_stack.")
-    modules = {model.__module__ for model in _models(BaseModel)} & loaded
-    ours = {name for name in modules if name.startswith(rooms)}
-    assert "driftwarden.report.document" in ours
-    assert [name for name in ours if "annotations" in vars(sys.modules[name])] == []
+    packages = ("driftwarden.", "runtime.", "scan_stack.")
+    modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded
+    project_modules = {name for name in modules if name.startswith(packages)}
+    assert "driftwarden.report.document" in project_modules
+    assert [name for name in project_modules if "annotations" in vars(sys.modules[name])] == []
 
 
-def _models(parent: type[BaseModel]) -> Iterator[type[BaseModel]]:
+def _iter_subclasses(parent: type[BaseModel]) -> Iterator[type[BaseModel]]:
     for model in parent.__subclasses__():
         yield model
-        yield from _models(model)
+        yield from _iter_subclasses(model)

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from runtime.function import Environment
+from runtime.function import ScannerEnvironment
 from scan_stack.event import parse_event
 
 EVENTS = Path(__file__).parents[2] / "events"
-ENVIRONMENT = Environment.load(
+ENVIRONMENT = ScannerEnvironment.load(
     {"REPORTS_BUCKET": "reports", "ALERTS_TOPIC_ARN": "arn:aws:sns:us-east-1:111122223333:alerts"}
 )
 
@@ -30,6 +30,6 @@ def test_undeclared_defaults_to_drift() -> None:
 
 
 def test_environment_fills_missing_fields() -> None:
-    fixed = ENVIRONMENT.model_copy(update={"state_bucket": "state", "state_prefix": "cdkd"})
-    event = parse_event({"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}, fixed)
+    environment = ENVIRONMENT.model_copy(update={"state_bucket": "state", "state_prefix": "cdkd"})
+    event = parse_event({"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}, environment)
     assert (event.state_bucket, event.state_prefix, event.role_arn) == ("state", "cdkd", None)

@@ -14,11 +14,11 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from driftwarden.model import Unreadable
-from tests.handlers.test_shards import calling_itself
+from driftwarden.model import ReadFailure
+from tests.handlers.test_shards import route_invokes_to_handler
 
-MEMORY = "memory/123456789012/us-east-1/Shop.json"
-STATE = "cdkd/Shop/us-east-1/state.json"
+SNAPSHOT_KEY = "memory/123456789012/us-east-1/Shop.json"
+STATE_KEY = "cdkd/Shop/us-east-1/state.json"
 ACCOUNT = "123456789012"
 LONG_AGO = 1_738_310_000_000
 CANARY = "correct-horse/battery+staple"
@@ -27,14 +27,14 @@ TYPE = "AWS::Lambda::Function"
 NOT_EMULATED = ("GetFunctionRecursionConfig", "GetRuntimeManagementConfig", "GetFunctionCodeSigningConfig")
 
 
-def _code(text: str) -> bytes:
+def _zip_code(text: str) -> bytes:
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         archive.writestr(zipfile.ZipInfo("index.py"), text)
     return buffer.getvalue()
 
 
-class Shop:
+class ShopStack:
     """A stack with a function and a queue whose template declares few properties."""
 
     def __init__(self, world: Any) -> None:
@@ -49,7 +49,7 @@ class Shop:
             Runtime="python3.12",
             Handler="index.handler",
             Role=role,
-            Code={"ZipFile": _code("1")},
+            Code={"ZipFile": _zip_code("1")},
         )
         self.url = world.sqs.create_queue(QueueName="orders")["QueueUrl"]
         self.rows: dict[str, Any] = {
@@ -66,7 +66,7 @@ class Shop:
         }
         self.scans = 0
 
-    def deployed(self, when: int = LONG_AGO) -> None:
+    def write_state(self, when: int = LONG_AGO) -> None:
         state = {
             "version": 8,
             "stackName": "Shop",
@@ -75,44 +75,44 @@ class Shop:
             "outputs": {},
             "lastModified": when,
         }
-        self._world.s3.put_object(Bucket="state", Key=STATE, Body=json.dumps(state))
+        self._world.s3.put_object(Bucket="state", Key=STATE_KEY, Body=json.dumps(state))
 
     def edit_code(self, text: str) -> None:
-        self.functions.update_function_code(FunctionName="worker", ZipFile=_code(text))
+        self.functions.update_function_code(FunctionName="worker", ZipFile=_zip_code(text))
 
     def scan(self, **event: Any) -> dict[str, Any]:
         """Run a scan and return its report."""
         self.scans += 1
-        answer = self._world.invoke(
+        response = self._world.invoke(
             {"stack": "Shop", "region": "us-east-1", **event}, request_id=f"request-{self.scans}"
         )
-        found: dict[str, Any] = self._world.report(answer["report"])
-        return found
+        document: dict[str, Any] = self._world.report(response["report"])
+        return document
 
-    def memory(self) -> dict[str, Any]:
-        found: dict[str, Any] = self._world.report(MEMORY)
-        return found
+    def load_snapshot(self) -> dict[str, Any]:
+        document: dict[str, Any] = self._world.report(SNAPSHOT_KEY)
+        return document
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
+def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     call = BaseClient._make_api_call
 
-    def answer(client: Any, operation: str, parameters: Any) -> Any:
+    def fake_call(client: Any, operation: str, parameters: Any) -> Any:
         if operation in NOT_EMULATED:
             raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, operation)
         return call(client, operation, parameters)
 
-    monkeypatch.setattr(BaseClient, "_make_api_call", answer)
+    monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
     # A freshly written state would otherwise count as a deployment in progress.
-    monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: "")
-    made = Shop(world)
-    made.deployed()
-    return made
+    monkeypatch.setattr("driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "")
+    stack = ShopStack(world)
+    stack.write_state()
+    return stack
 
 
-def changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
+def get_changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
     return {
         f"{entry['logicalId']}.{change['path']}": (change.get("stateValue"), change.get("awsValue"))
         for group in ("drifted", "appeared")
@@ -121,16 +121,16 @@ def changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
     }
 
 
-def lives(report: dict[str, Any]) -> dict[str, str]:
-    return {f"{life['logicalId']}.{life['path']}": life["state"] for life in report.get("lives", [])}
+def get_finding_states(report: dict[str, Any]) -> dict[str, str]:
+    return {f"{entry['logicalId']}.{entry['path']}": entry["state"] for entry in report.get("lives", [])}
 
 
-def test_detects_edited_function_code(world: Any, shop: Shop) -> None:
+def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
     shop.scan()
-    before = shop.memory()["resources"]["Worker"]
+    before = shop.load_snapshot()["resources"]["Worker"]
     shop.edit_code("2")
     report = shop.scan()
-    (was, now) = changes(report)["Worker.CodeSha256"]
+    (was, now) = get_changes(report)["Worker.CodeSha256"]
     assert was == before["values"]["CodeSha256"] != now
     assert report["exitStatus"] == 1
     assert report["report"]["recalled"] == [
@@ -140,119 +140,125 @@ def test_detects_edited_function_code(world: Any, shop: Shop) -> None:
             "paths": [{"path": "CodeSha256", "since": before["since"]}],
         }
     ]
-    (judged,) = report["report"]["severities"]
-    assert (judged["level"], judged["path"]) == ("high", "CodeSha256")
+    (severity,) = report["report"]["severities"]
+    assert (severity["level"], severity["path"]) == ("high", "CodeSha256")
     (alert,) = world.alerts()
     assert "CodeSha256" in alert["Message"]
 
 
-def test_detects_change_to_undeclared_property(shop: Shop) -> None:
+def test_detects_change_to_undeclared_property(shop: ShopStack) -> None:
     shop.scan()
     shop.functions.update_function_configuration(FunctionName="worker", Handler="other.handler")
-    assert changes(shop.scan()) == {"Worker.Handler": ("index.handler", "other.handler")}
+    assert get_changes(shop.scan()) == {"Worker.Handler": ("index.handler", "other.handler")}
 
 
 def test_shards_and_full_scan_share_one_snapshot(
-    world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch
+    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    calling_itself(world, monkeypatch)
+    route_invokes_to_handler(world, monkeypatch)
     shop.scan(shardResources=1)
-    assert shop.memory()["resources"].keys() == {"Worker", "Orders"}
+    assert shop.load_snapshot()["resources"].keys() == {"Worker", "Orders"}
     shop.edit_code("2")
-    in_parts = shop.scan(shardResources=1)
-    assert changes(in_parts).keys() == {"Worker.CodeSha256"}
-    assert shop.scan()["report"] == in_parts["report"]
+    sharded = shop.scan(shardResources=1)
+    assert get_changes(sharded).keys() == {"Worker.CodeSha256"}
+    assert shop.scan()["report"] == sharded["report"]
 
 
-def test_unchanged_stack_sends_no_alert(world: Any, shop: Shop) -> None:
+def test_unchanged_stack_sends_no_alert(world: Any, shop: ShopStack) -> None:
     assert [shop.scan()["exitStatus"] for _ in range(3)] == [0, 0, 0]
     assert world.alerts() == []
 
 
-def test_unchanged_snapshot_is_not_rewritten(world: Any, shop: Shop) -> None:
+def test_unchanged_snapshot_is_not_rewritten(world: Any, shop: ShopStack) -> None:
     shop.scan()
-    first = world.s3.head_object(Bucket="reports", Key=MEMORY)["LastModified"], shop.memory()
-    world.s3.put_object(Bucket="reports", Key=MEMORY, Body=world.body(MEMORY), Metadata={"mark": "1"})
+    first = world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["LastModified"], shop.load_snapshot()
+    world.s3.put_object(
+        Bucket="reports", Key=SNAPSHOT_KEY, Body=world.body(SNAPSHOT_KEY), Metadata={"mark": "1"}
+    )
     shop.scan()
-    assert world.s3.head_object(Bucket="reports", Key=MEMORY)["Metadata"] == {"mark": "1"}
-    assert shop.memory() == first[1]
+    assert world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["Metadata"] == {"mark": "1"}
+    assert shop.load_snapshot() == first[1]
 
 
-def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: Shop) -> None:
+def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: ShopStack) -> None:
     boto3.client("ssm").put_parameter(Name="limit", Type="String", Value="5")
     declared = {"Name": "limit", "Type": "String", "Value": "5", "Tier": "Standard", "DataType": "text"}
     unset = {"AllowedPattern": "", "Description": "", "Policies": [], "Tags": {}}
     row = {"physicalId": "limit", "resourceType": "AWS::SSM::Parameter", "properties": declared}
     shop.rows = {"Limit": {**row, "observedProperties": declared | unset}}
-    shop.deployed()
+    shop.write_state()
     shop.scan()
-    first = shop.memory()
+    first = shop.load_snapshot()
     assert first["resources"]["Limit"]["values"] == {}
     time.sleep(1.1)
     shop.scan()
-    assert shop.memory() == first
+    assert shop.load_snapshot() == first
 
 
-def test_change_persists_until_restored_then_resolves_once(world: Any, shop: Shop) -> None:
+def test_change_persists_until_restored_then_resolves_once(world: Any, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
-    states = [lives(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
+    states = [get_finding_states(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
     world.alerts()
     shop.edit_code("1")
     report = shop.scan()
-    assert (states, lives(report), report["exitStatus"]) == (["new", "persisting"], {}, 0)
+    assert (states, get_finding_states(report), report["exitStatus"]) == (["new", "persisting"], {}, 0)
     (alert,) = world.alerts()
     assert alert["MessageAttributes"]["change"]["Value"] == "resolved"
 
 
-def test_deploy_resets_snapshot(shop: Shop) -> None:
+def test_deploy_resets_snapshot(shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
-    shop.deployed(LONG_AGO + 1)
-    assert changes(shop.scan()) == {}
+    shop.write_state(LONG_AGO + 1)
+    assert get_changes(shop.scan()) == {}
     shop.edit_code("3")
-    assert list(changes(shop.scan())) == ["Worker.CodeSha256"]
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
 
 
-def test_snapshot_is_not_saved_during_deploy(world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: "the stack is locked")
+def test_snapshot_is_not_saved_during_deploy(
+    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(
+        "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "the stack is locked"
+    )
     shop.scan()
-    assert MEMORY not in world.stored()
+    assert SNAPSHOT_KEY not in world.stored()
 
 
-def test_attachments_from_other_stacks_are_excluded(world: Any, shop: Shop) -> None:
+def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack) -> None:
     topic = boto3.client("sns").create_topic(Name="news")["TopicArn"]
     shop.rows["News"] = {
         "physicalId": topic,
         "resourceType": "AWS::SNS::Topic",
         "properties": {"TopicName": "news"},
     }
-    shop.deployed()
+    shop.write_state()
     shop.scan()
     queue = f"arn:aws:sqs:us-east-1:{ACCOUNT}:of-another-stack"
     boto3.client("sns").subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue)
-    assert changes(shop.scan()) == {}
+    assert get_changes(shop.scan()) == {}
 
 
-def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: Shop) -> None:
+def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.scan()
-    memory = shop.memory()
-    memory["tool"] = "0.0.1"
-    memory["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
-    world.s3.put_object(Bucket="reports", Key=MEMORY, Body=json.dumps(memory))
+    snapshot = shop.load_snapshot()
+    snapshot["tool"] = "0.0.1"
+    snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
+    world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=json.dumps(snapshot))
     shop.scan()
-    assert list(changes(shop.scan())) == ["Worker.CodeSha256"]
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
 
 
-def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: Shop) -> None:
+def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: ShopStack) -> None:
     rule = '[[ignore]]\nstack = "Shop"\nlogical_id = "Worker"\npath = "CodeSha256"\nreason = "hot fixes"\n'
     world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     shop.scan()
     shop.edit_code("2")
     report = shop.scan()
-    assert (changes(report), report["exitStatus"]) == ({}, 0)
+    assert (get_changes(report), report["exitStatus"]) == ({}, 0)
     assert report["report"]["ignored"][0]["changes"][0]["path"] == "CodeSha256"
 
 
@@ -260,18 +266,18 @@ def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: Shop) -> None:
     ("undeclared", "status", "group"), [("report", 0, "appeared"), ("drift", 1, "drifted"), ("ignore", 0, "")]
 )
 def test_snapshot_changes_follow_undeclared_setting(
-    shop: Shop, undeclared: str, status: int, group: str
+    shop: ShopStack, undeclared: str, status: int, group: str
 ) -> None:
     shop.scan(undeclared=undeclared)
     shop.edit_code("2")
     report = shop.scan(undeclared=undeclared)
-    found = [name for name in ("appeared", "drifted") if report["report"].get(name)]
-    assert (report["exitStatus"], found) == (status, [group] if group else [])
+    document = [name for name in ("appeared", "drifted") if report["report"].get(name)]
+    assert (report["exitStatus"], document) == (status, [group] if group else [])
 
 
-class TestWhatCannotBeSaid:
+class TestUnavailableData:
     def test_unavailable_snapshot_makes_findings_unknown(
-        self, world: Any, shop: Shop, monkeypatch: pytest.MonkeyPatch
+        self, world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         shop.scan()
         shop.edit_code("2")
@@ -279,32 +285,36 @@ class TestWhatCannotBeSaid:
         world.alerts()
 
         def throttle(bucket: Any, key: str) -> Any:
-            raise bucket.failure("GetObject", key, ClientError({"Error": {"Code": "SlowDown"}}, "GetObject"))
+            raise bucket.build_error(
+                "GetObject", key, ClientError({"Error": {"Code": "SlowDown"}}, "GetObject")
+            )
 
-        monkeypatch.setattr("driftwarden.memory.keeper.held", throttle)
+        monkeypatch.setattr("driftwarden.memory.keeper.get_versioned", throttle)
         report = shop.scan()
         assert report["memoryLost"] is True
         assert "were not compared with the snapshot" in report["report"]["warnings"][0]
-        assert lives(report) == {"Worker.CodeSha256": "unknown"}
+        assert get_finding_states(report) == {"Worker.CodeSha256": "unknown"}
         assert world.alerts() == []
         monkeypatch.undo()
 
-    def test_unread_resource_keeps_its_snapshot(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_unread_resource_keeps_its_snapshot(
+        self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         shop.scan()
-        remembered = shop.memory()["resources"]["Worker"]
+        snapshot = shop.load_snapshot()["resources"]["Worker"]
         monkeypatch.setattr(
-            "driftwarden.examine.read_into",
-            lambda _: Unreadable(reason="denied"),
+            "driftwarden.examine.run_read",
+            lambda _: ReadFailure(reason="denied"),
         )
         assert shop.scan()["exitStatus"] == 2
-        assert shop.memory()["resources"]["Worker"] == remembered
+        assert shop.load_snapshot()["resources"]["Worker"] == snapshot
 
     @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 9}', b"\xff"])
-    def test_malformed_snapshot_is_recreated(self, world: Any, shop: Shop, body: bytes) -> None:
-        world.s3.put_object(Bucket="reports", Key=MEMORY, Body=body)
+    def test_malformed_snapshot_is_recreated(self, world: Any, shop: ShopStack, body: bytes) -> None:
+        world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=body)
         assert shop.scan()["exitStatus"] == 0
         shop.edit_code("2")
-        assert list(changes(shop.scan())) == ["Worker.CodeSha256"]
+        assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
 
 
 class TestSecrets:
@@ -315,64 +325,64 @@ class TestSecrets:
         monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
 
     @pytest.fixture
-    def planted(self, shop: Shop) -> Callable[[str], None]:
+    def planted(self, shop: ShopStack) -> Callable[[str], None]:
         """Make the canary a secret of the stack, and return a setter for the unrecorded `Handler`."""
         boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
         shop.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
         boto3.client("sqs").tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
-        shop.deployed()
+        shop.write_state()
 
         def plant(text: str) -> None:
             shop.functions.update_function_configuration(FunctionName="worker", Handler=text)
 
         return plant
 
-    def everything(self, world: Any) -> str:
+    def collect_outputs(self, world: Any) -> str:
         stored = "".join(world.body(key) for key in world.stored())
         return "".join((stored, json.dumps(world.alerts()), world.log(), world.printed()))
 
     @pytest.mark.usefixtures("with_key")
     def test_changed_secret_is_detected_and_masked(
-        self, world: Any, shop: Shop, planted: Callable[[str], None]
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert shop.memory()["resources"]["Worker"]["values"]["Handler"].startswith("sealed:")
+        assert shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"].startswith("sealed:")
         assert shop.scan()["exitStatus"] == 0
         planted(f"b{CANARY}")
-        assert changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
-        assert "battery" not in self.everything(world)
+        assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
+        assert "battery" not in self.collect_outputs(world)
 
     def test_secret_is_omitted_without_kms_key(
-        self, world: Any, shop: Shop, planted: Callable[[str], None]
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        assert "Handler" not in shop.memory()["resources"]["Worker"]["values"]
+        assert "Handler" not in shop.load_snapshot()["resources"]["Worker"]["values"]
         planted(f"b{CANARY}")
-        assert changes(shop.scan()) == {}
-        assert "battery" not in self.everything(world)
+        assert get_changes(shop.scan()) == {}
+        assert "battery" not in self.collect_outputs(world)
 
     @pytest.mark.usefixtures("with_key")
     def test_missing_kms_key_preserves_snapshot(
-        self, world: Any, shop: Shop, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
-        remembered = shop.memory()
+        snapshot = shop.load_snapshot()
         monkeypatch.setenv("MEMORY_KEY", "")
         report = shop.scan()
-        assert (report["memoryLost"], changes(report), shop.memory()) == (True, {}, remembered)
-        assert "battery" not in self.everything(world)
+        assert (report["memoryLost"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
+        assert "battery" not in self.collect_outputs(world)
 
     @pytest.mark.usefixtures("with_key")
     def test_secret_hashes_differ_between_snapshots(
-        self, world: Any, shop: Shop, planted: Callable[[str], None]
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         digests = []
         for _ in range(2):
             shop.scan()
-            digests.append(shop.memory()["resources"]["Worker"]["values"]["Handler"])
-            world.s3.delete_object(Bucket="reports", Key=MEMORY)
+            digests.append(shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"])
+            world.s3.delete_object(Bucket="reports", Key=SNAPSHOT_KEY)
         assert digests[0] != digests[1]

@@ -13,21 +13,21 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.errors import DriftwardenError
-from driftwarden.memory.document import Memory
-from driftwarden.watching.names import Names
-from scan_stack.part import MOST_PAUSES
+from driftwarden.memory.document import StackSnapshot
+from driftwarden.watching.names import ResourceIndex
+from scan_stack.part import MAX_POSTPONEMENTS
 
 ACCOUNT = "123456789012"
-PLACE = "cdkd/Shop/us-east-1"
+STATE_PREFIX = "cdkd/Shop/us-east-1"
 LATER = datetime(2100, 1, 1, tzinfo=UTC)
 FINDINGS = "findings/123456789012/us-east-1/Shop.json"
 LATEST = "latest/123456789012/us-east-1/Shop.json"
-NAMES = "names/123456789012/us-east-1/Shop.json"
-RUNNING = "running/123456789012/us-east-1/Shop.json"
+INDEX_KEY = "names/123456789012/us-east-1/Shop.json"
+LEASE_KEY = "running/123456789012/us-east-1/Shop.json"
 SECRET = "correct-horse/battery+staple"
 
 
-class Shop:
+class ShopStack:
     """A deployed stack with two queues, plus the change event queue."""
 
     def __init__(self, world: Any) -> None:
@@ -39,10 +39,10 @@ class Shop:
             name: world.sqs.create_queue(QueueName=name.lower(), Attributes=attributes)["QueueUrl"]
             for name in ("Orders", "Retry")
         }
-        self.deployed()
+        self.write_state()
         self.scans = 0
 
-    def deployed(self, **properties: Any) -> None:
+    def write_state(self, **properties: Any) -> None:
         rows = {
             name: {
                 "physicalId": url,
@@ -52,75 +52,75 @@ class Shop:
             for name, url in self.urls.items()
         }
         state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows, "outputs": {}}
-        self.world.s3.put_object(Bucket="state", Key=f"{PLACE}/state.json", Body=json.dumps(state))
+        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=json.dumps(state))
 
     def lock(self) -> None:
         body = {"owner": "ann@laptop:1", "timestamp": 0, "expiresAt": (time.time() + 900) * 1000}
-        self.world.s3.put_object(Bucket="state", Key=f"{PLACE}/lock.json", Body=json.dumps(body))
+        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json", Body=json.dumps(body))
 
     def unlock(self) -> None:
-        self.world.s3.delete_object(Bucket="state", Key=f"{PLACE}/lock.json")
+        self.world.s3.delete_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json")
 
     def edit(self, name: str, seconds: int = 120) -> None:
         attributes = {"VisibilityTimeout": str(seconds)}
         self.world.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
 
-    def scan(self, *touched: Any, **more: Any) -> dict[str, Any]:
+    def scan(self, *writes: Any, **more: Any) -> dict[str, Any]:
         """Scan the given resources (logical ids or write entries), or the full stack if none are given."""
         self.scans += 1
-        entries = [one if isinstance(one, dict) else touch(one) for one in touched]
+        entries = [entry if isinstance(entry, dict) else make_write(entry) for entry in writes]
         event = {"stack": "Shop", "region": "us-east-1", **({"touched": entries} if entries else {}), **more}
-        answer: dict[str, Any] = self.world.invoke(event, request_id=f"request-{self.scans}")
-        return answer
+        response: dict[str, Any] = self.world.invoke(event, request_id=f"request-{self.scans}")
+        return response
 
-    def put_off(self) -> list[dict[str, Any]]:
+    def list_postponed(self) -> list[dict[str, Any]]:
         """Return one placeholder per delayed message in the change event queue."""
-        answer = self.world.sqs.get_queue_attributes(
+        response = self.world.sqs.get_queue_attributes(
             QueueUrl=self.changes, AttributeNames=["ApproximateNumberOfMessagesDelayed"]
         )
-        return [{}] * int(answer["Attributes"]["ApproximateNumberOfMessagesDelayed"])
+        return [{}] * int(response["Attributes"]["ApproximateNumberOfMessagesDelayed"])
 
 
-def touch(name: str, at: datetime = LATER, *, deployer: bool = False) -> dict[str, Any]:
+def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> dict[str, Any]:
     return {"logicalId": name, "at": at.isoformat(), "deployer": deployer}
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
+def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     monkeypatch.setenv("CHANGES_QUEUE", "changes")
-    return Shop(world)
+    return ShopStack(world)
 
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, Any]]:
     """Record all subsequent AWS calls."""
-    made: list[tuple[str, Any]] = []
+    recorded: list[tuple[str, Any]] = []
     real = BaseClient._make_api_call
 
     def call(client: Any, operation: str, parameters: Any) -> Any:
-        made.append((operation, parameters))
+        recorded.append((operation, parameters))
         return real(client, operation, parameters)
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
-    return made
+    return recorded
 
 
-def test_reads_only_modified_resources(shop: Shop, calls: list[tuple[str, Any]]) -> None:
+def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, Any]]) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     calls.clear()
-    answer = shop.scan("Orders")
-    assert (answer["exitStatus"], answer["summary"]["resources"]) == (1, 1)
+    response = shop.scan("Orders")
+    assert (response["exitStatus"], response["summary"]["resources"]) == (1, 1)
     read = {parameters["QueueUrl"] for name, parameters in calls if name == "GetQueueAttributes"}
     assert read == {shop.urls["Orders"]}
     (alert,) = shop.world.alerts()
-    told = json.loads(alert["Message"])
-    assert [(change["logicalId"], change["to"]) for change in told["changes"]] == [("Orders", 120)]
-    assert told["lookedAt"] == ["Orders"]
+    payload = json.loads(alert["Message"])
+    assert [(change["logicalId"], change["to"]) for change in payload["changes"]] == [("Orders", 120)]
+    assert payload["lookedAt"] == ["Orders"]
 
 
-def test_partial_report_is_marked_and_does_not_replace_latest(shop: Shop) -> None:
+def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -> None:
     shop.scan()
     latest = shop.world.body(LATEST)
     shop.edit("Orders")
@@ -130,7 +130,7 @@ def test_partial_report_is_marked_and_does_not_replace_latest(shop: Shop) -> Non
     assert shop.world.body(LATEST) == latest
 
 
-def test_next_full_scan_alerts_only_on_other_findings(shop: Shop) -> None:
+def test_next_full_scan_alerts_only_on_other_findings(shop: ShopStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan("Orders")
@@ -142,7 +142,7 @@ def test_next_full_scan_alerts_only_on_other_findings(shop: Shop) -> None:
     assert shop.world.alerts() == []
 
 
-def test_resolves_only_findings_in_scope(shop: Shop) -> None:
+def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
     shop.edit("Orders")
     shop.edit("Retry")
     shop.scan()
@@ -154,11 +154,11 @@ def test_resolves_only_findings_in_scope(shop: Shop) -> None:
         "drift",
         1,
     )
-    states = {life["logicalId"]: life["state"] for life in shop.world.report(FINDINGS)["lives"]}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
 
 
-def test_emits_no_stack_metrics(shop: Shop) -> None:
+def test_emits_no_stack_metrics(shop: ShopStack) -> None:
     shop.scan("Orders")
     assert shop.world.metrics() == []
     shop.scan()
@@ -166,165 +166,174 @@ def test_emits_no_stack_metrics(shop: Shop) -> None:
 
 
 class TestDuringADeploy:
-    def test_partial_scan_is_postponed(self, shop: Shop) -> None:
+    def test_partial_scan_is_postponed(self, shop: ShopStack) -> None:
         shop.edit("Orders")
         shop.lock()
-        answer = shop.scan("Orders")
-        assert (answer["skipped"], answer["postponed"]) == ("the stack is locked", 1)
+        response = shop.scan("Orders")
+        assert (response["skipped"], response["postponed"]) == ("the stack is locked", 1)
         assert shop.world.alerts() == []
-        assert len(shop.put_off()) == 1
+        assert len(shop.list_postponed()) == 1
         shop.unlock()
         assert shop.scan("Orders", postponed=1)["exitStatus"] == 1
 
     def test_full_scan_queues_rescan_of_deferred_findings(
-        self, shop: Shop, calls: list[tuple[str, Any]]
+        self, shop: ShopStack, calls: list[tuple[str, Any]]
     ) -> None:
         shop.scan()
         shop.edit("Orders")
         shop.lock()
         calls.clear()
         assert not shop.scan()["alerted"]
-        (later,) = (json.loads(each["MessageBody"]) for name, each in calls if name == "SendMessage")
-        assert [each["logicalId"] for each in later["postponed"]["touched"]] == ["Orders"]
+        (later,) = (json.loads(item["MessageBody"]) for name, item in calls if name == "SendMessage")
+        assert [item["logicalId"] for item in later["postponed"]["touched"]] == ["Orders"]
         shop.unlock()
         assert shop.world.invoke(later["postponed"], request_id="after")["alerted"]
         (alert,) = shop.world.alerts()
         assert json.loads(alert["Message"])["change"] == "new"
 
-    def test_postponed_if_deploy_starts_mid_scan(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-        looks = iter(["", "the stack is locked"])
-        monkeypatch.setattr("driftwarden.state.store.StateStore.under_way", lambda *_: next(looks))
+    def test_postponed_if_deploy_starts_mid_scan(
+        self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        statuses = iter(["", "the stack is locked"])
+        monkeypatch.setattr(
+            "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: next(statuses)
+        )
         shop.edit("Orders")
         assert shop.scan("Orders")["postponed"] == 1
         assert shop.world.alerts() == []
 
-    def test_postponements_are_limited(self, shop: Shop) -> None:
+    def test_postponements_are_limited(self, shop: ShopStack) -> None:
         shop.edit("Orders")
         shop.lock()
-        answer = shop.scan("Orders", postponed=MOST_PAUSES)
-        assert answer["exitStatus"] == 1
-        assert shop.put_off() == []
+        response = shop.scan("Orders", postponed=MAX_POSTPONEMENTS)
+        assert response["exitStatus"] == 1
+        assert shop.list_postponed() == []
 
-    def test_missing_queue_raises(self, shop: Shop) -> None:
+    def test_missing_queue_raises(self, shop: ShopStack) -> None:
         shop.lock()
         shop.world.sqs.delete_queue(QueueUrl=shop.changes)
         with pytest.raises(DriftwardenError, match="waits for the next schedule"):
             shop.scan("Orders")
 
 
-class TestTheDeployItself:
-    def test_deployer_write_before_state_is_ignored(self, shop: Shop) -> None:
+class TestDeploymentWrites:
+    def test_deployer_write_before_state_is_ignored(self, shop: ShopStack) -> None:
         before = datetime.now(UTC) - timedelta(minutes=3)
         shop.edit("Orders")
-        answer = shop.scan(touch("Orders", before, deployer=True))
-        assert "made by the last deployment" in answer["skipped"]
-        assert shop.put_off() == []
+        response = shop.scan(make_write("Orders", before, deployer=True))
+        assert "made by the last deployment" in response["skipped"]
+        assert shop.list_postponed() == []
 
-    def test_deployer_write_after_state_is_scanned(self, shop: Shop) -> None:
+    def test_deployer_write_after_state_is_scanned(self, shop: ShopStack) -> None:
         shop.edit("Orders")
         after = datetime.now(UTC) + timedelta(minutes=3)
-        assert shop.scan(touch("Orders", after, deployer=True))["exitStatus"] == 1
+        assert shop.scan(make_write("Orders", after, deployer=True))["exitStatus"] == 1
 
-    def test_write_by_other_principal_is_scanned(self, shop: Shop) -> None:
+    def test_write_by_other_principal_is_scanned(self, shop: ShopStack) -> None:
         shop.edit("Orders")
         before = datetime.now(UTC) - timedelta(minutes=3)
-        assert shop.scan(touch("Orders", before), touch("Orders", before, deployer=True))["exitStatus"] == 1
+        assert (
+            shop.scan(make_write("Orders", before), make_write("Orders", before, deployer=True))["exitStatus"]
+            == 1
+        )
 
 
-def test_unknown_logical_ids_are_skipped(shop: Shop) -> None:
+def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
     assert "skipped" in shop.scan("Nobody")
-    answer = shop.scan("Nobody", "Orders")
-    assert shop.world.report(answer["report"])["lookedAt"] == ["Orders"]
+    response = shop.scan("Nobody", "Orders")
+    assert shop.world.report(response["report"])["lookedAt"] == ["Orders"]
 
 
-class TestOtherScans:
-    def test_held_lease_postpones_partial_scan(self, shop: Shop) -> None:
-        marker = {"scanId": "other", "startedAt": "2026-03-01T00:00:00Z", "expiresAt": "2100-01-01T00:00:00Z"}
-        shop.world.s3.put_object(Bucket="reports", Key=RUNNING, Body=json.dumps(marker))
+class TestConcurrentScans:
+    def test_held_lease_postpones_partial_scan(self, shop: ShopStack) -> None:
+        lease = {"scanId": "other", "startedAt": "2026-03-01T00:00:00Z", "expiresAt": "2100-01-01T00:00:00Z"}
+        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan("Orders")["postponed"] == 1
-        answer = shop.scan()
-        assert "skipped" in answer
-        assert "postponed" not in answer
+        response = shop.scan()
+        assert "skipped" in response
+        assert "postponed" not in response
 
-    def test_full_scan_preempts_partial_scan(self, shop: Shop) -> None:
-        marker = {
+    def test_full_scan_preempts_partial_scan(self, shop: ShopStack) -> None:
+        lease = {
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
             "expiresAt": "2100-01-01T00:00:00Z",
             "part": True,
         }
-        shop.world.s3.put_object(Bucket="reports", Key=RUNNING, Body=json.dumps(marker))
+        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan()["exitStatus"] == 0
 
 
-class TestNames:
-    def test_saved_by_full_scan(self, shop: Shop) -> None:
+class TestResourceIndex:
+    def test_saved_by_full_scan(self, shop: ShopStack) -> None:
         shop.scan()
-        names = Names.model_validate_json(shop.world.body(NAMES))
-        assert (names.account, names.scanner) == (
+        index = ResourceIndex.model_validate_json(shop.world.body(INDEX_KEY))
+        assert (index.account, index.scanner) == (
             ACCOUNT,
             f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:driftwarden-shop",
         )
-        assert [one.logical_id for one in names.resources] == ["Orders", "Retry"]
+        assert [entry.logical_id for entry in index.resources] == ["Orders", "Retry"]
 
-    def test_not_saved_without_change_events(self, shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_not_saved_without_change_events(self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CHANGES_QUEUE")
         shop.scan()
-        assert NAMES not in shop.world.stored()
+        assert INDEX_KEY not in shop.world.stored()
         shop.edit("Orders")
         assert "change events are disabled" in shop.scan("Orders")["skipped"]
 
-    def test_write_failure_does_not_fail_scan(self, shop: Shop, denied: Callable[..., None]) -> None:
-        denied(prefix="names/")
+    def test_write_failure_does_not_fail_scan(
+        self, shop: ShopStack, deny_writes: Callable[..., None]
+    ) -> None:
+        deny_writes(prefix="names/")
         assert shop.scan()["exitStatus"] == 0
         assert "names/123456789012/us-east-1/Shop" in shop.world.log()
 
 
-def test_failure_alerts_and_keeps_other_findings(shop: Shop) -> None:
+def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
     shop.edit("Retry")
     shop.scan()
     shop.world.alerts()
-    shop.world.s3.put_object(Bucket="state", Key=f"{PLACE}/state.json", Body=b"{broken")
+    shop.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=b"{broken")
     with pytest.raises(DriftwardenError):
         shop.scan("Orders")
     (alert,) = shop.world.alerts()
     assert json.loads(alert["Message"])["kind"] == "failed"
-    states = {life["logicalId"]: life["state"] for life in shop.world.report(FINDINGS)["lives"]}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
     assert states == {"(the scan)": "new", "Retry": "new"}
 
 
 @pytest.mark.parametrize(
-    "touched", ["Orders", [3], [{"logicalId": "Orders"}], [{"logicalId": "Orders", "at": "x"}]]
+    "writes", ["Orders", [3], [{"logicalId": "Orders"}], [{"logicalId": "Orders", "at": "x"}]]
 )
-def test_malformed_writes_are_rejected(shop: Shop, touched: Any) -> None:
+def test_malformed_writes_are_rejected(shop: ShopStack, writes: Any) -> None:
     with pytest.raises(DriftwardenError, match="not a scan request"):
-        shop.world.invoke({"stack": "Shop", "region": "us-east-1", "touched": touched})
+        shop.world.invoke({"stack": "Shop", "region": "us-east-1", "touched": writes})
 
 
-def test_partial_scan_does_not_create_snapshot(shop: Shop) -> None:
+def test_partial_scan_does_not_create_snapshot(shop: ShopStack) -> None:
     shop.scan("Orders")
     assert "memory/123456789012/us-east-1/Shop.json" not in shop.world.stored()
     shop.scan()
-    memory = Memory.model_validate_json(shop.world.body("memory/123456789012/us-east-1/Shop.json"))
-    assert set(memory.resources) == {"Orders", "Retry"}
+    snapshot = StackSnapshot.model_validate_json(shop.world.body("memory/123456789012/us-east-1/Shop.json"))
+    assert set(snapshot.resources) == {"Orders", "Retry"}
 
 
-def test_partial_scan_leaks_no_secret(shop: Shop) -> None:
+def test_partial_scan_leaks_no_secret(shop: ShopStack) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
-    shop.deployed(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
+    shop.write_state(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
     shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "x", "note": f"old:{SECRET}"})
     shop.scan()
     shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "y", "note": f"new:{SECRET}"})
-    answer = shop.scan("Orders")
-    assert answer["summary"]["drifted"] == 1
+    response = shop.scan("Orders")
+    assert response["summary"]["drifted"] == 1
     everything = "".join(
         (
             *(shop.world.body(key) for key in shop.world.stored()),
             json.dumps(shop.world.alerts()),
             shop.world.log(),
             shop.world.printed(),
-            json.dumps(answer),
+            json.dumps(response),
         )
     )
     assert reference in everything

@@ -11,42 +11,46 @@ from typing import Any
 import pytest
 
 import scan_stack.pipeline
-from driftwarden.delivery.courier import Courier
+from driftwarden.delivery.courier import ReportPublisher
 from driftwarden.errors import ConfigurationError, DriftwardenError, PublishError, StateNotFound
-from driftwarden.model import Cause, Change, Finding, Outcome
+from driftwarden.model import Change, Finding, NotComparedCause, Outcome
 
-Make = Callable[..., None]
+Factory = Callable[..., None]
 LATEST = "latest/123456789012/us-east-1/Shop.json"
 
 
-def _finding(outcome: Outcome, logical_id: str = "Bucket", **more: Any) -> Finding:
+def _make_finding(outcome: Outcome, logical_id: str = "Bucket", **more: Any) -> Finding:
     return Finding(logical_id=logical_id, resource_type="AWS::S3::Bucket", outcome=outcome, **more)
 
 
-CLEAN = _finding(Outcome.CLEAN)
-DRIFTED = _finding(Outcome.DRIFTED, changes=(Change(path=("Status",), state="Enabled", aws="Suspended"),))
-UNREAD = _finding(Outcome.NOT_COMPARED, "Queue", cause=Cause.READ_FAILED, reason="grant sqs:Get")
+CLEAN = _make_finding(Outcome.CLEAN)
+DRIFTED = _make_finding(
+    Outcome.DRIFTED, changes=(Change(path=("Status",), state="Enabled", aws="Suspended"),)
+)
+UNREAD = _make_finding(
+    Outcome.NOT_COMPARED, "Queue", cause=NotComparedCause.READ_FAILED, reason="grant sqs:Get"
+)
 
 
-class TestAFinishedScan:
+class TestCompletedScan:
     def test_drift_is_reported_alerted_counted_and_returned(
-        self, world: Any, event: dict[str, Any], scanned: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
-        scanned(DRIFTED, _finding(Outcome.CLEAN, "Other"))
-        answer = world.invoke(event)
-        assert answer["exitStatus"] == 1
-        assert (answer["summary"]["drifted"], answer["summary"]["checked"]) == (1, 2)
-        assert world.report(answer["report"]) == world.report(LATEST)
+        stub_scan(DRIFTED, _make_finding(Outcome.CLEAN, "Other"))
+        response = world.invoke(event)
+        assert response["exitStatus"] == 1
+        assert (response["summary"]["drifted"], response["summary"]["checked"]) == (1, 2)
+        assert world.report(response["report"]) == world.report(LATEST)
         assert world.report(LATEST)["scanId"] == "request-1"
         assert world.report(LATEST)["account"] == "123456789012"
         (alert,) = world.alerts()
         assert alert["Subject"] == "[drift] Shop us-east-1: 1 drifted"
-        assert answer["report"] in json.loads(alert["Message"])["report"]["uri"]
+        assert response["report"] in json.loads(alert["Message"])["report"]["uri"]
 
     def test_metrics_have_account_region_and_stack_dimensions(
-        self, world: Any, event: dict[str, Any], scanned: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
-        scanned(DRIFTED)
+        stub_scan(DRIFTED)
         world.invoke(event)
         (record,) = world.metrics()
         directive = record["_aws"]["CloudWatchMetrics"][0]
@@ -54,35 +58,37 @@ class TestAFinishedScan:
         assert (record["account"], record["region"], record["stack"]) == ("123456789012", "us-east-1", "Shop")
 
     def test_cross_account_scan_uses_target_account_id(
-        self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("ROLE_ARN", "arn:aws:iam::444455556666:role/reader")
-        scanned(DRIFTED)
-        answer = world.invoke(event)
+        stub_scan(DRIFTED)
+        response = world.invoke(event)
         (record,) = world.metrics()
-        assert (record["account"], world.report(answer["report"])["account"]) == ("444455556666",) * 2
+        assert (record["account"], world.report(response["report"])["account"]) == ("444455556666",) * 2
 
-    @pytest.mark.parametrize(("by", "dimensions"), [("deployment", [["account", "region"]]), ("none", None)])
+    @pytest.mark.parametrize(
+        ("mode", "dimensions"), [("deployment", [["account", "region"]]), ("none", None)]
+    )
     def test_metrics_setting_reduces_dimensions(
         self,
         world: Any,
         event: dict[str, Any],
-        scanned: Make,
+        stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
-        by: str,
+        mode: str,
         dimensions: Any,
     ) -> None:
-        monkeypatch.setenv("METRICS", by)
-        scanned(DRIFTED)
+        monkeypatch.setenv("METRICS", mode)
+        stub_scan(DRIFTED)
         world.invoke(event)
-        found = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in world.metrics()]
-        assert found == ([dimensions] if dimensions else [])
+        emitted = [record["_aws"]["CloudWatchMetrics"][0]["Dimensions"] for record in world.metrics()]
+        assert emitted == ([dimensions] if dimensions else [])
 
     def test_metrics_omit_service_dimension(
-        self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("POWERTOOLS_SERVICE_NAME", "must-not-become-a-dimension")
-        scanned(DRIFTED, UNREAD, _finding(Outcome.DELETED, "Gone"))
+        stub_scan(DRIFTED, UNREAD, _make_finding(Outcome.DELETED, "Gone"))
         world.invoke(event)
         (record,) = world.metrics()
         directive = record["_aws"]["CloudWatchMetrics"][0]
@@ -99,47 +105,51 @@ class TestAFinishedScan:
         }
         assert record["ScanSeconds"][0] >= 0
 
-    def test_clean_stack_sends_no_alert(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(CLEAN)
-        answer = world.invoke(event)
-        assert (answer["exitStatus"], answer["alerted"], answer["problems"]) == (0, False, [])
+    def test_clean_stack_sends_no_alert(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+        stub_scan(CLEAN)
+        response = world.invoke(event)
+        assert (response["exitStatus"], response["alerted"], response["problems"]) == (0, False, [])
         assert world.alerts() == []
         assert LATEST in world.stored()
 
-    def test_an_incomplete_scan_alerts(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(UNREAD)
+    def test_an_incomplete_scan_alerts(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+        stub_scan(UNREAD)
         assert world.invoke(event)["exitStatus"] == 2
         (alert,) = world.alerts()
         assert alert["MessageAttributes"]["kind"]["Value"] == "incomplete"
 
     def test_the_same_event_twice_is_harmless_and_alerts_once(
-        self, world: Any, event: dict[str, Any], scanned: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
-        scanned(DRIFTED)
-        answers = [world.invoke(event, request_id=each) for each in ("request-1", "request-2")]
-        assert [answer["repeat"] for answer in answers] == [False, True]
-        assert [answer["alerted"] for answer in answers] == [True, False]
-        told = [alert["MessageAttributes"] for alert in world.alerts()]
-        assert [(each["repeat"]["Value"], each["change"]["Value"]) for each in told] == [("false", "new")]
+        stub_scan(DRIFTED)
+        responses = [world.invoke(event, request_id=item) for item in ("request-1", "request-2")]
+        assert [response["repeat"] for response in responses] == [False, True]
+        assert [response["alerted"] for response in responses] == [True, False]
+        published = [alert["MessageAttributes"] for alert in world.alerts()]
+        assert [(item["repeat"]["Value"], item["change"]["Value"]) for item in published] == [
+            ("false", "new")
+        ]
 
     def test_the_log_has_one_line_with_the_result(
-        self, world: Any, event: dict[str, Any], scanned: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
-        scanned(DRIFTED)
-        answer = world.invoke(event)
+        stub_scan(DRIFTED)
+        response = world.invoke(event)
         (line,) = [json.loads(line) for line in world.log().splitlines()]
-        assert (line["stack"], line["function_request_id"], line["result"]) == ("Shop", "request-1", answer)
+        assert (line["stack"], line["function_request_id"], line["result"]) == ("Shop", "request-1", response)
 
-    def test_response_is_json_serializable(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(DRIFTED)
-        answer = world.invoke(event)
-        assert json.loads(json.dumps(answer)) == answer
+    def test_response_is_json_serializable(
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
+        stub_scan(DRIFTED)
+        response = world.invoke(event)
+        assert json.loads(json.dumps(response)) == response
 
 
-class TestACrash:
+class TestFailedScan:
     @pytest.fixture
-    def crashed(self, world: Any, event: dict[str, Any], scanned: Make) -> Any:
-        scanned(error=StateNotFound("There is no state for Shop. Deploy it first."))
+    def crashed(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> Any:
+        stub_scan(error=StateNotFound("There is no state for Shop. Deploy it first."))
         with pytest.raises(DriftwardenError, match="StateNotFound: There is no state for Shop"):
             world.invoke(event)
         return world
@@ -157,19 +167,21 @@ class TestACrash:
     def test_emits_no_metrics(self, crashed: Any) -> None:
         assert crashed.metrics() == []
 
-    def test_releases_lease(self, crashed: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(CLEAN)
+    def test_releases_lease(self, crashed: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+        stub_scan(CLEAN)
         assert crashed.invoke(event, request_id="request-2")["exitStatus"] == 0
 
-    def test_unexpected_exception_is_reported(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(error=ZeroDivisionError("division by zero"))
+    def test_unexpected_exception_is_reported(
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
+        stub_scan(error=ZeroDivisionError("division by zero"))
         with pytest.raises(DriftwardenError, match="ZeroDivisionError"):
             world.invoke(event)
         assert world.report(LATEST)["error"]["class"] == "ZeroDivisionError"
         assert "Traceback" in world.log()
 
 
-class TestABadEvent:
+class TestInvalidEvent:
     @pytest.mark.parametrize(
         ("change", "word"),
         [
@@ -182,35 +194,35 @@ class TestABadEvent:
         ],
     )
     def test_invalid_field_is_named_and_alerted(
-        self, world: Any, event: dict[str, Any], scanned: Make, change: dict[str, Any], word: str
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, change: dict[str, Any], word: str
     ) -> None:
-        scanned(CLEAN)
+        stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match=f"UsageError: .*{word}"):
             world.invoke({**event, **change})
         (alert,) = world.alerts()
         assert alert["MessageAttributes"]["kind"]["Value"] == "failed"
 
-    def test_a_stack_without_a_region_is_still_reported(self, world: Any, scanned: Make) -> None:
-        scanned(CLEAN)
+    def test_a_stack_without_a_region_is_still_reported(self, world: Any, stub_scan: Factory) -> None:
+        stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match="region: Field required"):
             world.invoke({"stack": "Shop"})
         assert "latest/123456789012/unknown/Shop.json" in world.stored()
 
     @pytest.mark.parametrize("event", [{}, [], None, "Shop", {"stack": ""}, {"stack": 7}])
-    def test_an_event_without_a_stack_is_refused(self, world: Any, scanned: Make, event: Any) -> None:
-        scanned(CLEAN)
+    def test_an_event_without_a_stack_is_refused(self, world: Any, stub_scan: Factory, event: Any) -> None:
+        stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match="not a scan request"):
             world.invoke(event)
         assert world.stored() == []
 
-    def test_event_values_are_not_echoed(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(CLEAN)
+    def test_event_values_are_not_echoed(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+        stub_scan(CLEAN)
         with pytest.raises(DriftwardenError) as caught:
             world.invoke({**event, "password": "canary"})
         assert "canary" not in str(caught.value) + world.log() + json.dumps(world.alerts())
 
     @pytest.mark.parametrize(
-        ("variable", "field", "asked"),
+        ("variable", "field", "requested"),
         [
             ("STATE_BUCKET", "stateBucket", "attacker"),
             ("STATE_PREFIX", "statePrefix", "other"),
@@ -221,19 +233,19 @@ class TestABadEvent:
         self,
         world: Any,
         event: dict[str, Any],
-        scanned: Make,
+        stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
         variable: str,
         field: str,
-        asked: str,
+        requested: str,
     ) -> None:
-        scanned(CLEAN)
+        stub_scan(CLEAN)
         monkeypatch.setenv(variable, "arn:aws:iam::111122223333:role/reader")
         with pytest.raises(DriftwardenError, match=f"ConfigurationError: .*{field}"):
-            world.invoke({**event, field: asked})
+            world.invoke({**event, field: requested})
 
 
-class TestTheEnvironment:
+class TestEnvironment:
     @pytest.mark.parametrize(
         ("variable", "value"),
         [
@@ -253,56 +265,56 @@ class TestTheEnvironment:
 
 class TestDelivery:
     def test_alert_includes_storage_error(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(DRIFTED)
-        denied(prefix="reports/")
-        answer = world.invoke(event)
-        assert (answer["report"], answer["alerted"]) == (None, True)
+        stub_scan(DRIFTED)
+        deny_writes(prefix="reports/")
+        response = world.invoke(event)
+        assert (response["report"], response["alerted"]) == (None, True)
         (alert,) = world.alerts()
         assert "AccessDenied" in json.loads(alert["Message"])["report"]["problem"]
         assert '"level":"ERROR"' in world.log()
 
     def test_publish_failure_stores_report_and_raises(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(DRIFTED)
-        denied(publishing=True)
+        stub_scan(DRIFTED)
+        deny_writes(publishing=True)
         with pytest.raises(PublishError, match="Publish to"):
             world.invoke(event)
         assert world.report(LATEST)["summary"]["drifted"] == 1
 
     def test_storage_and_publish_failures_are_both_raised(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(DRIFTED)
-        denied(prefix="", publishing=True)
+        stub_scan(DRIFTED)
+        deny_writes(prefix="", publishing=True)
         with pytest.raises(PublishError, match=r"PutObject.*Publish to"):
             world.invoke(event)
 
     def test_scan_error_includes_delivery_errors(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(error=KeyError("x"))
-        denied(prefix="", publishing=True)
+        stub_scan(error=KeyError("x"))
+        deny_writes(prefix="", publishing=True)
         with pytest.raises(DriftwardenError, match=r"KeyError.*PutObject.*Publish to"):
             world.invoke(event)
 
 
 class TestOverlap:
     def test_concurrent_scan_is_skipped(
-        self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         inner: list[Any] = []
-        scanned(CLEAN)
-        real = scan_stack.pipeline.scan_one
+        stub_scan(CLEAN)
+        real = scan_stack.pipeline.run_scan
 
         def scan_one(*arguments: Any) -> Any:
-            monkeypatch.setattr(scan_stack.pipeline, "scan_one", real)
+            monkeypatch.setattr(scan_stack.pipeline, "run_scan", real)
             inner.append(world.invoke(event, request_id="request-2"))
             return real(*arguments)
 
-        monkeypatch.setattr(scan_stack.pipeline, "scan_one", scan_one)
+        monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_one)
         outer = world.invoke(event)
         assert inner[0]["skipped"].startswith(
             "scan request-1 of this stack is running; its lease expires at "
@@ -311,38 +323,38 @@ class TestOverlap:
         assert "skipped" in world.log()
         assert len([key for key in world.stored() if key.startswith("reports/")]) == 1
 
-    def test_lease_is_released(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
-        scanned(CLEAN)
+    def test_lease_is_released(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+        stub_scan(CLEAN)
         world.invoke(event)
         assert not [key for key in world.stored() if key.startswith("running/")]
 
     def test_lease_failure_does_not_stop_scan(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(DRIFTED)
-        denied(prefix="running/")
+        stub_scan(DRIFTED)
+        deny_writes(prefix="running/")
         assert world.invoke(event)["alerted"] is True
         assert "Could not acquire the scan lease" in world.log()
 
 
 def test_alerts_before_lambda_timeout(
-    world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
+    world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    scanned(CLEAN)
-    told = threading.Event()
-    real_scan, real_deliver = scan_stack.pipeline.scan_one, Courier.deliver
+    stub_scan(CLEAN)
+    published = threading.Event()
+    real_scan, real_deliver = scan_stack.pipeline.run_scan, ReportPublisher.publish
 
     def endless(*arguments: Any) -> Any:
-        assert told.wait(timeout=30)
+        assert published.wait(timeout=30)
         return real_scan(*arguments)
 
-    def deliver(self: Any, document: Any, *ask: Any, **more: Any) -> Any:
-        delivery = real_deliver(self, document, *ask, **more)
-        told.set()
+    def deliver(self: Any, document: Any, *args: Any, **more: Any) -> Any:
+        delivery = real_deliver(self, document, *args, **more)
+        published.set()
         return delivery
 
-    monkeypatch.setattr(scan_stack.pipeline, "scan_one", endless)
-    monkeypatch.setattr(Courier, "deliver", deliver)
+    monkeypatch.setattr(scan_stack.pipeline, "run_scan", endless)
+    monkeypatch.setattr(ReportPublisher, "publish", deliver)
     world.invoke(event, milliseconds=100)
     assert world.alerts()[0]["Subject"] == "[failed] Shop us-east-1: TimeoutError"
 
@@ -352,93 +364,98 @@ class TestSecrets:
 
     CANARY = "correct-horse/battery+staple"
 
-    def _everything(self, world: Any, answer: Any) -> str:
+    def _collect_outputs(self, world: Any, response: Any) -> str:
         stored = "".join(
             world.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode() + key
             for key in world.stored()
         )
         alerts = json.dumps(world.alerts())
-        return "\n".join((stored, alerts, world.log(), world.printed(), json.dumps(answer, default=str)))
+        return "\n".join((stored, alerts, world.log(), world.printed(), json.dumps(response, default=str)))
 
     def test_redacted_in_changes_reasons_and_warnings(
-        self, world: Any, event: dict[str, Any], scanned: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         change = Change(
             path=("Variables", self.CANARY), state=f"x{self.CANARY}", aws={self.CANARY: [self.CANARY]}
         )
-        scanned(
-            _finding(
+        stub_scan(
+            _make_finding(
                 Outcome.DRIFTED,
                 changes=(change,),
                 appeared=(change,),
-                cause=Cause.READ_FAILED,
+                cause=NotComparedCause.READ_FAILED,
                 reason=f"could not log in with {self.CANARY}",
             ),
             warnings=(f"look: {self.CANARY}",),
             secrets=(self.CANARY,),
         )
-        everything = self._everything(world, world.invoke(event))
-        assert "***" in everything
-        assert self.CANARY not in everything
+        outputs = self._collect_outputs(world, world.invoke(event))
+        assert "***" in outputs
+        assert self.CANARY not in outputs
 
     @pytest.mark.parametrize("kind", [StateNotFound, KeyError, UnicodeError])
     def test_redacted_in_exception_and_cause(
-        self, world: Any, event: dict[str, Any], scanned: Make, kind: type[Exception]
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, kind: type[Exception]
     ) -> None:
         error = kind(f"could not log in with {self.CANARY}")
         error.__cause__ = ValueError(f"server said: {self.CANARY}\n\x1b[31mforged line")
-        scanned(error=error, secrets=(self.CANARY,))
+        stub_scan(error=error, secrets=(self.CANARY,))
         with pytest.raises(DriftwardenError) as caught:
             world.invoke(event)
         assert caught.value.__cause__ is None
         assert caught.value.__context__ is None
-        everything = self._everything(world, str(caught.value))
+        outputs = self._collect_outputs(world, str(caught.value))
         # Only Driftwarden's own error messages are shown, in redacted form.
-        assert ("could not log in with ***" in everything) == (kind is StateNotFound)
-        assert kind.__name__ in everything
-        assert self.CANARY not in everything
-        assert "\x1b" not in everything
+        assert ("could not log in with ***" in outputs) == (kind is StateNotFound)
+        assert kind.__name__ in outputs
+        assert self.CANARY not in outputs
+        assert "\x1b" not in outputs
 
     def test_redacted_in_service_errors(
-        self, world: Any, event: dict[str, Any], scanned: Make, denied: Make
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
-        scanned(DRIFTED, secrets=(self.CANARY,))
-        denied(prefix="reports/", message=f"no {self.CANARY}")
-        everything = self._everything(world, world.invoke(event))
-        assert "no ***" in everything
-        assert self.CANARY not in everything
+        stub_scan(DRIFTED, secrets=(self.CANARY,))
+        deny_writes(prefix="reports/", message=f"no {self.CANARY}")
+        outputs = self._collect_outputs(world, world.invoke(event))
+        assert "no ***" in outputs
+        assert self.CANARY not in outputs
 
     @pytest.mark.parametrize("library", ["driftwarden.scan", "botocore.retries", "urllib3.connectionpool"])
     def test_redacted_in_library_logs(
-        self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch, library: str
+        self,
+        world: Any,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        monkeypatch: pytest.MonkeyPatch,
+        library: str,
     ) -> None:
-        scanned(CLEAN, secrets=(self.CANARY,))
-        real = scan_stack.pipeline.scan_one
+        stub_scan(CLEAN, secrets=(self.CANARY,))
+        real = scan_stack.pipeline.run_scan
 
         def scan_and_log(*arguments: Any) -> Any:
             report = real(*arguments)
             logging.getLogger(library).warning("retrying %s\n\x1b[31mforged", {"password": self.CANARY})
             return report
 
-        monkeypatch.setattr(scan_stack.pipeline, "scan_one", scan_and_log)
-        everything = self._everything(world, world.invoke(event))
+        monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_and_log)
+        outputs = self._collect_outputs(world, world.invoke(event))
         assert "retrying" in world.log()
-        assert self.CANARY not in everything
-        assert "\x1b" not in everything
+        assert self.CANARY not in outputs
+        assert "\x1b" not in outputs
 
     def test_function_credentials_are_redacted(
-        self, world: Any, event: dict[str, Any], scanned: Make, monkeypatch: pytest.MonkeyPatch
+        self, world: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         credential = "FwoGZXIvYXdzEXAMPLEsessionTOKEN0123456789"
         monkeypatch.setenv("AWS_SESSION_TOKEN", credential)
-        scanned(error=RuntimeError(f"bad token {credential}"))
+        stub_scan(error=RuntimeError(f"bad token {credential}"))
         with pytest.raises(DriftwardenError) as caught:
             world.invoke(event)
-        assert credential not in self._everything(world, str(caught.value))
+        assert credential not in self._collect_outputs(world, str(caught.value))
 
-    def test_cleared_after_invocation(self, world: Any, event: dict[str, Any], scanned: Make) -> None:
+    def test_cleared_after_invocation(self, world: Any, event: dict[str, Any], stub_scan: Factory) -> None:
         from runtime.function import redactor
 
-        scanned(CLEAN, secrets=(self.CANARY,))
+        stub_scan(CLEAN, secrets=(self.CANARY,))
         world.invoke(event)
         assert redactor.redact_text(self.CANARY) == self.CANARY

@@ -44,13 +44,13 @@ def test_drift_produces_alert(
     queue = record_queue()
     assert world.invoke(event)["exitStatus"] == 0
     world.sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "120"})
-    answer = world.invoke(event, request_id="request-2")
-    assert answer["exitStatus"] == 1
+    response = world.invoke(event, request_id="request-2")
+    assert response["exitStatus"] == 1
     (alert,) = world.alerts()
     assert json.loads(alert["Message"])["changes"] == [
         {"logicalId": "Orders", "type": "AWS::SQS::Queue", "path": "VisibilityTimeout", "from": 30, "to": 120}
     ]
-    assert world.report(answer["report"])["state"]["key"] == "cdkd/Shop/us-east-1/state.json"
+    assert world.report(response["report"])["state"]["key"] == "cdkd/Shop/us-east-1/state.json"
 
 
 def test_a_deleted_resource_is_drift(
@@ -58,8 +58,8 @@ def test_a_deleted_resource_is_drift(
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     world.sqs.delete_queue(QueueUrl=record_queue())
-    answer = world.invoke(event)
-    assert (answer["exitStatus"], answer["summary"]["deleted"]) == (1, 1)
+    response = world.invoke(event)
+    assert (response["exitStatus"], response["summary"]["deleted"]) == (1, 1)
 
 
 def test_missing_state_fails_with_alert(
@@ -81,15 +81,15 @@ def test_resolved_secret_does_not_leak(
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     queue = record_queue(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
     world.sqs.tag_queue(QueueUrl=queue, Tags={"login": "rotated", "note": f"old:{SECRET}"})
-    answer = world.invoke(event)
-    assert answer["summary"]["drifted"] == 1
+    response = world.invoke(event)
+    assert response["summary"]["drifted"] == 1
     everything = "".join(
         (
             *(world.body(key) for key in world.stored()),
             json.dumps(world.alerts()),
             world.log(),
             world.printed(),
-            json.dumps(answer),
+            json.dumps(response),
         )
     )
     assert reference in everything

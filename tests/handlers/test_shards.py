@@ -11,40 +11,40 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.attribution.events import Deed, Suspect
-from driftwarden.attribution.lookup import Answer
-from driftwarden.model import Record
+from driftwarden.attribution.events import Attribution, WriteEvent
+from driftwarden.attribution.lookup import LookupResult
+from driftwarden.model import ResourceState
 
 COUNT = 23
 
 
-def calling_itself(
+def route_invokes_to_handler(
     world: Any, monkeypatch: pytest.MonkeyPatch, fails: Callable[[dict[str, Any]], bool] = lambda _: False
 ) -> None:
     """Route lambda:Invoke to the handler, returning a function error for shards that match `fails`."""
     real = BaseClient._make_api_call
-    one_at_a_time = RLock()
+    lock = RLock()
     """moto closes an object that is replaced while another thread still works on it."""
 
     def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
         if operation != "Invoke":
-            with one_at_a_time:
+            with lock:
                 return real(client, operation, parameters)
         event = json.loads(parameters["Payload"])
         if fails(event["shard"]):
             return {"FunctionError": "Unhandled", "Payload": io.BytesIO(b'{"errorType": "TimeoutError"}')}
-        answer = world.invoke(event, request_id=f"part-{event['shard']['number']}")
-        return {"Payload": io.BytesIO(json.dumps(answer).encode())}
+        response = world.invoke(event, request_id=f"part-{event['shard']['number']}")
+        return {"Payload": io.BytesIO(json.dumps(response).encode())}
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
 
-class Sharded:
+class ShardedStack:
     """A stack of queues whose shards are scanned in-process."""
 
     def __init__(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
         self.world = world
-        self.parts: list[dict[str, Any]] = []
+        self.invoked_shards: list[dict[str, Any]] = []
         self.failing: Callable[[dict[str, Any]], bool] = lambda _: False
         world.s3.create_bucket(Bucket="state")
         self.queues = [
@@ -53,11 +53,11 @@ class Sharded:
         ]
         self.deploys = 0
         self.deploy(VisibilityTimeout=30)
-        calling_itself(world, monkeypatch, self._fails)
+        route_invokes_to_handler(world, monkeypatch, self._fails)
         monkeypatch.setenv("STATE_BUCKET", "state")
 
     def _fails(self, shard: dict[str, Any]) -> bool:
-        self.parts.append(shard)
+        self.invoked_shards.append(shard)
         return self.failing(shard)
 
     def deploy(self, **recorded: Any) -> None:
@@ -76,9 +76,9 @@ class Sharded:
         self.world.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=body)
 
     @staticmethod
-    def culprit(record: Record, *_: Any, **__: Any) -> Answer:
+    def fake_lookup(record: ResourceState, *_: Any, **__: Any) -> LookupResult:
         """Return an exact attribution for any resource."""
-        deed = Deed(
+        write_event = WriteEvent(
             event_id="1",
             time="2026-03-01T10:00:00Z",
             name="SetQueueAttributes",
@@ -88,7 +88,7 @@ class Sharded:
             role="",
             tool="console",
         )
-        return Answer(suspect=Suspect(deed=deed, certainty="exact"))
+        return LookupResult(attribution=Attribution(event=write_event, certainty="exact"))
 
     def edit(self, *numbers: int) -> None:
         """Change queues by hand."""
@@ -97,32 +97,35 @@ class Sharded:
                 QueueUrl=self.queues[number], Attributes={"VisibilityTimeout": "120"}
             )
 
-    def scan(self, most: int, request_id: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    def scan(self, shard_size: int, request_id: str) -> tuple[dict[str, Any], dict[str, Any]]:
         """Run a scan and return its response and report."""
-        event = {"stack": "Shop", "region": "us-east-1", "shardResources": most}
-        answer = self.world.invoke(event, request_id=request_id)
-        return answer, self.world.report(answer["report"])
+        event = {"stack": "Shop", "region": "us-east-1", "shardResources": shard_size}
+        response = self.world.invoke(event, request_id=request_id)
+        return response, self.world.report(response["report"])
 
 
 @pytest.fixture
-def sharded(world: Any, monkeypatch: pytest.MonkeyPatch) -> Sharded:
-    return Sharded(world, monkeypatch)
+def sharded(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShardedStack:
+    return ShardedStack(world, monkeypatch)
 
 
-def test_merged_report_equals_unsharded_report(sharded: Sharded) -> None:
+def test_merged_report_equals_unsharded_report(sharded: ShardedStack) -> None:
     sharded.edit(1, 2, 22)
-    in_parts, split = sharded.scan(10, "split")
-    assert sorted(part["number"] for part in sharded.parts) == [0, 1, 2]
+    sharded_response, split = sharded.scan(10, "split")
+    assert sorted(part["number"] for part in sharded.invoked_shards) == [0, 1, 2]
     (alert,) = sharded.world.alerts()
     assert json.loads(alert["Message"])["summary"]["drifted"] == 3
-    at_once, whole = sharded.scan(COUNT, "whole")
-    assert len(sharded.parts) == 3
-    assert (in_parts["exitStatus"], in_parts["summary"]) == (at_once["exitStatus"], at_once["summary"])
+    full_response, whole = sharded.scan(COUNT, "whole")
+    assert len(sharded.invoked_shards) == 3
+    assert (sharded_response["exitStatus"], sharded_response["summary"]) == (
+        full_response["exitStatus"],
+        full_response["summary"],
+    )
     assert split["report"] == whole["report"]
     assert (split["state"], "lookedAt" in split) == (whole["state"], False)
 
 
-def test_deploy_between_shards_triggers_rescan(sharded: Sharded) -> None:
+def test_deploy_between_shards_triggers_rescan(sharded: ShardedStack) -> None:
     sharded.edit(0)
     deploys = iter([True])
 
@@ -133,12 +136,16 @@ def test_deploy_between_shards_triggers_rescan(sharded: Sharded) -> None:
         return False
 
     sharded.failing = deploy
-    answer, document = sharded.scan(10, "split")
-    assert (len(sharded.parts), answer["exitStatus"], answer["summary"]["checked"]) == (6, 0, COUNT)
+    response, document = sharded.scan(10, "split")
+    assert (len(sharded.invoked_shards), response["exitStatus"], response["summary"]["checked"]) == (
+        6,
+        0,
+        COUNT,
+    )
     assert "duringDeployment" not in document
 
 
-def test_repeated_deploys_mark_report_during_deployment(sharded: Sharded) -> None:
+def test_repeated_deploys_mark_report_during_deployment(sharded: ShardedStack) -> None:
     def deploy(shard: dict[str, Any]) -> bool:
         if shard["number"] == 1:
             sharded.deploy(VisibilityTimeout=30)
@@ -149,9 +156,9 @@ def test_repeated_deploys_mark_report_during_deployment(sharded: Sharded) -> Non
     assert document["duringDeployment"] == "the state changed while shards were being scanned"
 
 
-def test_attribution_covers_all_shards(sharded: Sharded, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_attribution_covers_all_shards(sharded: ShardedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ATTRIBUTION", "true")
-    monkeypatch.setattr("driftwarden.attribution.lookup.look_up", sharded.culprit)
+    monkeypatch.setattr("driftwarden.attribution.lookup.look_up_attribution", sharded.fake_lookup)
     sharded.edit(2, 22)
     _, document = sharded.scan(10, "split")
     assert {row["logicalId"]: row["who"]["person"] for row in document["lives"]} == {
@@ -160,20 +167,20 @@ def test_attribution_covers_all_shards(sharded: Sharded, monkeypatch: pytest.Mon
     }
 
 
-def test_failed_shard_resources_are_not_compared(sharded: Sharded) -> None:
+def test_failed_shard_resources_are_not_compared(sharded: ShardedStack) -> None:
     sharded.failing = lambda shard: bool(shard["number"] == 1)
-    answer, document = sharded.scan(10, "split")
-    lost = [f"Queue{n:02}" for n in range(1, COUNT, 3)]
-    assert answer["exitStatus"] == 2
-    assert [row["logicalId"] for row in document["report"]["notCompared"]] == lost
-    assert len(document["report"]["clean"]) == COUNT - len(lost)
+    response, document = sharded.scan(10, "split")
+    failed_ids = [f"Queue{n:02}" for n in range(1, COUNT, 3)]
+    assert response["exitStatus"] == 2
+    assert [row["logicalId"] for row in document["report"]["notCompared"]] == failed_ids
+    assert len(document["report"]["clean"]) == COUNT - len(failed_ids)
     assert {row["reason"].partition(";")[0] for row in document["reasons"]} == {
         "the shard containing this resource failed or timed out"
     }
-    assert answer["summary"]["resources"] == COUNT
+    assert response["summary"]["resources"] == COUNT
 
 
-def test_drift_exit_status_outranks_failed_shard(sharded: Sharded) -> None:
+def test_drift_exit_status_outranks_failed_shard(sharded: ShardedStack) -> None:
     sharded.edit(0)
     sharded.failing = lambda shard: bool(shard["number"] == 1)
     assert sharded.scan(10, "split")[0]["exitStatus"] == 1

@@ -9,15 +9,15 @@ from typing import Any
 import pytest
 
 from driftwarden.model import StackId
-from driftwarden.reports_bucket.keys import history_key, latest_key, memory_key
-from tests.interleavings.steps import Program, stepping
+from driftwarden.reports_bucket.keys import build_history_key, build_latest_key, build_snapshot_key
+from tests.interleavings.steps import SteppedProgram, enable_stepping
 
-HERE = StackId("123456789012", "us-east-1", "Shop")
-EVENT = {"stack": HERE.name, "region": HERE.region}
-STATE = f"cdkd/{HERE.name}/{HERE.region}/state.json"
+STACK = StackId("123456789012", "us-east-1", "Shop")
+EVENT = {"stack": STACK.name, "region": STACK.region}
+STATE = f"cdkd/{STACK.name}/{STACK.region}/state.json"
 
 
-class Shop:
+class ShopStack:
     """A deployed stack with one queue."""
 
     def __init__(self, world: Any) -> None:
@@ -30,7 +30,7 @@ class Shop:
         state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": {"Orders": row}}
         world.s3.put_object(Bucket="state", Key=STATE, Body=json.dumps(state))
 
-    def anew(self) -> None:
+    def reset(self) -> None:
         """Undo the drift and delete all reports."""
         for key in self.world.stored():
             self.world.s3.delete_object(Bucket="reports", Key=key)
@@ -42,63 +42,63 @@ class Shop:
             QueueUrl=self._queue, Attributes={"VisibilityTimeout": str(seconds)}
         )
 
-    def scanner(self) -> Program:
+    def create_scanner(self) -> SteppedProgram:
         self._number += 1
         name = f"request-{self._number}"
-        return Program(name, lambda: self.world.invoke(EVENT, request_id=name))
+        return SteppedProgram(name, lambda: self.world.invoke(EVENT, request_id=name))
 
-    def told(self) -> list[tuple[str, str]]:
+    def receive_alerts(self) -> list[tuple[str, str]]:
         """Return `(kind, change)` for each alert since the last call."""
         bodies = (json.loads(alert["Message"]) for alert in self.world.alerts())
         return [(body["kind"], body["change"]) for body in bodies]
 
 
 @pytest.fixture
-def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
+def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
-    return Shop(world)
+    return ShopStack(world)
 
 
-def ended(*programs: Program) -> list[dict[str, Any]]:
-    assert [one.error for one in programs] == [None] * len(programs)
-    return [one.answer for one in programs]
+def assert_succeeded(*programs: SteppedProgram) -> list[dict[str, Any]]:
+    assert [program.error for program in programs] == [None] * len(programs)
+    return [program.result for program in programs]
 
 
-def has_orders_open(shop: Shop) -> bool:
+def has_orders_open(shop: ShopStack) -> bool:
     """Return whether both the history and the latest report contain the drift."""
-    history = shop.world.report(history_key(HERE))
-    latest = shop.world.report(latest_key(HERE))
+    history = shop.world.report(build_history_key(STACK))
+    latest = shop.world.report(build_latest_key(STACK))
     shown = [row["logicalId"] for row in latest["report"]["drifted"]]
     return "Orders" in json.dumps(history) and shown == ["Orders"]
 
 
-@pytest.mark.parametrize("kept_apart", [True, False], ids=["with lease", "lease denied"])
+@pytest.mark.parametrize("has_lease", [True, False], ids=["with lease", "lease denied"])
 def test_change_during_concurrent_scans_is_alerted_and_stored(
-    shop: Shop, denied: Any, kept_apart: bool
+    shop: ShopStack, deny_writes: Any, has_lease: bool
 ) -> None:
-    if not kept_apart:
-        denied(prefix="running/")
-    with stepping():
+    if not has_lease:
+        deny_writes(prefix="running/")
+    with enable_stepping():
         for step in count():
-            if interrupted(shop, step, kept_apart):
+            if run_interleaving(shop, step, has_lease):
                 return
 
 
-def interrupted(shop: Shop, step: int, kept_apart: bool) -> bool:
+def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     """Edit and rescan after `step` requests of the first scan; return whether it had already finished."""
-    shop.anew()
-    ended(shop.scanner().finish())
-    remembered = shop.world.report(memory_key(HERE))
-    one = shop.scanner().go(step)
-    whole = one.over
+    shop.reset()
+    assert_succeeded(shop.create_scanner().finish())
+    snapshot = shop.world.report(build_snapshot_key(STACK))
+    first = shop.create_scanner().advance(step)
+    finished = first.finished
     shop.edit(120)
-    other = shop.scanner().finish()
-    ended(one.finish(), other)
-    ended(shop.scanner().finish())
-    where, told = f"after {one.made[:step]}", shop.told()
+    second = shop.create_scanner().finish()
+    assert_succeeded(first.finish(), second)
+    assert_succeeded(shop.create_scanner().finish())
+    label, alerts = f"after {first.operations[:step]}", shop.receive_alerts()
     # A scan that read before the edit may resolve the finding; the next scan must reopen it.
-    assert told.count(("drift", "new")) > told.count(("resolved", "resolved")), where
-    assert told == [("drift", "new")] or not kept_apart, where
-    assert has_orders_open(shop), where
-    assert shop.world.report(memory_key(HERE)) == remembered, where
-    return whole
+    assert alerts.count(("drift", "new")) > alerts.count(("resolved", "resolved")), label
+    assert alerts == [("drift", "new")] or not has_lease, label
+    assert has_orders_open(shop), label
+    assert shop.world.report(build_snapshot_key(STACK)) == snapshot, label
+    return finished

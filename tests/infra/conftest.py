@@ -12,13 +12,13 @@ import pytest
 
 # Import before the CDK: this selects the Node.js binary.
 import infra
-from tests.shared import made_once
+from tests.shared import build_once
 
 ROOT = Path(infra.__file__).parent
 EXAMPLE = ROOT / "watched-stacks.example.toml"
 
 
-class Synthesized:
+class SynthesizedApp:
     """A merged view of a deployment's templates and its cdk-nag report."""
 
     def __init__(self, assembly: Path) -> None:
@@ -35,48 +35,48 @@ class Synthesized:
             if "Export" in output
         }
         self.resources: dict[str, Any] = {}
-        self.stack_of: dict[str, str] = {}
+        self.stack_by_logical_id: dict[str, str] = {}
         for stack, template in self.templates.items():
             for key, resource in template["Resources"].items():
                 # Disambiguate logical ids that occur in several stacks.
                 name = key if key not in self.resources else f"{key}@{len(self.resources)}"
-                self.resources[name] = imported(resource, exports)
-                self.stack_of[name] = stack
+                self.resources[name] = resolve_imports(resource, exports)
+                self.stack_by_logical_id[name] = stack
 
-    def accepted(self, logical_id: str) -> str:
+    def get_suppressions(self, logical_id: str) -> str:
         """Return the metadata, including cdk-nag suppressions, of a resource and its ancestors as JSON."""
-        kept: dict[str, list[dict[str, Any]]] = json.loads(
-            self.path.with_name(f"{self.stack_of[logical_id]}.metadata.json").read_text()
+        metadata: dict[str, list[dict[str, Any]]] = json.loads(
+            self.path.with_name(f"{self.stack_by_logical_id[logical_id]}.metadata.json").read_text()
         )
         (path,) = (
             path
-            for path, entries in kept.items()
+            for path, entries in metadata.items()
             if logical_id.partition("@")[0]
             in [e["data"] for e in entries if e["type"] == "aws:cdk:logicalId"]
         )
-        return json.dumps([entries for at, entries in kept.items() if f"{path}/".startswith(f"{at}/")])
+        return json.dumps([entries for at, entries in metadata.items() if f"{path}/".startswith(f"{at}/")])
 
-    def of_type(self, name: str) -> dict[str, dict[str, Any]]:
+    def find_resources(self, name: str) -> dict[str, dict[str, Any]]:
         """Return the properties of all resources of a type, by logical id."""
         return {key: r["Properties"] for key, r in self.resources.items() if r["Type"] == name}
 
-    def policy(self, stack: str) -> list[dict[str, Any]]:
+    def get_scanner_statements(self, stack: str) -> list[dict[str, Any]]:
         """Return the allow statements of a watched stack's scanner role."""
-        return self.policy_of(f"Scan{stack}")
+        return self.get_allow_statements(f"Scan{stack}")
 
-    def policy_of(self, start: str) -> list[dict[str, Any]]:
+    def get_allow_statements(self, prefix: str) -> list[dict[str, Any]]:
         """Return the allow statements of the roles whose logical id starts with `prefix`."""
-        return [s for s in self._statements(start) if s["Effect"] == "Allow"]
+        return [s for s in self._get_statements(prefix) if s["Effect"] == "Allow"]
 
-    def denied_to(self, start: str) -> list[dict[str, Any]]:
+    def get_deny_statements(self, prefix: str) -> list[dict[str, Any]]:
         """Return the deny statements of the roles whose logical id starts with `prefix`."""
-        return [s for s in self._statements(start) if s["Effect"] == "Deny"]
+        return [s for s in self._get_statements(prefix) if s["Effect"] == "Deny"]
 
-    def _statements(self, start: str) -> list[dict[str, Any]]:
-        roles = {key for key in self.of_type("AWS::IAM::Role") if key.startswith(start)}
+    def _get_statements(self, prefix: str) -> list[dict[str, Any]]:
+        roles = {key for key in self.find_resources("AWS::IAM::Role") if key.startswith(prefix)}
         statements: list[dict[str, Any]] = []
         for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
-            for properties in self.of_type(kind).values():
+            for properties in self.find_resources(kind).values():
                 if {role["Ref"] for role in properties.get("Roles", [])} & roles:
                     statements += properties["PolicyDocument"]["Statement"]
         return statements
@@ -89,43 +89,45 @@ def synthesize(
     target: str = "lambda",
     add: Callable[[Any], object] | None = None,
     validated: bool = False,
-) -> Synthesized:
+) -> SynthesizedApp:
     """Synthesize the app without bundling. `validated` enables the CDK's slow template validation."""
     import aws_cdk as cdk
 
-    from infra.app import build
-    from infra.limits import check
+    from infra.app import build_app
+    from infra.limits import check_quotas
 
     flags = json.loads((ROOT / "cdk.json").read_text())["context"]
-    given = {**flags, "config": str(config), "target": target, "aws:cdk:bundling-stacks": []}
-    app = cdk.App(outdir=str(out), context=given, builtin_cloud_formation_validation=validated)
-    stack = build(app)
+    context = {**flags, "config": str(config), "target": target, "aws:cdk:bundling-stacks": []}
+    app = cdk.App(outdir=str(out), context=context, builtin_cloud_formation_validation=validated)
+    stack = build_app(app)
     if add:
         add(stack)
     app.synth()
-    check(out)
-    return Synthesized(out)
+    check_quotas(out)
+    return SynthesizedApp(out)
 
 
-def imported(value: Any, exports: dict[str, Any]) -> Any:
+def resolve_imports(value: Any, exports: dict[str, Any]) -> Any:
     """Replace each `Fn::ImportValue` with the exported value."""
     if isinstance(value, list):
-        return [imported(item, exports) for item in value]
+        return [resolve_imports(item, exports) for item in value]
     if not isinstance(value, dict):
         return value
     if "Fn::ImportValue" in value:
         return exports[value["Fn::ImportValue"]]
-    return {key: imported(item, exports) for key, item in value.items()}
+    return {key: resolve_imports(item, exports) for key, item in value.items()}
 
 
 @pytest.fixture(scope="session")
-def example(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
+def example(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     """The example configuration: `Shop` lists its types, `Billing` uses all, `Partner` is cross-account."""
-    return Synthesized(made_once(tmp_path_factory, "example", partial(synthesize, EXAMPLE, validated=True)))
+    return SynthesizedApp(
+        build_once(tmp_path_factory, "example", partial(synthesize, EXAMPLE, validated=True))
+    )
 
 
 @pytest.fixture(scope="session")
-def crowd(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
+def large_deployment(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     """A deployment with more stack settings than fit in a Lambda environment."""
     stacks = "".join(
         f'[[stacks]]\nname = "Stack{"x" * 60}{n}"\nregion = "us-east-1"\nstate_prefix = "other"\n'
@@ -138,7 +140,7 @@ def crowd(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
         config.write_text(stacks)
         synthesize(config, folder)
 
-    return Synthesized(made_once(tmp_path_factory, "crowd", make))
+    return SynthesizedApp(build_once(tmp_path_factory, "crowd", make))
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
-from infra.limits import rendered
-from tests.infra.conftest import ROOT, Synthesized, synthesize
+from infra.limits import render_with_placeholders
+from tests.infra.conftest import ROOT, SynthesizedApp, synthesize
 
 PAGE: Final = ROOT / "README.md"
 STACKS: Final = (1, 20, 60, 300)
@@ -16,23 +16,26 @@ REGIONS: Final = ("eu-central-1", "us-east-1", "eu-west-1")
 _ROW: Final = re.compile(r"^\| ([\d,]+) \|" + r" ([\d,]+) \|" * 5 + "$", re.MULTILINE)
 
 
-def listed(count: int) -> str:
+def build_config(count: int) -> str:
     """Return a minimal TOML configuration with `count` stacks."""
     return "".join(f'[[stacks]]\nname = "Stack{n}"\nregion = "{REGIONS[n % 3]}"\n' for n in range(count))
 
 
-def figures(made: Synthesized) -> tuple[int, ...]:
+def measure(assembly: SynthesizedApp) -> tuple[int, ...]:
     """Return (stacks, total resources, max resources, max template KB, max inline policy characters)."""
-    resources = [len(template["Resources"]) for template in made.templates.values()]
-    kilobytes = [path.stat().st_size // 1000 for path in made.paths]
-    policies = [len(rendered(p["PolicyDocument"])) for p in made.of_type("AWS::IAM::Policy").values()]
+    resources = [len(template["Resources"]) for template in assembly.templates.values()]
+    kilobytes = [path.stat().st_size // 1000 for path in assembly.paths]
+    policies = [
+        len(render_with_placeholders(p["PolicyDocument"]))
+        for p in assembly.find_resources("AWS::IAM::Policy").values()
+    ]
     return len(resources), sum(resources), max(resources), max(kilobytes), max(policies)
 
 
-def written() -> dict[int, tuple[int, ...]]:
+def read_documented_sizes() -> dict[int, tuple[int, ...]]:
     """Return the documented measurements by number of watched stacks."""
     rows = _ROW.findall(PAGE.read_text(encoding="utf-8"))
-    return {int(first): tuple(int(each.replace(",", "")) for each in rest) for first, *rest in rows}
+    return {int(first): tuple(int(item.replace(",", "")) for item in rest) for first, *rest in rows}
 
 
 def main() -> None:
@@ -41,9 +44,9 @@ def main() -> None:
     for count in STACKS:
         with tempfile.TemporaryDirectory() as folder:
             config = Path(folder, "watched-stacks.toml")
-            config.write_text(listed(count))
-            found = figures(synthesize(config, Path(folder, "out")))
-        row = f"| {' | '.join(f'{each:,}' for each in (count, *found))} |"
+            config.write_text(build_config(count))
+            actual = measure(synthesize(config, Path(folder, "out")))
+        row = f"| {' | '.join(f'{item:,}' for item in (count, *actual))} |"
         text = re.sub(rf"^\| {count} \|.*$", row, text, count=1, flags=re.MULTILINE)
     PAGE.write_text(text, encoding="utf-8")
 

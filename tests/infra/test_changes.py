@@ -10,24 +10,28 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import ConfigurationError
-from infra.changes import MOST_SOURCES, pattern, sources_of
-from infra.config import WatchedStack, load
-from tests.infra.conftest import Synthesized, synthesize
-from tests.infra.test_permissions import actions, named
-from tests.infra.test_template import only
+from infra.changes import MAX_SOURCES_PER_RULE, build_event_pattern, list_event_sources
+from infra.config import WatchedStack, load_config
+from tests.infra.conftest import SynthesizedApp, synthesize
+from tests.infra.test_permissions import collect_actions, find_statement
+from tests.infra.test_template import find_by_prefix
 
-Write = Callable[[str], Path]
+ConfigWriter = Callable[[str], Path]
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\nresource_types = ["AWS::SQS::Queue"]\n'
-MOST_PATTERN = 2048
+MAX_PATTERN_CHARS = 2048
 """Characters of an event pattern (EventBridge quotas)."""
 
 
-def rules(found: Synthesized) -> list[dict[str, Any]]:
-    return [rule for name, rule in found.of_type("AWS::Events::Rule").items() if name.startswith("Changes")]
+def find_rules(actual: SynthesizedApp) -> list[dict[str, Any]]:
+    return [
+        rule
+        for name, rule in actual.find_resources("AWS::Events::Rule").items()
+        if name.startswith("Changes")
+    ]
 
 
-def test_rule_matches_successful_writes_to_watched_types(example: Synthesized) -> None:
-    (rule,) = rules(example)
+def test_rule_matches_successful_writes_to_watched_types(example: SynthesizedApp) -> None:
+    (rule,) = find_rules(example)
     detail = rule["EventPattern"]["detail"]
     assert detail["eventSource"] == [
         f"{name}.amazonaws.com" for name in ("dynamodb", "iam", "lambda", "s3", "sqs")
@@ -38,30 +42,32 @@ def test_rule_matches_successful_writes_to_watched_types(example: Synthesized) -
 
 
 def test_pattern_fits_eventbridge_quota() -> None:
-    every = sources_of([WatchedStack(name="Shop", region="eu-central-1")])
-    assert len(every) > MOST_SOURCES, "more than one rule is needed"
-    longest = sorted(every, key=len)[-MOST_SOURCES:]
-    assert len(json.dumps(pattern(longest))) <= MOST_PATTERN
+    sources = list_event_sources([WatchedStack(name="Shop", region="eu-central-1")])
+    assert len(sources) > MAX_SOURCES_PER_RULE, "more than one rule is needed"
+    longest = sorted(sources, key=len)[-MAX_SOURCES_PER_RULE:]
+    assert len(json.dumps(build_event_pattern(longest))) <= MAX_PATTERN_CHARS
 
 
-def test_failed_events_go_to_dead_letter_queue(example: Synthesized) -> None:
-    (rule,) = rules(example)
+def test_failed_events_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
+    (rule,) = find_rules(example)
     failures = rule["Targets"][0]["DeadLetterConfig"]["Arn"]
-    queue = only(example.of_type("AWS::SQS::Queue"), "Changes")
+    queue = find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")
     assert failures["Fn::GetAtt"][0].startswith("Failures")
     assert queue["RedrivePolicy"]["deadLetterTargetArn"] == failures
 
 
-def test_queue_visibility_timeout_and_encryption(example: Synthesized) -> None:
-    queue = only(example.of_type("AWS::SQS::Queue"), "Changes")
-    watcher = only(example.of_type("AWS::Lambda::Function"), "ChangesWatcher")
+def test_queue_visibility_timeout_and_encryption(example: SynthesizedApp) -> None:
+    queue = find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")
+    watcher = find_by_prefix(example.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     assert queue["VisibilityTimeout"] >= 6 * watcher["Timeout"]
     assert queue["KmsMasterKeyId"]["Fn::GetAtt"][0].startswith("EncryptionKey")
 
 
-def test_only_own_rules_can_send_to_queues(example: Synthesized) -> None:
-    for start in ("ChangesQueue", "Failures"):
-        policy = only(example.of_type("AWS::SQS::QueuePolicy"), start)["PolicyDocument"]["Statement"]
+def test_only_own_rules_can_send_to_queues(example: SynthesizedApp) -> None:
+    for prefix in ("ChangesQueue", "Failures"):
+        policy = find_by_prefix(example.find_resources("AWS::SQS::QueuePolicy"), prefix)["PolicyDocument"][
+            "Statement"
+        ]
         (allowed,) = (s for s in policy if s["Effect"] == "Allow")
         assert allowed["Principal"] == {"Service": "events.amazonaws.com"}
         assert allowed["Action"] == "sqs:SendMessage"
@@ -69,17 +75,17 @@ def test_only_own_rules_can_send_to_queues(example: Synthesized) -> None:
         assert source["Fn::GetAtt"][0].startswith("ChangesRule")
 
 
-def test_eventbridge_key_use_is_limited_to_account(example: Synthesized) -> None:
-    (key,) = example.of_type("AWS::KMS::Key").values()
-    statement = named(key["KeyPolicy"]["Statement"], "EventsToQueue")
+def test_eventbridge_key_use_is_limited_to_account(example: SynthesizedApp) -> None:
+    (key,) = example.find_resources("AWS::KMS::Key").values()
+    statement = find_statement(key["KeyPolicy"]["Statement"], "EventsToQueue")
     assert statement["Condition"] == {"StringEquals": {"aws:SourceAccount": {"Ref": "AWS::AccountId"}}}
 
 
 def test_watcher_has_least_privilege(
-    example: Synthesized,
+    example: SynthesizedApp,
 ) -> None:
-    policy = example.policy_of("ChangesWatcher")
-    assert actions(policy) == {
+    policy = example.get_allow_statements("ChangesWatcher")
+    assert collect_actions(policy) == {
         "kms:Decrypt",
         "lambda:InvokeFunction",
         "logs:CreateLogStream",
@@ -91,64 +97,74 @@ def test_watcher_has_least_privilege(
         "xray:PutTelemetryRecords",
         "xray:PutTraceSegments",
     }
-    assert json.dumps(named(policy, "ReadNames")["Resource"]).endswith('"/eu-central-1/Shop.json"]]}')
-    assert json.dumps(named(policy, "StartScans")["Resource"]).endswith(
+    assert json.dumps(find_statement(policy, "ReadNames")["Resource"]).endswith(
+        '"/eu-central-1/Shop.json"]]}'
+    )
+    assert json.dumps(find_statement(policy, "StartScans")["Resource"]).endswith(
         ':function:Driftwarden-scanners-*"]]}'
     )
-    assert all(one["Resource"] != "*" for one in policy if "Sid" in one)
+    assert all(item["Resource"] != "*" for item in policy if "Sid" in item)
 
 
-def test_watcher_environment_lists_deployers_and_revert_roles(example: Synthesized) -> None:
-    watcher = only(example.of_type("AWS::Lambda::Function"), "ChangesWatcher")
+def test_watcher_environment_lists_deployers_and_revert_roles(example: SynthesizedApp) -> None:
+    watcher = find_by_prefix(example.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     variables = watcher["Environment"]["Variables"]
     assert json.loads(variables["WATCHED_STACKS"]) == {"/eu-central-1/Shop": "drift"}
     assert json.loads(variables["DEPLOYERS"]) == ["arn:aws:sts::111122223333:assumed-role/pipeline/*"]
     assert "GateWriterRole" in json.dumps(variables["OWN_ROLES"])
 
 
-def test_events_are_batched(example: Synthesized) -> None:
-    (feed,) = example.of_type("AWS::Lambda::EventSourceMapping").values()
-    assert (feed["MaximumBatchingWindowInSeconds"], feed["ScalingConfig"]) == (60, {"MaximumConcurrency": 2})
+def test_events_are_batched(example: SynthesizedApp) -> None:
+    (mapping,) = example.find_resources("AWS::Lambda::EventSourceMapping").values()
+    assert (mapping["MaximumBatchingWindowInSeconds"], mapping["ScalingConfig"]) == (
+        60,
+        {"MaximumConcurrency": 2},
+    )
 
 
-def test_only_event_watched_scanner_writes_index_and_requeues(example: Synthesized) -> None:
-    shop, billing = (example.policy(stack) for stack in ("Shop", "Billing"))
-    assert "/names/" in json.dumps(named(shop, "WriteReports")["Resource"])
-    assert set(named(shop, "PutOff")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
+def test_only_event_watched_scanner_writes_index_and_requeues(example: SynthesizedApp) -> None:
+    shop, billing = (example.get_scanner_statements(stack) for stack in ("Shop", "Billing"))
+    assert "/names/" in json.dumps(find_statement(shop, "WriteReports")["Resource"])
+    assert set(find_statement(shop, "PutOff")["Action"]) == {"sqs:GetQueueUrl", "sqs:SendMessage"}
     assert "names/" not in json.dumps(billing)
     assert "PutOff" not in {statement.get("Sid") for statement in billing}
-    functions = example.of_type("AWS::Lambda::Function")
+    functions = example.find_resources("AWS::Lambda::Function")
     for stack, queue in (("Shop", "Driftwarden-changes"), ("Billing", None)):
-        variables = only(functions, f"Scan{stack}")["Environment"]["Variables"]
+        variables = find_by_prefix(functions, f"Scan{stack}")["Environment"]["Variables"]
         assert variables.get("CHANGES_QUEUE") == queue
-    assert only(example.of_type("AWS::SQS::Queue"), "Changes")["QueueName"] == "Driftwarden-changes"
+    assert (
+        find_by_prefix(example.find_resources("AWS::SQS::Queue"), "Changes")["QueueName"]
+        == "Driftwarden-changes"
+    )
 
 
-def test_pipeline_is_absent_by_default(write_config: Write, tmp_path: Path) -> None:
-    found = synthesize(write_config(SHOP), tmp_path / "out")
-    assert not [name for name in found.resources if name.startswith("Changes")]
-    (key,) = found.of_type("AWS::KMS::Key").values()
+def test_pipeline_is_absent_by_default(write_config: ConfigWriter, tmp_path: Path) -> None:
+    actual = synthesize(write_config(SHOP), tmp_path / "out")
+    assert not [name for name in actual.resources if name.startswith("Changes")]
+    (key,) = actual.find_resources("AWS::KMS::Key").values()
     assert "events.amazonaws.com" not in json.dumps(key)
 
 
-def test_large_settings_use_layer(crowd: Synthesized) -> None:
-    watcher = only(crowd.of_type("AWS::Lambda::Function"), "ChangesWatcher")
+def test_large_settings_use_layer(large_deployment: SynthesizedApp) -> None:
+    watcher = find_by_prefix(large_deployment.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     assert "WATCHED_STACKS" not in watcher["Environment"]["Variables"]
     assert len(watcher["Layers"]) == 2
 
 
-def test_cross_account_revert_role_is_ignored(write_config: Write, tmp_path: Path) -> None:
+def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_path: Path) -> None:
     account = "arn:aws:iam::444455556666:role"
     config = write_config(
         SHOP.replace('resource_types = ["AWS::SQS::Queue"]\n', "watch_events = true\nrevert = true\n")
         + f'role_arn = "{account}/reader"\nrevert_role_arn = "{account}/w"\n'
     )
-    watcher = only(synthesize(config, tmp_path / "out").of_type("AWS::Lambda::Function"), "ChangesWatcher")
+    watcher = find_by_prefix(
+        synthesize(config, tmp_path / "out").find_resources("AWS::Lambda::Function"), "ChangesWatcher"
+    )
     assert json.loads(watcher["Environment"]["Variables"]["OWN_ROLES"]) == [f"{account}/w"]
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "message"),
     [
         (
             '[defaults]\ndeployers = ["arn:aws:sts::111122223333:assumed-role/p/*"]\n' + SHOP,
@@ -158,6 +174,6 @@ def test_cross_account_revert_role_is_ignored(write_config: Write, tmp_path: Pat
         ("[defaults]\nfold_seconds = 301\n" + SHOP, "defaults.fold_seconds"),
     ],
 )
-def test_rejects_invalid_or_unused_settings(write_config: Write, text: str, says: str) -> None:
-    with pytest.raises(ConfigurationError, match=says.replace(".", r"\.")):
-        load(write_config(text))
+def test_rejects_invalid_or_unused_settings(write_config: ConfigWriter, text: str, message: str) -> None:
+    with pytest.raises(ConfigurationError, match=message.replace(".", r"\.")):
+        load_config(write_config(text))

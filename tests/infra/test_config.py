@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from driftwarden.errors import ConfigurationError
-from infra.config import load
-from infra.recorded import recorded
+from infra.config import load_config
+from infra.recorded import read_state_file
 
-Write = Callable[[str], Path]
+ConfigWriter = Callable[[str], Path]
 
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\n'
 READER = 'role_arn = "arn:aws:iam::444455556666:role/reader"\n'
@@ -20,22 +20,22 @@ READER = 'role_arn = "arn:aws:iam::444455556666:role/reader"\n'
 
 def test_the_committed_example_is_valid() -> None:
     example = Path(__file__).parents[2] / "infra" / "watched-stacks.example.toml"
-    assert [stack.name for stack in load(example).stacks] == ["Shop", "Billing", "Partner"]
+    assert [stack.name for stack in load_config(example).stacks] == ["Shop", "Billing", "Partner"]
 
 
 @pytest.mark.parametrize("name", ["one-stack", "hundreds-of-stacks"])
 def test_size_examples_are_valid(name: str) -> None:
-    assert load(Path(__file__).parents[2] / "infra" / "examples" / f"{name}.toml").stacks
+    assert load_config(Path(__file__).parents[2] / "infra" / "examples" / f"{name}.toml").stacks
 
 
-def test_stack_requires_only_name_and_region(write_config: Write) -> None:
-    watch = load(write_config(SHOP))
-    assert watch.defaults.state_prefix == "cdkd"
-    assert watch.stacks[0].undeclared is None
+def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None:
+    config = load_config(write_config(SHOP))
+    assert config.defaults.state_prefix == "cdkd"
+    assert config.stacks[0].undeclared is None
 
 
 @pytest.mark.parametrize(
-    ("text", "line", "says"),
+    ("text", "line", "expected"),
     [
         (SHOP + 'schedul = "rate(1 hour)"\n', 4, "stacks.0.schedul: no such setting"),
         (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 7, "stacks.1.region: invalid value"),
@@ -81,59 +81,61 @@ def test_stack_requires_only_name_and_region(write_config: Write) -> None:
         ),
     ],
 )
-def test_error_names_file_line_and_key(write_config: Write, text: str, line: int, says: str) -> None:
+def test_error_names_file_line_and_key(
+    write_config: ConfigWriter, text: str, line: int, expected: str
+) -> None:
     path = write_config(text)
-    with pytest.raises(ConfigurationError) as fault:
-        load(path)
-    message = str(fault.value)
-    assert says in message
+    with pytest.raises(ConfigurationError) as raised:
+        load_config(path)
+    message = str(raised.value)
+    assert expected in message
     assert f"{path}:{line}" in message or f"line {line}" in message
 
 
-def test_same_stack_name_allowed_in_two_accounts(write_config: Write) -> None:
-    here, there = load(write_config(SHOP + SHOP + READER)).stacks
-    assert here.identity == ("", "eu-central-1", "Shop")
-    assert there.identity == ("444455556666", "eu-central-1", "Shop")
+def test_same_stack_name_allowed_in_two_accounts(write_config: ConfigWriter) -> None:
+    local, remote = load_config(write_config(SHOP + SHOP + READER)).stacks
+    assert local.identity == ("", "eu-central-1", "Shop")
+    assert remote.identity == ("444455556666", "eu-central-1", "Shop")
 
 
-def test_reports_all_errors(write_config: Write) -> None:
+def test_reports_all_errors(write_config: ConfigWriter) -> None:
     path = write_config('[defaults]\ntimezone = "+2"\n[[stacks]]\nname = "1"\nregion = "eu-central-1"\n')
-    with pytest.raises(ConfigurationError) as fault:
-        load(path)
-    assert [line.split(": ")[0] for line in str(fault.value).splitlines()] == [f"{path}:2", f"{path}:4"]
+    with pytest.raises(ConfigurationError) as raised:
+        load_config(path)
+    assert [line.split(": ")[0] for line in str(raised.value).splitlines()] == [f"{path}:2", f"{path}:4"]
 
 
 def test_missing_file_error_points_to_example(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match=r"watched-stacks\.example\.toml"):
-        load(tmp_path / "none.toml")
+        load_config(tmp_path / "none.toml")
 
 
-def test_scanner_role_settings_conflict_with_role_arn(write_config: Write) -> None:
+def test_scanner_role_settings_conflict_with_role_arn(write_config: ConfigWriter) -> None:
     path = write_config(SHOP + READER + 'resource_types = ["AWS::SQS::Queue"]\n')
     with pytest.raises(ConfigurationError, match="resource_types: not used with role_arn"):
-        load(path)
+        load_config(path)
 
 
-def test_resource_types_conflict_with_state_file(write_config: Write, tmp_path: Path) -> None:
+def test_resource_types_conflict_with_state_file(write_config: ConfigWriter, tmp_path: Path) -> None:
     (tmp_path / "state.json").write_text('{"resources": {}}')
     path = write_config(SHOP + 'resource_types = ["AWS::SQS::Queue"]\nstate_file = "state.json"\n')
     with pytest.raises(ConfigurationError, match="give resource_types or state_file, not both"):
-        load(path)
+        load_config(path)
 
 
-def test_state_file_is_relative_to_config(write_config: Write, tmp_path: Path) -> None:
+def test_state_file_is_relative_to_config(write_config: ConfigWriter, tmp_path: Path) -> None:
     (tmp_path / "state.json").write_text('{"resources": {}}')
-    watched = load(write_config(SHOP + 'state_file = "state.json"\n')).stacks[0]
+    watched = load_config(write_config(SHOP + 'state_file = "state.json"\n')).stacks[0]
     assert watched.state_file == str(tmp_path / "state.json")
 
 
 @pytest.mark.parametrize("content", [None, "not json", "[]", "{}", '{"resources": 1}'])
-def test_rejects_invalid_state_file(write_config: Write, tmp_path: Path, content: str | None) -> None:
+def test_rejects_invalid_state_file(write_config: ConfigWriter, tmp_path: Path, content: str | None) -> None:
     if content is not None:
         (tmp_path / "state.json").write_text(content)
     path = write_config(SHOP + 'state_file = "state.json"\n')
     with pytest.raises(ConfigurationError, match=r":4: stacks\.0\.state_file: .*is not a state record"):
-        load(path)
+        load_config(path)
 
 
 def test_state_file_summary_skips_malformed_entries(tmp_path: Path) -> None:
@@ -145,6 +147,6 @@ def test_state_file_summary_skips_malformed_entries(tmp_path: Path) -> None:
     }
     path = tmp_path / "state.json"
     path.write_text(json.dumps({"version": 8, "resources": rows}))
-    found = recorded(path)
-    assert found.types == ("AWS::SQS::Queue", "AWS::SSM::Parameter")
-    assert found.parameters == ("/shop/limit",)
+    actual = read_state_file(path)
+    assert actual.types == ("AWS::SQS::Queue", "AWS::SSM::Parameter")
+    assert actual.parameters == ("/shop/limit",)

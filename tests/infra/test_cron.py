@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from infra.cron import longest_gap
+from infra.cron import compute_max_interval
 
 HOUR, DAY = 60, 24 * 60
 
@@ -31,11 +31,11 @@ HOUR, DAY = 60, 24 * 60
     ],
 )
 def test_max_interval(expression: str, minutes: int) -> None:
-    assert longest_gap(expression) == minutes
+    assert compute_max_interval(expression) == minutes
 
 
 @pytest.mark.parametrize(
-    ("expression", "says"),
+    ("expression", "message"),
     [
         ("cron(60 6 * * ? *)", "minutes: '60' is not 0 to 59"),
         ("cron(0 24 * * ? *)", "hours: '24'"),
@@ -57,7 +57,7 @@ def test_max_interval(expression: str, minutes: int) -> None:
         ("hourly", "write rate"),
     ],
 )
-def test_invalid_expression_error_names_field(expression: str, says: str) -> None:
-    with pytest.raises(ValueError) as refused:
-        longest_gap(expression)
-    assert says in str(refused.value)
+def test_invalid_expression_error_names_field(expression: str, message: str) -> None:
+    with pytest.raises(ValueError) as raised:
+        compute_max_interval(expression)
+    assert message in str(raised.value)

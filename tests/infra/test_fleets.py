@@ -11,16 +11,16 @@ from typing import Any
 
 import pytest
 
-from driftwarden.delivery.topic import owner_topic
+from driftwarden.delivery.topic import get_owner_topic_name
 from driftwarden.errors import ConfigurationError
-from driftwarden.fleet.report import fleet_report
-from infra.config import load
-from infra.fleet_machine import FleetRun, fleet_definition
-from infra.fleets import FIGURES
-from oversee_fleet.metrics import figures_of
-from tests.infra.conftest import Synthesized, synthesize
+from driftwarden.fleet.report import build_fleet_report
+from infra.config import load_config
+from infra.fleet_machine import FleetMachineProps, build_fleet_definition
+from infra.fleets import DASHBOARD_METRICS
+from oversee_fleet.metrics import compute_metrics
+from tests.infra.conftest import SynthesizedApp, synthesize
 
-Write = Callable[[str], Path]
+ConfigWriter = Callable[[str], Path]
 READER = "arn:aws:iam::444455556666:role/driftwarden-reader"
 CONFIG = f"""
 [defaults]
@@ -42,27 +42,27 @@ event_bus = "drift"
 digest = true
 security_hub = true
 """
-RUN = FleetRun(
+PROPS = FleetMachineProps(
     partition="aws",
-    overseer="overseer",
-    scanner="scanner",
-    told={"fleet": {"name": "shops"}},
+    coordinator_arn="overseer",
+    scanner_arn="scanner",
+    coordinator_input={"fleet": {"name": "shops"}},
     fleet="shops",
-    at_once=7,
-    tolerated=10,
+    max_concurrency=7,
+    tolerated_failure_percentage=10,
 )
 
 
 @pytest.fixture(scope="module")
-def fleets(tmp_path_factory: pytest.TempPathFactory) -> Synthesized:
+def fleets(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     """A deployment with fleets only, checked by cdk-nag."""
     folder = tmp_path_factory.mktemp("fleets")
     (folder / "fleets.toml").write_text(CONFIG)
     return synthesize(folder / "fleets.toml", folder / "out", validated=True)
 
 
-class TestTheMachine:
-    scans = fleet_definition(RUN)["States"]["Scan"]
+class TestFleetDefinition:
+    scans = build_fleet_definition(PROPS)["States"]["Scan"]
 
     def test_map_reads_and_writes_s3(self) -> None:
         reader, writer = self.scans["ItemReader"], self.scans["ResultWriter"]
@@ -87,75 +87,88 @@ class TestTheMachine:
         assert len(self.scans["ItemProcessor"]["States"]) == 1
 
 
-def test_cdk_nag_and_cfn_lint_find_nothing(fleets: Synthesized) -> None:
+def test_cdk_nag_and_cfn_lint_find_nothing(fleets: SynthesizedApp) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 
     assert fleets.validation["pluginReports"] == []
     for path in fleets.paths:
-        found = lint(path.read_text(), config=ManualArgs(regions=["us-east-1"]))
-        assert [f"{path.name}: {match.rule.id} {match.message}" for match in found] == []
+        actual = lint(path.read_text(), config=ManualArgs(regions=["us-east-1"]))
+        assert [f"{path.name}: {match.rule.id} {match.message}" for match in actual] == []
 
 
-def test_creates_no_per_stack_scanners(fleets: Synthesized) -> None:
+def test_creates_no_per_stack_scanners(fleets: SynthesizedApp) -> None:
     assert set(fleets.templates) == {"Driftwarden", "Driftwarden-fleets"}
-    assert len(fleets.of_type("AWS::StepFunctions::StateMachine")) == 2
+    assert len(fleets.find_resources("AWS::StepFunctions::StateMachine")) == 2
 
 
-def test_scanner_reads_only_through_reader_role(fleets: Synthesized) -> None:
-    statements = fleets.policy_of("Scanner")
-    assumed = [each for each in statements if each["Action"] == "sts:AssumeRole"]
-    assert [READER in each["Resource"] for each in assumed] == [True]
-    written = json.dumps([each["Action"] for each in statements])
+def test_scanner_reads_only_through_reader_role(fleets: SynthesizedApp) -> None:
+    statements = fleets.get_allow_statements("Scanner")
+    assumed = [statement for statement in statements if statement["Action"] == "sts:AssumeRole"]
+    assert [READER in item["Resource"] for item in assumed] == [True]
+    written = json.dumps([statement["Action"] for statement in statements])
     services = set(re.findall(r'"([a-z0-9]+):', written))
     assert services <= {"sts", "s3", "kms", "sns", "logs", "xray", "lambda", "events"}
-    assert [each["Resource"] for each in statements if each["Action"] == "events:PutEvents"]
+    assert [statement["Resource"] for statement in statements if statement["Action"] == "events:PutEvents"]
 
 
-def test_state_machine_can_start_only_itself(fleets: Synthesized) -> None:
-    (start,) = [each for each in fleets.policy_of("Roleshops") if each["Action"] == "states:StartExecution"]
+def test_state_machine_can_start_only_itself(fleets: SynthesizedApp) -> None:
+    (start,) = [
+        statement
+        for statement in fleets.get_allow_statements("Roleshops")
+        if statement["Action"] == "states:StartExecution"
+    ]
     assert json.dumps(start["Resource"]).count(":stateMachine:Driftwarden-fleets-shops") == 1
 
 
-def test_definition_includes_sink_settings(fleets: Synthesized) -> None:
-    machines = fleets.of_type("AWS::StepFunctions::StateMachine")
-    said = {name: json.dumps(each["DefinitionString"]) for name, each in machines.items()}
-    connected = {name: '"securityHub\\":true' in text.replace(" ", "") for name, text in said.items()}
-    assert [name.startswith("Machineshops") for name, is_told in connected.items() if is_told] == [True]
-    assert '"digest\\":true' in next(text for name, text in said.items() if connected[name])
+def test_definition_includes_sink_settings(fleets: SynthesizedApp) -> None:
+    machines = fleets.find_resources("AWS::StepFunctions::StateMachine")
+    definitions = {name: json.dumps(item["DefinitionString"]) for name, item in machines.items()}
+    connected = {name: '"securityHub\\":true' in text.replace(" ", "") for name, text in definitions.items()}
+    assert [name.startswith("Machineshops") for name, enabled in connected.items() if enabled] == [True]
+    assert '"digest\\":true' in next(text for name, text in definitions.items() if connected[name])
 
 
-def test_dashboard_shows_every_metric(fleets: Synthesized) -> None:
-    shown = [json.dumps(each) for each in fleets.of_type("AWS::CloudWatch::Dashboard").values()]
-    (dashboard,) = [each for each in shown if "StacksWatched" in each]
-    written = {*figures_of(fleet_report([], now=datetime.now(UTC)), datetime.now(UTC)), "ComparedPercent"}
-    assert {name for names in FIGURES.values() for name in names} == written
+def test_dashboard_shows_every_metric(fleets: SynthesizedApp) -> None:
+    dashboards = [
+        json.dumps(resource) for resource in fleets.find_resources("AWS::CloudWatch::Dashboard").values()
+    ]
+    (dashboard,) = [dashboard for dashboard in dashboards if "StacksWatched" in dashboard]
+    written = {
+        *compute_metrics(build_fleet_report([], now=datetime.now(UTC)), datetime.now(UTC)),
+        "ComparedPercent",
+    }
+    assert {name for names in DASHBOARD_METRICS.values() for name in names} == written
     assert not [name for name in written if name not in dashboard]
 
 
-def test_a_fleet_has_one_set_of_alarms(fleets: Synthesized) -> None:
-    names = [key for key in fleets.of_type("AWS::CloudWatch::Alarm") if "shops" in key]
+def test_a_fleet_has_one_set_of_alarms(fleets: SynthesizedApp) -> None:
+    names = [key for key in fleets.find_resources("AWS::CloudWatch::Alarm") if "shops" in key]
     assert sorted(re.sub("shops.*", "", name) for name in names) == ["Failed", "Incomplete", "Silent"]
 
 
-def test_scanner_can_publish_to_owner_topic(fleets: Synthesized) -> None:
-    topics = fleets.of_type("AWS::SNS::Topic")
-    told = {
-        each["Endpoint"]: topics[each["TopicArn"]["Ref"]].get("TopicName")
-        for each in fleets.of_type("AWS::SNS::Subscription").values()
+def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
+    topics = fleets.find_resources("AWS::SNS::Topic")
+    topic_by_endpoint = {
+        resource["Endpoint"]: topics[resource["TopicArn"]["Ref"]].get("TopicName")
+        for resource in fleets.find_resources("AWS::SNS::Subscription").values()
     }
-    assert told == {"shop@example.com": "Driftwarden-alerts-team-shop", "ops@example.com": None}
+    assert topic_by_endpoint == {"shop@example.com": "Driftwarden-alerts-team-shop", "ops@example.com": None}
     (scanner,) = [
-        each["Environment"]["Variables"]
-        for name, each in fleets.of_type("AWS::Lambda::Function").items()
+        item["Environment"]["Variables"]
+        for name, item in fleets.find_resources("AWS::Lambda::Function").items()
         if name.startswith("Scanner")
     ]
-    assert owner_topic(scanner["OWNER_TOPICS"], "team-shop") == told["shop@example.com"]
-    may = [each for each in fleets.policy_of("Scanner") if each["Action"] == "sns:Publish"]
-    assert ":Driftwarden-alerts-*" in json.dumps(may)
+    assert get_owner_topic_name(scanner["OWNER_TOPICS"], "team-shop") == topic_by_endpoint["shop@example.com"]
+    publish_statements = [
+        statement
+        for statement in fleets.get_allow_statements("Scanner")
+        if statement["Action"] == "sns:Publish"
+    ]
+    assert ":Driftwarden-alerts-*" in json.dumps(publish_statements)
 
 
 @pytest.mark.parametrize(
-    ("table", "wrong"),
+    ("table", "message"),
     [
         ('name = "a"\ndigest = true\nchat = true', "chat: needs per-stack alerts"),
         ('name = "a"\nprofile = "hub"', "profile: only the command line has profiles"),
@@ -165,19 +178,19 @@ def test_scanner_can_publish_to_owner_topic(fleets: Synthesized) -> None:
         ('name = "a"\nscans_at_once = 0', "scans_at_once"),
     ],
 )
-def test_rejects_invalid_fleet_table(write_config: Write, table: str, wrong: str) -> None:
-    with pytest.raises(ConfigurationError, match=wrong):
-        load(write_config(f"[[fleets]]\n{table}\n"))
+def test_rejects_invalid_fleet_table(write_config: ConfigWriter, table: str, message: str) -> None:
+    with pytest.raises(ConfigurationError, match=message):
+        load_config(write_config(f"[[fleets]]\n{table}\n"))
 
 
-def test_rejects_empty_config(write_config: Write) -> None:
+def test_rejects_empty_config(write_config: ConfigWriter) -> None:
     with pytest.raises(ConfigurationError, match=r"add at least one \[\[stacks\]\]"):
-        load(write_config("[defaults]\n"))
+        load_config(write_config("[defaults]\n"))
 
 
-def test_discovery_settings_exclude_scheduling_settings(write_config: Write) -> None:
-    (_, shops) = load(write_config(CONFIG)).fleets
-    assert shops.places == {
+def test_discovery_settings_exclude_scheduling_settings(write_config: ConfigWriter) -> None:
+    (_, shops) = load_config(write_config(CONFIG)).fleets
+    assert shops.discovery_settings == {
         "name": "shops",
         "role_arns": [READER],
         "include": ["Shop-*"],
@@ -186,5 +199,5 @@ def test_discovery_settings_exclude_scheduling_settings(write_config: Write) -> 
 
 
 def test_every_setting_reaches_the_definition() -> None:
-    states: dict[str, Any] = fleet_definition(RUN)["States"]
+    states: dict[str, Any] = build_fleet_definition(PROPS)["States"]
     assert states["Discover"]["Parameters"]["Payload"]["fleet"] == {"name": "shops"}

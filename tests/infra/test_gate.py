@@ -12,24 +12,24 @@ import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.errors import ConfigurationError, DriftwardenError
-from driftwarden.gate.documents import Ending
+from driftwarden.gate.documents import RunStatus
 from driftwarden.model import StackRef
-from driftwarden.permissions import CLOUD_CONTROL_WRITES, write_actions
-from infra.config import load
+from driftwarden.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from infra.config import load_config
 from infra.revert_machines import (
-    NO_REQUEST,
-    REFUSALS,
-    SILENT,
-    Functions,
-    decide_definition,
-    remind_definition,
-    revert_definition,
-    run_definition,
+    INVALID_REQUEST_ERRORS,
+    NON_RETRYABLE_ERRORS,
+    SERVICE_UNAVAILABLE,
+    WorkflowTargets,
+    build_decide_definition,
+    build_remind_definition,
+    build_revert_definition,
+    build_run_definition,
 )
-from infra.states import CRASHED, NAME_TAKEN, OF_LAMBDA
+from infra.states import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment
-from tests.infra.conftest import Synthesized, synthesize
-from tests.infra.test_permissions import NEWER, access_level, actions, many
+from tests.infra.conftest import SynthesizedApp, synthesize
+from tests.infra.test_permissions import UNLISTED_ACTIONS, collect_actions, get_access_level, to_list
 
 ROLES = ("GatePlanner", "GateRequester", "GateRecorder", "GateExecutor")
 SHOP_TYPES = (
@@ -40,10 +40,10 @@ SHOP_TYPES = (
     "AWS::SQS::Queue",
 )
 HARMLESS = {"kms:Decrypt", "xray:PutTelemetryRecords", "xray:PutTraceSegments", "s3express:CreateSession"}
-OWN = ("Gate", "Scan", "Reports", "Alerts", "Encryption", "Failures", ":Driftwarden-")
+OWN_PREFIXES = ("Gate", "Scan", "Reports", "Alerts", "Encryption", "Failures", ":Driftwarden-")
 """Logical id and name prefixes of the deployment's own resources."""
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\n'
-FUNCTIONS = Functions(
+FUNCTIONS = WorkflowTargets(
     partition="aws",
     plan="plan",
     ask="ask",
@@ -53,63 +53,71 @@ FUNCTIONS = Functions(
     remind="remind",
 )
 DEFINITIONS = {
-    "revert": revert_definition(FUNCTIONS),
-    "run": run_definition(FUNCTIONS, approval_seconds=3600),
-    "remind": remind_definition(FUNCTIONS, approval_seconds=3600),
-    "decide": decide_definition(FUNCTIONS),
+    "revert": build_revert_definition(FUNCTIONS),
+    "run": build_run_definition(FUNCTIONS, approval_seconds=3600),
+    "remind": build_remind_definition(FUNCTIONS, approval_seconds=3600),
+    "decide": build_decide_definition(FUNCTIONS),
 }
 
 
-def writes(statements: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def filter_write_statements(statements: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [
         s
         for s in statements
-        if any(access_level(a) not in ("Read", "List") for a in set(many(s["Action"])) - HARMLESS - NEWER)
+        if any(
+            get_access_level(a) not in ("Read", "List")
+            for a in set(to_list(s["Action"])) - HARMLESS - UNLISTED_ACTIONS
+        )
     ]
 
 
-def sid(statement: dict[str, Any]) -> str:
+def get_sid(statement: dict[str, Any]) -> str:
     return str(statement["Sid"])
 
 
-RECEIVERS: Final = {"securityhub:BatchImportFindings", "events:PutEvents"}
+SINK_ACTIONS: Final = {"securityhub:BatchImportFindings", "events:PutEvents"}
 
 
 def is_own(resource: Any) -> bool:
-    return any(f'"{own}' in json.dumps(resource) for own in OWN)
+    return any(f'"{own}' in json.dumps(resource) for own in OWN_PREFIXES)
 
 
 class TestRoles:
     @pytest.mark.parametrize("role", ROLES)
-    def test_actions_exist_and_have_no_wildcards(self, example: Synthesized, role: str) -> None:
+    def test_actions_exist_and_have_no_wildcards(self, example: SynthesizedApp, role: str) -> None:
         known = {action.lower() for action in get_all_actions()}
-        asked = actions(example.policy_of(role))
-        assert asked
-        assert not [action for action in asked if "*" in action]
-        assert not [action for action in asked - NEWER if action.lower() not in known]
+        granted = collect_actions(example.get_allow_statements(role))
+        assert granted
+        assert not [action for action in granted if "*" in action]
+        assert not [action for action in granted - UNLISTED_ACTIONS if action.lower() not in known]
 
     @pytest.mark.parametrize(
         "role", ["GatePlanner", "GateRequester", "ScanShop", "ScanBilling", "ScanPartner"]
     )
-    def test_non_executors_write_only_own_resources(self, example: Synthesized, role: str) -> None:
+    def test_non_executors_write_only_own_resources(self, example: SynthesizedApp, role: str) -> None:
         written = [
             resource
-            for statement in writes(example.policy_of(role))
-            if not set(many(statement["Action"])) <= {"sts:AssumeRole", *RECEIVERS}
-            for resource in many(statement["Resource"])
+            for statement in filter_write_statements(example.get_allow_statements(role))
+            if not set(to_list(statement["Action"])) <= {"sts:AssumeRole", *SINK_ACTIONS}
+            for resource in to_list(statement["Resource"])
         ]
         assert [resource for resource in written if not is_own(resource)] == []
 
-    def test_revert_role_writes_match_stack_types(self, example: Synthesized) -> None:
-        open_to_all = [s for s in example.policy_of("GateWriter") if "*" in many(s["Resource"])]
-        allowed = actions(writes(open_to_all)) - {"xray:PutTelemetryRecords", "xray:PutTraceSegments"}
-        expected = {*write_actions(SHOP_TYPES), *CLOUD_CONTROL_WRITES}
-        assert {a for a in allowed if access_level(a) not in ("Read", "List")} <= expected
-        assert set(expected) <= actions(open_to_all)
+    def test_revert_role_writes_match_stack_types(self, example: SynthesizedApp) -> None:
+        unscoped = [s for s in example.get_allow_statements("GateWriter") if "*" in to_list(s["Resource"])]
+        allowed = collect_actions(filter_write_statements(unscoped)) - {
+            "xray:PutTelemetryRecords",
+            "xray:PutTraceSegments",
+        }
+        expected = {*list_write_actions(SHOP_TYPES), *CLOUD_CONTROL_WRITES}
+        assert {a for a in allowed if get_access_level(a) not in ("Read", "List")} <= expected
+        assert set(expected) <= collect_actions(unscoped)
 
-    def test_executor_role_has_minimal_writes(self, example: Synthesized) -> None:
-        own = writes(example.policy_of("GateExecutor"))
-        written = {a for s in own for a in many(s["Action"]) if access_level(a) not in ("Read", "List")}
+    def test_executor_role_has_minimal_writes(self, example: SynthesizedApp) -> None:
+        own = filter_write_statements(example.get_allow_statements("GateExecutor"))
+        written = {
+            a for s in own for a in to_list(s["Action"]) if get_access_level(a) not in ("Read", "List")
+        }
         assert written - HARMLESS == {
             "kms:GenerateDataKey",
             "logs:CreateLogStream",
@@ -122,39 +130,43 @@ class TestRoles:
         (assume,) = (s for s in own if s["Action"] == "sts:AssumeRole")
         assert assume["Resource"]["Fn::GetAtt"][0].startswith("GateWriterRole")
 
-    def test_revert_role_trusts_only_executor_and_shares_denies(self, example: Synthesized) -> None:
-        (role,) = (r for k, r in example.of_type("AWS::IAM::Role").items() if k.startswith("GateWriterRole"))
+    def test_revert_role_trusts_only_executor_and_shares_denies(self, example: SynthesizedApp) -> None:
+        (role,) = (
+            r for k, r in example.find_resources("AWS::IAM::Role").items() if k.startswith("GateWriterRole")
+        )
         (trust,) = role["AssumeRolePolicyDocument"]["Statement"]
         assert trust["Principal"]["AWS"]["Fn::GetAtt"][0].startswith("GateExecutorRole")
-        writer, executor = (example.denied_to(name) for name in ("GateWriter", "GateExecutor"))
-        assert sorted(writer, key=sid) == sorted(executor, key=sid)
+        writer, executor = (example.get_deny_statements(name) for name in ("GateWriter", "GateExecutor"))
+        assert sorted(writer, key=get_sid) == sorted(executor, key=get_sid)
 
     def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:
         regions = ("eu-central-1", "eu-west-1", "ap-south-1")
         stacks = "".join(
             f'[[stacks]]\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\nrevert = true\n' for n in range(9)
         )
-        made = synthesize(write_config(stacks), tmp_path / "out")
+        assembly = synthesize(write_config(stacks), tmp_path / "out")
         sizes = {
             (kind, key): len(json.dumps(p["PolicyDocument"], separators=(",", ":")))
             for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy")
-            for key, p in made.of_type(kind).items()
+            for key, p in assembly.find_resources(kind).items()
         }
         limits = {"AWS::IAM::Policy": 10_240, "AWS::IAM::ManagedPolicy": 6_144}
         assert {key: size for key, size in sizes.items() if size > limits[key[0]]} == {}
 
-    def test_writes_are_limited_to_stack_regions(self, example: Synthesized) -> None:
-        for statement in writes(example.policy_of("GateWriter")):
-            if "*" in many(statement["Resource"]) and not set(many(statement["Action"])) <= HARMLESS:
+    def test_writes_are_limited_to_stack_regions(self, example: SynthesizedApp) -> None:
+        for statement in filter_write_statements(example.get_allow_statements("GateWriter")):
+            if "*" in to_list(statement["Resource"]) and not set(to_list(statement["Action"])) <= HARMLESS:
                 regions = statement["Condition"]["StringEquals"]["aws:RequestedRegion"]
-                services = {action.split(":")[0] for action in many(statement["Action"])}
-                worldwide = services <= {"iam", "cloudfront", "route53"}
-                assert regions == (["us-east-1", "us-west-2"] if worldwide else ["eu-central-1"])
+                services = {action.split(":")[0] for action in to_list(statement["Action"])}
+                is_global = services <= {"iam", "cloudfront", "route53"}
+                assert regions == (["us-east-1", "us-west-2"] if is_global else ["eu-central-1"])
 
-    def test_pass_role_is_limited_to_configured_roles_and_services(self, example: Synthesized) -> None:
-        (passing,) = (s for s in example.policy_of("GateWriter") if s["Action"] == "iam:PassRole")
-        assert passing["Resource"] == "arn:aws:iam::111122223333:role/shop-worker"
-        assert set(many(passing["Condition"]["StringEquals"]["iam:PassedToService"])) == {
+    def test_pass_role_is_limited_to_configured_roles_and_services(self, example: SynthesizedApp) -> None:
+        (pass_role,) = (
+            s for s in example.get_allow_statements("GateWriter") if s["Action"] == "iam:PassRole"
+        )
+        assert pass_role["Resource"] == "arn:aws:iam::111122223333:role/shop-worker"
+        assert set(to_list(pass_role["Condition"]["StringEquals"]["iam:PassedToService"])) == {
             "lambda.amazonaws.com",
             "s3.amazonaws.com",
         }
@@ -175,12 +187,12 @@ class TestRoles:
         config = write_config(
             f'{SHOP}revert = true\nstate_file = "state.json"\nextra_write_actions = ["iam:PassRole"]\n'
         )
-        policy = synthesize(config, tmp_path / "out").policy_of("GateWriter")
-        (passing,) = (s for s in policy if s["Action"] == "iam:PassRole")
-        assert given in passing["Resource"]
-        assert "role/shop-worker" in json.dumps(passing["Resource"])
-        assert len(passing["Resource"]) == 2
-        assert passing["Condition"] == {"StringEquals": {"iam:PassedToService": ["lambda.amazonaws.com"]}}
+        policy = synthesize(config, tmp_path / "out").get_allow_statements("GateWriter")
+        (pass_role,) = (s for s in policy if s["Action"] == "iam:PassRole")
+        assert given in pass_role["Resource"]
+        assert "role/shop-worker" in json.dumps(pass_role["Resource"])
+        assert len(pass_role["Resource"]) == 2
+        assert pass_role["Condition"] == {"StringEquals": {"iam:PassedToService": ["lambda.amazonaws.com"]}}
 
     def test_state_file_scopes_writes_to_resources(
         self, write_config: Callable[[str], Path], tmp_path: Path
@@ -205,22 +217,22 @@ class TestRoles:
         body = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows}
         (tmp_path / "state.json").write_text(json.dumps(body))
         config = write_config(f'{SHOP}revert = true\nstate_file = "state.json"\n')
-        policy = synthesize(config, tmp_path / "out").policy_of("GateWriter")
-        where = {
+        policy = synthesize(config, tmp_path / "out").get_allow_statements("GateWriter")
+        resources = {
             action: json.dumps(statement["Resource"])
             for statement in policy
             if statement["Effect"] == "Allow"
-            for action in many(statement["Action"])
+            for action in to_list(statement["Action"])
         }
-        assert ":orders" in where["sqs:SetQueueAttributes"]
-        assert ":function:shop-worker" in where["lambda:UpdateFunctionConfiguration"]
-        assert ":role/shop/shop-jobs" in where["iam:UpdateAssumeRolePolicy"]
+        assert ":orders" in resources["sqs:SetQueueAttributes"]
+        assert ":function:shop-worker" in resources["lambda:UpdateFunctionConfiguration"]
+        assert ":role/shop/shop-jobs" in resources["iam:UpdateAssumeRolePolicy"]
         assert not [
-            action for action, resource in where.items() if resource == '"*"' and "cloudf" not in action
+            action for action, resource in resources.items() if resource == '"*"' and "cloudf" not in action
         ]
 
     @pytest.mark.parametrize(
-        ("kind", "spared"),
+        ("kind", "exempt"),
         [
             (":iam::", ["sts:AssumeRole"]),
             (":function:Driftwarden-*", []),
@@ -234,15 +246,17 @@ class TestRoles:
         ],
     )
     def test_executor_is_denied_own_resources(
-        self, example: Synthesized, kind: str, spared: list[str]
+        self, example: SynthesizedApp, kind: str, exempt: list[str]
     ) -> None:
-        denied = [s for s in example.denied_to("GateExecutor") if kind in json.dumps(s["Resource"])]
-        whole = [s for s in denied if many(s.get("Action", [])) == ["*"] or "NotAction" in s]
-        assert whole
-        assert many(whole[-1].get("NotAction", [])) == spared
+        denied = [s for s in example.get_deny_statements("GateExecutor") if kind in json.dumps(s["Resource"])]
+        blanket_denies = [s for s in denied if to_list(s.get("Action", [])) == ["*"] or "NotAction" in s]
+        assert blanket_denies
+        assert to_list(blanket_denies[-1].get("NotAction", [])) == exempt
 
-    def test_executor_cannot_write_other_roles_documents(self, example: Synthesized) -> None:
-        (denied,) = (s for s in example.denied_to("GateExecutor") if s.get("Action") == "s3:PutObject")
+    def test_executor_cannot_write_other_roles_documents(self, example: SynthesizedApp) -> None:
+        (denied,) = (
+            s for s in example.get_deny_statements("GateExecutor") if s.get("Action") == "s3:PutObject"
+        )
         for kind in ("plans", "approvals", "decisions", "outcomes", "verifications", "reports", "latest"):
             assert f"/{kind}/*" in json.dumps(denied["Resource"])
         assert "/results/*" not in json.dumps(denied["Resource"])
@@ -252,30 +266,36 @@ class TestRoles:
     ) -> None:
         boundary = "arn:aws:iam::111122223333:policy/bounds"
         text = f'[defaults]\npermissions_boundary = "{boundary}"\n{SHOP}revert = true\n'
-        roles = synthesize(write_config(text), tmp_path / "out").of_type("AWS::IAM::Role")
+        roles = synthesize(write_config(text), tmp_path / "out").find_resources("AWS::IAM::Role")
         assert {role["PermissionsBoundary"] for role in roles.values()} == {boundary}
 
-    def test_executor_writes_lock_but_not_state(self, example: Synthesized) -> None:
-        (locking,) = (s for s in example.policy_of("GateExecutor") if "s3:DeleteObject" in many(s["Action"]))
+    def test_executor_writes_lock_but_not_state(self, example: SynthesizedApp) -> None:
+        (locking,) = (
+            s
+            for s in example.get_allow_statements("GateExecutor")
+            if "s3:DeleteObject" in to_list(s["Action"])
+        )
         if isinstance(locking["Resource"], list):
             pytest.fail("one stack allows reverts, so there is one place to lock")
         assert "/cdkd/Shop/eu-central-1/lock.json" in json.dumps(locking["Resource"])
 
-    def test_only_recorder_accesses_task_tokens(self, example: Synthesized) -> None:
+    def test_only_recorder_accesses_task_tokens(self, example: SynthesizedApp) -> None:
         users = {
             role
             for role in (*ROLES, "ScanShop", "ScanBilling")
-            if "states:SendTaskSuccess" in actions(example.policy_of(role))
+            if "states:SendTaskSuccess" in collect_actions(example.get_allow_statements(role))
         }
         assert users == {"GateRecorder"}
         for role in ROLES:
-            reading = [s for s in example.policy_of(role) if "s3:GetObject" in many(s["Action"])]
-            sees = "/approvals/*" in json.dumps([s["Resource"] for s in reading])
-            assert sees is (role == "GateRecorder")
+            reading = [
+                s for s in example.get_allow_statements(role) if "s3:GetObject" in to_list(s["Action"])
+            ]
+            can_read = "/approvals/*" in json.dumps([s["Resource"] for s in reading])
+            assert can_read is (role == "GateRecorder")
 
-    def test_bucket_policy_protects_task_tokens(self, example: Synthesized) -> None:
+    def test_bucket_policy_protects_task_tokens(self, example: SynthesizedApp) -> None:
         policies = [
-            p["PolicyDocument"]["Statement"] for p in example.of_type("AWS::S3::BucketPolicy").values()
+            p["PolicyDocument"]["Statement"] for p in example.find_resources("AWS::S3::BucketPolicy").values()
         ]
         (denied,) = (s for p in policies for s in p if s.get("Sid") == "TaskTokens")
         assert denied["Effect"] == "Deny"
@@ -288,73 +308,81 @@ class TestRoles:
     ) -> None:
         reader, writer = (f"arn:aws:iam::444455556666:role/{name}" for name in ("reader", "writer"))
         config = write_config(f'{SHOP}role_arn = "{reader}"\nrevert = true\nrevert_role_arn = "{writer}"\n')
-        made = synthesize(config, tmp_path / "out")
+        assembly = synthesize(config, tmp_path / "out")
         assumed = {
-            role: [s["Resource"] for s in made.policy_of(role) if "sts:AssumeRole" in many(s["Action"])]
+            role: [
+                s["Resource"]
+                for s in assembly.get_allow_statements(role)
+                if "sts:AssumeRole" in to_list(s["Action"])
+            ]
             for role in ("GatePlanner", "GateExecutor")
         }
         assert assumed == {"GatePlanner": [reader], "GateExecutor": [writer]}
-        functions = made.of_type("AWS::Lambda::Function")
-        for start, arn in (("GatePlanner", reader), ("GateExecutor", writer)):
-            (function,) = (f for key, f in functions.items() if key.startswith(start))
+        functions = assembly.find_resources("AWS::Lambda::Function")
+        for prefix, arn in (("GatePlanner", reader), ("GateExecutor", writer)):
+            (function,) = (f for key, f in functions.items() if key.startswith(prefix))
             stacks = json.loads(function["Environment"]["Variables"]["REVERTIBLE_STACKS"])
             assert stacks == {"us-east-1/Shop": {"roleArn": arn}}
 
 
-class TestPeople:
-    def started(self, example: Synthesized, policy: str) -> list[str]:
-        (found,) = (
+class TestUserPolicies:
+    def list_startable_machines(self, example: SynthesizedApp, policy: str) -> list[str]:
+        (actual,) = (
             p
-            for key, p in example.of_type("AWS::IAM::ManagedPolicy").items()
+            for key, p in example.find_resources("AWS::IAM::ManagedPolicy").items()
             if key.startswith(f"Gate{policy}")
         )
         return [
             json.dumps(s["Resource"])
-            for s in found["PolicyDocument"]["Statement"]
-            if "states:StartExecution" in many(s["Action"])
+            for s in actual["PolicyDocument"]["Statement"]
+            if "states:StartExecution" in to_list(s["Action"])
         ]
 
-    def test_requester_and_approver_start_different_machines(self, example: Synthesized) -> None:
-        (asking,), (deciding,) = (self.started(example, f"Revert{p}") for p in ("Requester", "Approver"))
-        assert ":stateMachine:Driftwarden-revert" in asking
-        assert ":stateMachine:Driftwarden-decide" in deciding
+    def test_requester_and_approver_start_different_machines(self, example: SynthesizedApp) -> None:
+        (request_grant,), (decide_grant,) = (
+            self.list_startable_machines(example, f"Revert{p}") for p in ("Requester", "Approver")
+        )
+        assert ":stateMachine:Driftwarden-revert" in request_grant
+        assert ":stateMachine:Driftwarden-decide" in decide_grant
 
     @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
-    def test_users_cannot_access_task_tokens(self, example: Synthesized, policy: str) -> None:
-        (found,) = (
+    def test_users_cannot_access_task_tokens(self, example: SynthesizedApp, policy: str) -> None:
+        (actual,) = (
             p
-            for key, p in example.of_type("AWS::IAM::ManagedPolicy").items()
+            for key, p in example.find_resources("AWS::IAM::ManagedPolicy").items()
             if key.startswith(f"Gate{policy}")
         )
-        statements = found["PolicyDocument"]["Statement"]
-        assert not [a for a in actions(statements) if a.startswith("states:SendTask")]
-        read = [json.dumps(s["Resource"]) for s in statements if "s3:GetObject" in many(s["Action"])]
+        statements = actual["PolicyDocument"]["Statement"]
+        assert not [a for a in collect_actions(statements) if a.startswith("states:SendTask")]
+        read = [json.dumps(s["Resource"]) for s in statements if "s3:GetObject" in to_list(s["Action"])]
         assert not [resource for resource in read if "approvals" in resource]
         # The history of a run holds its token.
-        history = [s for s in statements if "states:GetExecutionHistory" in many(s["Action"])]
+        history = [s for s in statements if "states:GetExecutionHistory" in to_list(s["Action"])]
         assert not [s for s in history if ":execution:Driftwarden-run" in json.dumps(s["Resource"])]
 
     @pytest.mark.parametrize("policy", ["RevertRequester", "RevertApprover"])
-    def test_users_can_only_start_executions_and_read(self, example: Synthesized, policy: str) -> None:
-        (found,) = (
+    def test_users_can_only_start_executions_and_read(self, example: SynthesizedApp, policy: str) -> None:
+        (actual,) = (
             p
-            for key, p in example.of_type("AWS::IAM::ManagedPolicy").items()
+            for key, p in example.find_resources("AWS::IAM::ManagedPolicy").items()
             if key.startswith(f"Gate{policy}")
         )
-        asked = actions(found["PolicyDocument"]["Statement"]) - HARMLESS
-        assert {a for a in asked if access_level(a) not in ("Read", "List")} == {"states:StartExecution"}
+        granted = collect_actions(actual["PolicyDocument"]["Statement"]) - HARMLESS
+        assert {a for a in granted if get_access_level(a) not in ("Read", "List")} == {
+            "states:StartExecution"
+        }
 
 
 class TestStateMachines:
     STATES = DEFINITIONS["run"]["States"]
 
     @pytest.mark.parametrize("machine", ["GateRevert", "GateRun", "GateRemind", "GateDecide"])
-    def test_traced_and_logged_without_execution_data(self, example: Synthesized, machine: str) -> None:
-        machines = example.of_type("AWS::StepFunctions::StateMachine")
-        (found,) = (m for key, m in machines.items() if key.startswith(machine))
-        assert found["LoggingConfiguration"]["Level"] == "ALL"
-        assert found["LoggingConfiguration"]["IncludeExecutionData"] is False
-        assert found["TracingConfiguration"] == {"Enabled": True}
+    def test_traced_and_logged_without_execution_data(self, example: SynthesizedApp, machine: str) -> None:
+        machines = example.find_resources("AWS::StepFunctions::StateMachine")
+        (actual,) = (m for key, m in machines.items() if key.startswith(machine))
+        assert actual["LoggingConfiguration"]["Level"] == "ALL"
+        assert actual["LoggingConfiguration"]["IncludeExecutionData"] is False
+        assert actual["TracingConfiguration"] == {"Enabled": True}
 
     @pytest.mark.parametrize("name", list(DEFINITIONS))
     def test_transitions_match_defined_states(self, name: str) -> None:
@@ -363,29 +391,29 @@ class TestStateMachines:
         targets = {definition["StartAt"]}
         for state in states.values():
             targets |= {state[key] for key in ("Next", "Default") if key in state}
-            targets |= {each["Next"] for key in ("Catch", "Choices") for each in state.get(key, [])}
+            targets |= {item["Next"] for key in ("Catch", "Choices") for item in state.get(key, [])}
         assert targets == set(states)
 
     def test_only_an_approval_leads_to_the_executor(self) -> None:
-        ways = {
+        predecessors = {
             name: state
             for name, state in self.STATES.items()
             if '"Execute"' in json.dumps(state) or '"ExecuteOnceUnlocked"' in json.dumps(state)
         }
-        assert set(ways) == {"Approved?", "NotifyWaiting"}
-        chosen = {c["StringEquals"]: c["Next"] for c in self.STATES["Approved?"]["Choices"]}
-        assert chosen == {"approve": "Execute", "cancel": "NotifyCancelled"}
+        assert set(predecessors) == {"Approved?", "NotifyWaiting"}
+        transitions = {c["StringEquals"]: c["Next"] for c in self.STATES["Approved?"]["Choices"]}
+        assert transitions == {"approve": "Execute", "cancel": "NotifyCancelled"}
         assert self.STATES["Approved?"]["Default"] == "NotifyRejected"
         assert '"execute"' not in json.dumps(DEFINITIONS["revert"])
 
     @pytest.mark.parametrize("name", ["revert", "run"])
     def test_every_task_has_catch_all(self, name: str) -> None:
-        words = ("NotifyFailed", "NotifyOutcome", "NobodyTold", "Refused")
-        goes_on = ("WaitForApproval", "ExecuteOnceUnlocked")
+        outcome_states = ("NotifyFailed", "NotifyOutcome", "NobodyTold", "Refused")
+        resume_states = ("WaitForApproval", "ExecuteOnceUnlocked")
         for state_name, state in DEFINITIONS[name]["States"].items():
             if state["Type"] == "Task":
-                (every,) = (c for c in state["Catch"] if c["ErrorEquals"] == ["States.ALL"])
-                assert every["Next"] in words + goes_on, state_name
+                (catch_all,) = (c for c in state["Catch"] if c["ErrorEquals"] == ["States.ALL"])
+                assert catch_all["Next"] in outcome_states + resume_states, state_name
 
     def test_approval_timeout_and_reminder_delay(self) -> None:
         wait = self.STATES["WaitForApproval"]
@@ -413,16 +441,22 @@ class TestStateMachines:
             assert given <= {"$$.Execution.Id", "$$.Task.Token", "$.execution"}
 
     def test_handled_error_names_exist(self) -> None:
-        ours = {kind.__name__ for kind in _family(DriftwardenError)}
-        theirs = {*OF_LAMBDA, *CRASHED, *NAME_TAKEN, "States.ALL", "States.Timeout"}
+        own_errors = {kind.__name__ for kind in _walk_subclasses(DriftwardenError)}
+        aws_errors = {
+            *LAMBDA_SERVICE_ERRORS,
+            *CRASH_ERRORS,
+            *EXECUTION_EXISTS_ERRORS,
+            "States.ALL",
+            "States.Timeout",
+        }
         for definition in DEFINITIONS.values():
             for state in definition["States"].values():
-                for each in (*state.get("Retry", []), *state.get("Catch", [])):
-                    assert set(each["ErrorEquals"]) <= ours | theirs
-        assert {*REFUSALS, *NO_REQUEST, SILENT} <= ours
+                for item in (*state.get("Retry", []), *state.get("Catch", [])):
+                    assert set(item["ErrorEquals"]) <= own_errors | aws_errors
+        assert {*NON_RETRYABLE_ERRORS, *INVALID_REQUEST_ERRORS, SERVICE_UNAVAILABLE} <= own_errors
 
 
-class TestTheRecord:
+class TestAuditRecords:
     OWNERS: ClassVar = {
         "plans": "GatePlanner",
         "verifications": "GatePlanner",
@@ -432,16 +466,16 @@ class TestTheRecord:
         "results": "GateExecutor",
     }
 
-    def denied(self, example: Synthesized, action: str, kind: str) -> list[str]:
+    def list_exempt_roles(self, example: SynthesizedApp, action: str, kind: str) -> list[str]:
         """Return the exempt role of each bucket statement that denies the action on a prefix."""
-        policies = example.of_type("AWS::S3::BucketPolicy").values()
+        policies = example.find_resources("AWS::S3::BucketPolicy").values()
         return [
             s["Condition"]["ArnNotEquals"]["aws:PrincipalArn"]["Fn::GetAtt"][0]
             for policy in policies
             for s in policy["PolicyDocument"]["Statement"]
             if s["Effect"] == "Deny"
             and s["Principal"] == {"AWS": "*"}
-            and any(fnmatch.fnmatch(action, pattern) for pattern in many(s["Action"]))
+            and any(fnmatch.fnmatch(action, pattern) for pattern in to_list(s["Action"]))
             and f"/{kind}/*" in json.dumps(s["Resource"])
         ]
 
@@ -450,20 +484,24 @@ class TestTheRecord:
         "action", ["s3:PutObject", "s3:PutObjectTagging", "s3:DeleteObject", "s3:DeleteObjectVersion"]
     )
     def test_only_owner_role_writes_each_document_type(
-        self, example: Synthesized, kind: str, action: str
+        self, example: SynthesizedApp, kind: str, action: str
     ) -> None:
-        (owner,) = self.denied(example, action, kind)
+        (owner,) = self.list_exempt_roles(example, action, kind)
         assert owner.startswith(self.OWNERS[kind])
 
-    def test_no_role_can_delete_records(self, example: Synthesized) -> None:
+    def test_no_role_can_delete_records(self, example: SynthesizedApp) -> None:
         for role in ROLES:
-            deleting = [s for s in example.policy_of(role) if "s3:DeleteObject" in many(s.get("Action", []))]
+            deleting = [
+                s
+                for s in example.get_allow_statements(role)
+                if "s3:DeleteObject" in to_list(s.get("Action", []))
+            ]
             assert "ReportsBucket" not in json.dumps([s["Resource"] for s in deleting])
 
-    def test_noncurrent_versions_follow_report_retention(self, example: Synthesized) -> None:
+    def test_noncurrent_versions_follow_report_retention(self, example: SynthesizedApp) -> None:
         rules = [
             rule
-            for bucket in example.of_type("AWS::S3::Bucket").values()
+            for bucket in example.find_resources("AWS::S3::Bucket").values()
             for rule in bucket.get("LifecycleConfiguration", {}).get("Rules", [])
         ]
         kept = {
@@ -479,34 +517,40 @@ class TestTheRecord:
         self, write_config: Callable[[str], Path], tmp_path: Path, mode: str
     ) -> None:
         text = f'[defaults]\nobject_lock = "{mode}"\nreport_retention_days = 100\n{SHOP}'
-        made = synthesize(write_config(text), tmp_path / "out")
-        (locked,) = (b for b in made.of_type("AWS::S3::Bucket").values() if b.get("ObjectLockEnabled"))
+        assembly = synthesize(write_config(text), tmp_path / "out")
+        (locked,) = (
+            b for b in assembly.find_resources("AWS::S3::Bucket").values() if b.get("ObjectLockEnabled")
+        )
         retention = locked["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]
         assert retention == {"Mode": mode.upper(), "Days": 100}
 
-    def test_functions_can_verify_calling_execution(self, example: Synthesized) -> None:
+    def test_functions_can_verify_calling_execution(self, example: SynthesizedApp) -> None:
         for role in ROLES:
-            (asking,) = (
-                s for s in example.policy_of(role) if "states:GetExecutionHistory" in many(s["Action"])
+            (request_grant,) = (
+                s
+                for s in example.get_allow_statements(role)
+                if "states:GetExecutionHistory" in to_list(s["Action"])
             )
-            where = json.dumps(asking["Resource"])
-            assert ":execution:Driftwarden-run:*" in where
-            assert ":execution:Driftwarden-revert:*" in where
+            resources = json.dumps(request_grant["Resource"])
+            assert ":execution:Driftwarden-run:*" in resources
+            assert ":execution:Driftwarden-revert:*" in resources
 
-    def test_stopped_execution_triggers_rule(self, example: Synthesized) -> None:
+    def test_stopped_execution_triggers_rule(self, example: SynthesizedApp) -> None:
         (rule,) = (
-            r for key, r in example.of_type("AWS::Events::Rule").items() if key.startswith("GateRunStopped")
+            r
+            for key, r in example.find_resources("AWS::Events::Rule").items()
+            if key.startswith("GateRunStopped")
         )
         assert rule["EventPattern"]["detail"]["status"] == ["ABORTED", "TIMED_OUT"]
         assert ":stateMachine:Driftwarden-run" in json.dumps(rule["EventPattern"])
 
-    def test_only_state_machines_start_run_and_remind(self, example: Synthesized) -> None:
+    def test_only_state_machines_start_run_and_remind(self, example: SynthesizedApp) -> None:
         starting = {
             (key[:13], json.dumps(s["Resource"]).rpartition("Driftwarden-")[2].split('"')[0])
             for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy")
-            for key, p in example.of_type(kind).items()
+            for key, p in example.find_resources(kind).items()
             for s in p["PolicyDocument"]["Statement"]
-            if "states:StartExecution" in many(s.get("Action", []))
+            if "states:StartExecution" in to_list(s.get("Action", []))
         }
         assert {(key, machine) for key, machine in starting if machine in ("run", "remind")} == {
             ("GateRevertRol", "run"),
@@ -514,22 +558,22 @@ class TestTheRecord:
         }
 
 
-def _family(kind: type[Exception]) -> Iterator[type[Exception]]:
+def _walk_subclasses(kind: type[Exception]) -> Iterator[type[Exception]]:
     yield kind
-    for each in kind.__subclasses__():
-        yield from _family(each)
+    for item in kind.__subclasses__():
+        yield from _walk_subclasses(item)
 
 
 class TestConfiguration:
     def test_without_revert_there_is_no_gate(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
-        made = synthesize(write_config(SHOP), tmp_path / "out")
-        assert made.of_type("AWS::StepFunctions::StateMachine") == {}
-        assert made.policy_of("Gate") == []
+        assembly = synthesize(write_config(SHOP), tmp_path / "out")
+        assert assembly.find_resources("AWS::StepFunctions::StateMachine") == {}
+        assert assembly.get_allow_statements("Gate") == []
 
     @pytest.mark.parametrize(
-        ("text", "says"),
+        ("text", "message"),
         [
             ('extra_write_actions = ["iam:PassRole"]', "not used without revert = true"),
             ('revert = true\nextra_write_actions = ["iam:*"]', "extra_write_actions.0: invalid value"),
@@ -542,10 +586,10 @@ class TestConfiguration:
         ],
     )
     def test_rejects_invalid_revert_settings(
-        self, write_config: Callable[[str], Path], text: str, says: str
+        self, write_config: Callable[[str], Path], text: str, message: str
     ) -> None:
-        with pytest.raises(ConfigurationError, match=says.replace(".", r"\.")):
-            load(write_config(f"{SHOP}{text}\n"))
+        with pytest.raises(ConfigurationError, match=message.replace(".", r"\.")):
+            load_config(write_config(f"{SHOP}{text}\n"))
 
     @pytest.mark.parametrize(
         ("text", "seconds"), [("45s", 45), ("30m", 1800), ("24h", 86_400), ("7d", 604_800)]
@@ -553,45 +597,50 @@ class TestConfiguration:
     def test_approval_timeout_units(
         self, write_config: Callable[[str], Path], text: str, seconds: int
     ) -> None:
-        watch = load(write_config(f'[defaults]\napproval_timeout = "{text}"\n{SHOP}'))
-        assert watch.defaults.approval_seconds == seconds
+        config = load_config(write_config(f'[defaults]\napproval_timeout = "{text}"\n{SHOP}'))
+        assert config.defaults.approval_seconds == seconds
 
     @pytest.mark.parametrize(("text", "identifies"), [("", True), ("[defaults]\nfour_eyes = false\n", False)])
     def test_four_eyes_is_enabled_by_default(
         self, write_config: Callable[[str], Path], tmp_path: Path, text: str, identifies: bool
     ) -> None:
-        made = synthesize(write_config(f"{text}{SHOP}revert = true\n"), tmp_path / "out")
-        machines = json.dumps(list(made.of_type("AWS::StepFunctions::StateMachine").values()))
+        assembly = synthesize(write_config(f"{text}{SHOP}revert = true\n"), tmp_path / "out")
+        machines = json.dumps(list(assembly.find_resources("AWS::StepFunctions::StateMachine").values()))
         assert ("Identify" in machines) is identifies
 
     def test_approval_and_outcome_subscriptions(
         self, write_config: Callable[[str], Path], tmp_path: Path
     ) -> None:
-        told = 'outcome_subscriptions = ["ops@example.com", "dev@example.com"]'
-        text = f'[defaults]\nalert_subscriptions = ["ops@example.com"]\n{told}\n{SHOP}revert = true\n'
-        made = synthesize(write_config(text), tmp_path / "out")
-        subscribed = made.of_type("AWS::SNS::Subscription")
+        setting = 'outcome_subscriptions = ["ops@example.com", "dev@example.com"]'
+        text = f'[defaults]\nalert_subscriptions = ["ops@example.com"]\n{setting}\n{SHOP}revert = true\n'
+        assembly = synthesize(write_config(text), tmp_path / "out")
+        subscribed = assembly.find_resources("AWS::SNS::Subscription")
         (requester,) = (s for s in subscribed.values() if s["Endpoint"] == "dev@example.com")
-        assert requester["FilterPolicy"]["kind"] == ["waitingForLock", *(ending.value for ending in Ending)]
+        assert requester["FilterPolicy"]["kind"] == [
+            "waitingForLock",
+            *(ending.value for ending in RunStatus),
+        ]
         assert [key[:4] for key, s in subscribed.items() if s["Endpoint"] == "ops@example.com"] == [
             "Aler",
             "Gate",
         ]
 
     def test_functions_load_large_settings_from_layer(
-        self, crowd: Synthesized, monkeypatch: pytest.MonkeyPatch
+        self, large_deployment: SynthesizedApp, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        functions = crowd.of_type("AWS::Lambda::Function")
-        for start in ("GatePlanner", "GateExecutor"):
-            (function,) = (f for key, f in functions.items() if key.startswith(start))
+        functions = large_deployment.find_resources("AWS::Lambda::Function")
+        for prefix in ("GatePlanner", "GateExecutor"):
+            (function,) = (f for key, f in functions.items() if key.startswith(prefix))
             assert "REVERTIBLE_STACKS" not in function["Environment"]["Variables"]
             assert len(function["Layers"]) == 2
             (asset,) = (
-                crowd.resources[layer["Ref"]]["Properties"]["Content"]["S3Key"].removesuffix(".zip")
+                large_deployment.resources[layer["Ref"]]["Properties"]["Content"]["S3Key"].removesuffix(
+                    ".zip"
+                )
                 for layer in function["Layers"]
                 if "Settings" in layer["Ref"]
             )
-        monkeypatch.syspath_prepend(crowd.path.with_name(f"asset.{asset}") / "python")
+        monkeypatch.syspath_prepend(large_deployment.path.with_name(f"asset.{asset}") / "python")
         required = {
             "REPORTS_BUCKET": "reports",
             "APPROVALS_TOPIC_ARN": "t",
@@ -602,4 +651,4 @@ class TestConfiguration:
         environment = GateEnvironment.load(required)
         assert len(environment.watched) == 40
         ref = StackRef(f"Stack{'x' * 60}39", "us-east-1")
-        assert environment.watched_stack(ref).settings.state_prefix == "other"
+        assert environment.get_revertible_stack(ref).settings.state_prefix == "other"

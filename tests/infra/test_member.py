@@ -10,10 +10,18 @@ from typing import Any
 import pytest
 
 import infra
-from infra.config import Defaults
-from infra.limits import BYTES, INLINE, MANAGED, POLICIES, rendered
+from infra.config import DeploymentDefaults
+from infra.limits import (
+    MAX_INLINE_POLICY_CHARS,
+    MAX_MANAGED_POLICY_CHARS,
+    MAX_POLICIES_PER_ROLE,
+    MAX_TEMPLATE_BYTES,
+    render_with_placeholders,
+)
 
-DEFAULTS = Defaults(deployment="Watch", external_id="watch-42", extra_types=["AWS::IoT::Authorizer"])
+DEFAULTS = DeploymentDefaults(
+    deployment="Watch", external_id="watch-42", extra_types=["AWS::IoT::Authorizer"]
+)
 
 
 @pytest.fixture(scope="module")
@@ -22,12 +30,12 @@ def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Path:
     import aws_cdk as cdk
     from cdk_nag import AwsSolutionsChecks
 
-    from infra.member import member_template
+    from infra.member import add_member_template
 
     flags = json.loads((Path(infra.__file__).parent / "cdk.json").read_text())["context"]
     app = cdk.App(outdir=str(tmp_path_factory.mktemp("assembly")), context=flags)
     cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
-    member_template(app, DEFAULTS)
+    add_member_template(app, DEFAULTS)
     app.synth()
     (path,) = Path(app.outdir).glob("assembly-member/*.template.json")
     return path
@@ -38,41 +46,47 @@ def template(synthesized: Path) -> dict[str, Any]:
     return dict(json.loads(synthesized.read_text()))
 
 
-def role(template: dict[str, Any], name: str) -> dict[str, Any]:
-    found = [each for each in template["Resources"].values() if each["Properties"].get("RoleName") == name]
-    return dict(found[0])
+def find_role(template: dict[str, Any], name: str) -> dict[str, Any]:
+    actual = [
+        resource
+        for resource in template["Resources"].values()
+        if resource["Properties"].get("RoleName") == name
+    ]
+    return dict(actual[0])
 
 
-def actions(template: dict[str, Any], name: str) -> set[str]:
-    made = role(template, name)
-    attached = [template["Resources"][arn["Ref"]] for arn in made["Properties"]["ManagedPolicyArns"]]
+def list_allowed_actions(template: dict[str, Any], name: str) -> set[str]:
+    role_resource = find_role(template, name)
+    attached = [template["Resources"][arn["Ref"]] for arn in role_resource["Properties"]["ManagedPolicyArns"]]
     inline = [
-        each
-        for each in template["Resources"].values()
-        if each["Type"] == "AWS::IAM::Policy"
-        and any(template["Resources"][one["Ref"]] == made for one in each["Properties"]["Roles"])
+        resource
+        for resource in template["Resources"].values()
+        if resource["Type"] == "AWS::IAM::Policy"
+        and any(
+            template["Resources"][role["Ref"]] == role_resource for role in resource["Properties"]["Roles"]
+        )
     ]
     allowed: set[str] = set()
     for policy in (*attached, *inline):
         for statement in policy["Properties"]["PolicyDocument"]["Statement"]:
             if statement["Effect"] == "Allow":
-                named = statement["Action"]
-                allowed |= {named} if isinstance(named, str) else {*named}
+                statement_actions = statement["Action"]
+                allowed |= {statement_actions} if isinstance(statement_actions, str) else {*statement_actions}
     return allowed
 
 
 @pytest.mark.parametrize(
-    ("name", "works"),
+    ("name", "purposes"),
     [
         ("driftwarden-reader", ["scan", "gate", "discover"]),
         ("driftwarden-reverter", ["gate", "revert"]),
     ],
 )
 def test_trust_is_limited_to_deployment_roles_and_session_names(
-    template: dict[str, Any], name: str, works: list[str]
+    template: dict[str, Any], name: str, purposes: list[str]
 ) -> None:
-    statement, *others = role(template, name)["Properties"]["AssumeRolePolicyDocument"]["Statement"]
-    assert [each["Fn::If"][0] for each in others] == ["PeopleNamed"] * (name == "driftwarden-reader")
+    statement, *others = find_role(template, name)["Properties"]["AssumeRolePolicyDocument"]["Statement"]
+    assert [other["Fn::If"][0] for other in others] == ["PeopleNamed"] * (name == "driftwarden-reader")
     conditions = statement["Condition"]
     hub = ["arn:", {"Ref": "AWS::Partition"}, ":iam::", {"Ref": "HubAccountId"}]
     assert statement["Principal"] == {"AWS": {"Fn::Join": ["", [*hub, ":root"]]}}
@@ -81,35 +95,50 @@ def test_trust_is_limited_to_deployment_roles_and_session_names(
         "sts:ExternalId": {"Ref": "ExternalId"},
     }
     assert conditions["ArnLike"] == {"aws:PrincipalArn": {"Fn::Join": ["", [*hub, ":role/Watch-*"]]}}
-    assert conditions["StringLike"] == {"sts:RoleSessionName": [f"driftwarden-{work}-*" for work in works]}
+    assert conditions["StringLike"] == {
+        "sts:RoleSessionName": [f"driftwarden-{purpose}-*" for purpose in purposes]
+    }
     assert template["Parameters"]["ExternalId"]["Default"] == "watch-42"
 
 
 def test_listed_users_can_assume_reader_with_external_id(
     template: dict[str, Any],
 ) -> None:
-    _, people = role(template, "driftwarden-reader")["Properties"]["AssumeRolePolicyDocument"]["Statement"]
-    _, statement, nobody = people["Fn::If"]
-    assert nobody == {"Ref": "AWS::NoValue"}
+    _, user_trust = find_role(template, "driftwarden-reader")["Properties"]["AssumeRolePolicyDocument"][
+        "Statement"
+    ]
+    _, statement, fallback = user_trust["Fn::If"]
+    assert fallback == {"Ref": "AWS::NoValue"}
     assert statement["Condition"]["ArnLike"] == {"aws:PrincipalArn": {"Fn::Split": [",", {"Ref": "People"}]}}
     assert statement["Condition"]["StringEquals"]["sts:ExternalId"] == {"Ref": "ExternalId"}
-    given = template["Parameters"]["People"]
+    parameter = template["Parameters"]["People"]
     sso = "arn:aws:iam::111122223333:role/aws-reserved/sso.amazonaws.com/*/AWSReservedSSO_Ops_*"
-    assert given["Default"] == ""
-    assert all(re.fullmatch(given["AllowedPattern"], text) for text in ("", sso, f"{sso},{sso}"))
-    assert not any(re.fullmatch(given["AllowedPattern"], text) for text in ("*", f"{sso},", f"{sso},*"))
+    assert parameter["Default"] == ""
+    assert all(re.fullmatch(parameter["AllowedPattern"], text) for text in ("", sso, f"{sso},{sso}"))
+    assert not any(re.fullmatch(parameter["AllowedPattern"], text) for text in ("*", f"{sso},", f"{sso},*"))
 
 
 def test_member_roles_cannot_assume_roles(template: dict[str, Any]) -> None:
     for name in ("driftwarden-reader", "driftwarden-reverter"):
-        assert not {each for each in actions(template, name) if each.startswith("sts:Assume")}
+        assert not {
+            action for action in list_allowed_actions(template, name) if action.startswith("sts:Assume")
+        }
 
 
 def test_reader_is_read_only_and_cannot_read_secrets(template: dict[str, Any]) -> None:
-    allowed = actions(template, "driftwarden-reader") - {"securityhub:BatchImportFindings"}
+    allowed = list_allowed_actions(template, "driftwarden-reader") - {"securityhub:BatchImportFindings"}
     verbs = {action.partition(":")[2] for action in allowed}
-    reading = ("Describe", "List", "Get", "BatchGet", "BatchDescribe", "Lookup", "Decrypt", "CreateSession")
-    assert {verb for verb in verbs if not verb.startswith((*reading, "GET", "View", "Search"))} == set()
+    read_verbs = (
+        "Describe",
+        "List",
+        "Get",
+        "BatchGet",
+        "BatchDescribe",
+        "Lookup",
+        "Decrypt",
+        "CreateSession",
+    )
+    assert {verb for verb in verbs if not verb.startswith((*read_verbs, "GET", "View", "Search"))} == set()
     assert not allowed & {"secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameters"}
     assert {"s3:GetObject", "cloudformation:GetResource", "sqs:GetQueueAttributes"} <= allowed
     assert "iot:DescribeAuthorizer" in allowed
@@ -117,41 +146,45 @@ def test_reader_is_read_only_and_cannot_read_secrets(template: dict[str, Any]) -
 
 def test_security_hub_import_is_opt_in(template: dict[str, Any]) -> None:
     importing = [
-        each
-        for each in template["Resources"].values()
-        if "securityhub:BatchImportFindings" in json.dumps(each["Properties"])
+        resource
+        for resource in template["Resources"].values()
+        if "securityhub:BatchImportFindings" in json.dumps(resource["Properties"])
     ]
-    assert [each["Condition"] for each in importing] == ["ImportFindingsWanted"]
+    assert [item["Condition"] for item in importing] == ["ImportFindingsWanted"]
     assert template["Parameters"]["ImportFindings"]["Default"] == "no"
 
 
 def test_reverts_are_opt_in(template: dict[str, Any]) -> None:
     assert template["Parameters"]["AllowReverts"]["Default"] == "no"
-    reader = role(template, "driftwarden-reader")
-    wanted = {
-        key for key, each in template["Resources"].items() if each.get("Condition") == "AllowRevertsWanted"
+    reader = find_role(template, "driftwarden-reader")
+    conditional = {
+        key for key, item in template["Resources"].items() if item.get("Condition") == "AllowRevertsWanted"
     }
     assert reader.get("Condition") is None
-    assert role(template, "driftwarden-reverter")["Condition"] == "AllowRevertsWanted"
-    unconditional = {key for key in template["Resources"] if key not in wanted}
+    assert find_role(template, "driftwarden-reverter")["Condition"] == "AllowRevertsWanted"
+    unconditional = {key for key in template["Resources"] if key not in conditional}
     written = json.dumps([template["Resources"][key] for key in unconditional])
     assert '"sqs:SetQueueAttributes"' not in written
     assert '"iam:PassRole"' not in json.dumps(template)
 
 
 def test_template_fits_quotas_without_bootstrapping(synthesized: Path, template: dict[str, Any]) -> None:
-    assert synthesized.stat().st_size <= BYTES
+    assert synthesized.stat().st_size <= MAX_TEMPLATE_BYTES
     assert "BootstrapVersion" not in template["Parameters"]
-    for each in template["Resources"].values():
-        document = each["Properties"].get("PolicyDocument")
+    for resource in template["Resources"].values():
+        document = resource["Properties"].get("PolicyDocument")
         if document:
-            most = MANAGED if each["Type"] == "AWS::IAM::ManagedPolicy" else INLINE
-            assert len(rendered(document)) <= most
-        assert len(each["Properties"].get("ManagedPolicyArns", [])) <= POLICIES
+            quota = (
+                MAX_MANAGED_POLICY_CHARS
+                if resource["Type"] == "AWS::IAM::ManagedPolicy"
+                else MAX_INLINE_POLICY_CHARS
+            )
+            assert len(render_with_placeholders(document)) <= quota
+        assert len(resource["Properties"].get("ManagedPolicyArns", [])) <= MAX_POLICIES_PER_ROLE
 
 
 def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 
-    found = lint(synthesized.read_text(), config=ManualArgs(regions=["us-east-1"]))
-    assert [f"{match.rule.id} {match.message}" for match in found] == []
+    actual = lint(synthesized.read_text(), config=ManualArgs(regions=["us-east-1"]))
+    assert [f"{match.rule.id} {match.message}" for match in actual] == []

@@ -34,20 +34,20 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def run(program: Path, sources: Path, out: Path) -> subprocess.CompletedProcess[str]:
     """Run a CDK app outside the checkout, without bundling."""
-    given = {
+    cdk_environment = {
         "CDK_OUTDIR": str(out),
         "CDK_CONTEXT_JSON": json.dumps({"aws:cdk:bundling-stacks": []}),
         # Validation is slow and only produces warnings.
         "CDK_VALIDATION": "false",
     }
-    environment = {**os.environ, **given, "PYTHONPATH": str(sources)}
+    environment = {**os.environ, **cdk_environment, "PYTHONPATH": str(sources)}
     command = [sys.executable, "-c", program.read_text(encoding="utf-8")]
     return subprocess.run(command, env=environment, cwd=out, capture_output=True, text=True, check=False)
 
 
 def test_example_app_synthesizes(sources: Path, tmp_path: Path) -> None:
-    done = run(sources / "driftwarden_cdk" / "examples" / "in_your_app.py", sources, tmp_path)
-    assert done.returncode == 0, done.stderr
+    result = run(sources / "driftwarden_cdk" / "examples" / "in_your_app.py", sources, tmp_path)
+    assert result.returncode == 0, result.stderr
     resources = json.loads((tmp_path / "Operations.template.json").read_text())["Resources"]
     functions = [r["Properties"] for r in resources.values() if r["Type"] == "AWS::Lambda::Function"]
     scans = [f["Description"] for f in functions if f["Handler"] == "scan_stack.handler.handler"]
@@ -79,5 +79,5 @@ def test_gate_requires_revertible_stack() -> None:
 
 
 def test_package_includes_all_handlers(sources: Path) -> None:
-    packed = {path.parent.name for path in (sources / "driftwarden_cdk" / "functions").glob("*/handler.py")}
-    assert packed == {path.parent.name for path in (DIST.parents[1] / "functions").glob("*/handler.py")}
+    packaged = {path.parent.name for path in (sources / "driftwarden_cdk" / "functions").glob("*/handler.py")}
+    assert packaged == {path.parent.name for path in (DIST.parents[1] / "functions").glob("*/handler.py")}

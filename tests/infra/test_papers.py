@@ -9,9 +9,14 @@ from typing import Any, Final
 import pytest
 
 from driftwarden import __version__
-from infra.revert_machines import Functions, decide_definition, revert_definition, run_definition
+from infra.revert_machines import (
+    WorkflowTargets,
+    build_decide_definition,
+    build_revert_definition,
+    build_run_definition,
+)
 from tests.infra import papers
-from tests.infra.conftest import ROOT, Synthesized
+from tests.infra.conftest import ROOT, SynthesizedApp
 
 GATE: Final = (ROOT.parent / "functions/driftwarden/gate/README.md").read_text(encoding="utf-8")
 DIAGRAM: Final = GATE.partition("stateDiagram-v2")[2].partition("```")[0]
@@ -19,31 +24,31 @@ ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", GATE, re.MULTILINE)
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
 
 
-def definitions() -> list[dict[str, Any]]:
+def build_definitions() -> list[dict[str, Any]]:
     names = ("plan", "ask", "decide", "execute", "run", "remind")
-    functions = Functions(partition="aws", **{name: name for name in names})
+    functions = WorkflowTargets(partition="aws", **{name: name for name in names})
     return [
-        revert_definition(functions),
-        run_definition(functions, approval_seconds=3600, four_eyes=True),
-        decide_definition(functions),
+        build_revert_definition(functions),
+        build_run_definition(functions, approval_seconds=3600, four_eyes=True),
+        build_decide_definition(functions),
     ]
 
 
-def followers(states: dict[str, Any], name: str) -> set[str]:
+def find_successors(states: dict[str, Any], name: str) -> set[str]:
     """Return the next states, skipping over Choice states."""
     state = states[name]
-    found = [state.get("Next"), state.get("Default")]
-    found += [one["Next"] for one in (*state.get("Choices", []), *state.get("Catch", []))]
-    named = {one for one in found if one}
-    choices = {one for one in named if states[one]["Type"] == "Choice"}
-    return (named - choices).union(*(followers(states, one) for one in choices))
+    actual = [state.get("Next"), state.get("Default")]
+    actual += [item["Next"] for item in (*state.get("Choices", []), *state.get("Catch", []))]
+    successors = {item for item in actual if item}
+    choices = {successor for successor in successors if states[successor]["Type"] == "Choice"}
+    return (successors - choices).union(*(find_successors(states, choice) for choice in choices))
 
 
 def test_diagram_has_all_states() -> None:
     drawn = {name for arrow in ARROWS for name in arrow} - {"[*]"}
     states = {
         name
-        for machine in definitions()
+        for machine in build_definitions()
         for name, state in machine["States"].items()
         if state["Type"] != "Choice"
     }
@@ -52,31 +57,33 @@ def test_diagram_has_all_states() -> None:
 
 
 def test_diagram_transitions_exist() -> None:
-    states = {name: state for machine in definitions() for name, state in machine["States"].items()}
+    states = {name: state for machine in build_definitions() for name, state in machine["States"].items()}
     starts = {"Plan", "Cancel"}
     opened = ("Open", "RemindLater")
-    wrong = [
+    unmatched = [
         (before, after)
         for before, after in ARROWS
-        if not (after in starts if before == "[*]" else after in followers(states, before))
+        if not (after in starts if before == "[*]" else after in find_successors(states, before))
     ]
-    assert wrong == [opened], "one machine starts the other"
+    assert unmatched == [opened], "one machine starts the other"
 
 
 @pytest.mark.parametrize("name", ATTACKS)
 def test_documented_attack_has_test(name: str) -> None:
     tests = Path(__file__).parents[1]
-    held = [path for path in tests.rglob("test_*.py") if f"def {name}(" in path.read_text(encoding="utf-8")]
-    assert held
+    matches = [
+        path for path in tests.rglob("test_*.py") if f"def {name}(" in path.read_text(encoding="utf-8")
+    ]
+    assert matches
 
 
 def test_attack_table_is_parsed() -> None:
     assert len(ATTACKS) > 10
 
 
-def test_policy_page_is_current(example: Synthesized) -> None:
+def test_policy_page_is_current(example: SynthesizedApp) -> None:
     written = papers.PAGE.read_text(encoding="utf-8")
-    assert written == papers.page(example), "run python -m tests.infra.policy_page"
+    assert written == papers.render_page(example), "run python -m tests.infra.policy_page"
 
 
 PAGES: Final = [

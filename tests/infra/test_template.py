@@ -9,67 +9,71 @@ from typing import Any
 
 import pytest
 
-from infra.config import load
-from infra.monitoring import pause_minutes, silence
-from tests.infra.conftest import Synthesized, synthesize
+from infra.config import load_config
+from infra.monitoring import compute_evaluation_periods, compute_scan_interval
+from tests.infra.conftest import SynthesizedApp, synthesize
 
 STACKS = ("Shop", "Billing", "Partner")
 
 
-def only(found: dict[str, dict[str, Any]], start: str) -> dict[str, Any]:
+def find_by_prefix(resources: dict[str, dict[str, Any]], prefix: str) -> dict[str, Any]:
     """Return the single resource whose logical id starts with `prefix`."""
-    (properties,) = (value for key, value in found.items() if key.startswith(start))
+    (properties,) = (value for key, value in resources.items() if key.startswith(prefix))
     return properties
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_each_stack_has_function_role_and_schedule(example: Synthesized, stack: str) -> None:
-    function = only(example.of_type("AWS::Lambda::Function"), f"Scan{stack}")
-    schedule = only(example.of_type("AWS::Scheduler::Schedule"), f"Schedule{stack}")
+def test_each_stack_has_function_role_and_schedule(example: SynthesizedApp, stack: str) -> None:
+    function = find_by_prefix(example.find_resources("AWS::Lambda::Function"), f"Scan{stack}")
+    schedule = find_by_prefix(example.find_resources("AWS::Scheduler::Schedule"), f"Schedule{stack}")
     assert function["Role"]["Fn::GetAtt"][0].startswith(f"Scan{stack}")
     assert schedule["Target"]["Arn"]["Fn::GetAtt"][0].startswith(f"Scan{stack}")
     assert json.loads(schedule["Target"]["Input"])["stack"] == stack
 
 
-def test_there_are_no_other_functions_and_schedules(example: Synthesized) -> None:
-    functions = [f for f in example.of_type("AWS::Lambda::Function") if not f.startswith(("Gate", "Changes"))]
+def test_there_are_no_other_functions_and_schedules(example: SynthesizedApp) -> None:
+    functions = [
+        f for f in example.find_resources("AWS::Lambda::Function") if not f.startswith(("Gate", "Changes"))
+    ]
     assert len(functions) == len(STACKS)
-    assert len(example.of_type("AWS::Scheduler::Schedule")) == len(STACKS)
+    assert len(example.find_resources("AWS::Scheduler::Schedule")) == len(STACKS)
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_a_scanner_runs_with_production_settings(example: Synthesized, stack: str) -> None:
-    function = only(example.of_type("AWS::Lambda::Function"), f"Scan{stack}")
+def test_a_scanner_runs_with_production_settings(example: SynthesizedApp, stack: str) -> None:
+    function = find_by_prefix(example.find_resources("AWS::Lambda::Function"), f"Scan{stack}")
     assert function["Handler"] == "scan_stack.handler.handler"
     assert (function["Runtime"], function["Architectures"]) == ("python3.13", ["arm64"])
     assert (function["MemorySize"], function["Timeout"]) == (1024, 900)
     assert function["TracingConfig"] == {"Mode": "Active"}
     assert function["LoggingConfig"]["LogFormat"] == "JSON"
     assert "ReservedConcurrentExecutions" not in function
-    log = example.of_type("AWS::Logs::LogGroup")[function["LoggingConfig"]["LogGroup"]["Ref"]]
+    log = example.find_resources("AWS::Logs::LogGroup")[function["LoggingConfig"]["LogGroup"]["Ref"]]
     assert log["RetentionInDays"] == 90
     assert "KmsKeyId" in log
 
 
-def test_stack_overrides_schedule_and_timezone(example: Synthesized) -> None:
-    schedules = example.of_type("AWS::Scheduler::Schedule")
-    assert only(schedules, "ScheduleShop")["ScheduleExpression"] == "rate(1 hour)"
-    billing = only(schedules, "ScheduleBilling")
+def test_stack_overrides_schedule_and_timezone(example: SynthesizedApp) -> None:
+    schedules = example.find_resources("AWS::Scheduler::Schedule")
+    assert find_by_prefix(schedules, "ScheduleShop")["ScheduleExpression"] == "rate(1 hour)"
+    billing = find_by_prefix(schedules, "ScheduleBilling")
     assert billing["ScheduleExpression"] == "cron(0 6 * * ? *)"
     assert billing["ScheduleExpressionTimezone"] == "Europe/Berlin"
 
 
-def test_failures_go_to_dead_letter_queue(example: Synthesized) -> None:
-    (queue,) = (name for name in example.of_type("AWS::SQS::Queue") if name.startswith("Failures"))
-    kept = {"Fn::GetAtt": [queue, "Arn"]}
-    for schedule in example.of_type("AWS::Scheduler::Schedule").values():
-        assert schedule["Target"]["DeadLetterConfig"] == {"Arn": kept}
-    configured = example.of_type("AWS::Lambda::EventInvokeConfig").values()
-    assert [c["DestinationConfig"]["OnFailure"]["Destination"] for c in configured] == [kept] * len(STACKS)
+def test_failures_go_to_dead_letter_queue(example: SynthesizedApp) -> None:
+    (queue,) = (name for name in example.find_resources("AWS::SQS::Queue") if name.startswith("Failures"))
+    queue_arn = {"Fn::GetAtt": [queue, "Arn"]}
+    for schedule in example.find_resources("AWS::Scheduler::Schedule").values():
+        assert schedule["Target"]["DeadLetterConfig"] == {"Arn": queue_arn}
+    configured = example.find_resources("AWS::Lambda::EventInvokeConfig").values()
+    assert [c["DestinationConfig"]["OnFailure"]["Destination"] for c in configured] == [queue_arn] * len(
+        STACKS
+    )
 
 
-def test_reports_bucket_is_hardened_and_retained(example: Synthesized) -> None:
-    bucket = only(example.of_type("AWS::S3::Bucket"), "ReportsBucket")
+def test_reports_bucket_is_hardened_and_retained(example: SynthesizedApp) -> None:
+    bucket = find_by_prefix(example.find_resources("AWS::S3::Bucket"), "ReportsBucket")
     rule = bucket["BucketEncryption"]["ServerSideEncryptionConfiguration"][0]
     assert rule["ServerSideEncryptionByDefault"]["SSEAlgorithm"] == "aws:kms"
     assert all(bucket["PublicAccessBlockConfiguration"].values())
@@ -82,49 +86,54 @@ def test_reports_bucket_is_hardened_and_retained(example: Synthesized) -> None:
             assert resource["DeletionPolicy"] == "Retain"
 
 
-def test_latest_report_never_expires(example: Synthesized) -> None:
-    rules = only(example.of_type("AWS::S3::Bucket"), "ReportsBucket")["LifecycleConfiguration"]["Rules"]
+def test_latest_report_never_expires(example: SynthesizedApp) -> None:
+    rules = find_by_prefix(example.find_resources("AWS::S3::Bucket"), "ReportsBucket")[
+        "LifecycleConfiguration"
+    ]["Rules"]
     assert [r.get("Prefix") for r in rules if "ExpirationInDays" in r] == ["reports/", "pages/", "runs/"]
 
 
 @pytest.mark.parametrize("kind", ["AWS::S3::BucketPolicy", "AWS::SNS::TopicPolicy", "AWS::SQS::QueuePolicy"])
-def test_tls_is_required(example: Synthesized, kind: str) -> None:
-    for policy in example.of_type(kind).values():
+def test_tls_is_required(example: SynthesizedApp, kind: str) -> None:
+    for policy in example.find_resources(kind).values():
         denied = [s for s in policy["PolicyDocument"]["Statement"] if s["Effect"] == "Deny"]
         assert {"Bool": {"aws:SecureTransport": "false"}} in [s["Condition"] for s in denied]
 
 
-def test_the_key_rotates_and_encrypts_topic_and_queue(example: Synthesized) -> None:
-    ((name, key),) = example.of_type("AWS::KMS::Key").items()
+def test_the_key_rotates_and_encrypts_topic_and_queue(example: SynthesizedApp) -> None:
+    ((name, key),) = example.find_resources("AWS::KMS::Key").items()
     assert key["EnableKeyRotation"] is True
-    encrypted = [*example.of_type("AWS::SNS::Topic").values(), *example.of_type("AWS::SQS::Queue").values()]
-    assert {each["KmsMasterKeyId"]["Fn::GetAtt"][0] for each in encrypted} == {name}
+    encrypted = [
+        *example.find_resources("AWS::SNS::Topic").values(),
+        *example.find_resources("AWS::SQS::Queue").values(),
+    ]
+    assert {item["KmsMasterKeyId"]["Fn::GetAtt"][0] for item in encrypted} == {name}
 
 
-def test_alarms_can_reach_the_encrypted_topic(example: Synthesized) -> None:
-    (key,) = example.of_type("AWS::KMS::Key").values()
-    topic = only(example.of_type("AWS::SNS::TopicPolicy"), "Alerts")
+def test_alarms_can_reach_the_encrypted_topic(example: SynthesizedApp) -> None:
+    (key,) = example.find_resources("AWS::KMS::Key").values()
+    topic = find_by_prefix(example.find_resources("AWS::SNS::TopicPolicy"), "Alerts")
     for policy in (key["KeyPolicy"], topic["PolicyDocument"]):
         principals = [s.get("Principal") for s in policy["Statement"] if s["Effect"] == "Allow"]
         assert {"Service": "cloudwatch.amazonaws.com"} in principals
 
 
 @pytest.mark.parametrize("stack", STACKS)
-def test_failed_and_missed_scan_alarms(example: Synthesized, stack: str) -> None:
-    alarms = example.of_type("AWS::CloudWatch::Alarm")
+def test_failed_and_missed_scan_alarms(example: SynthesizedApp, stack: str) -> None:
+    alarms = example.find_resources("AWS::CloudWatch::Alarm")
     (failed,) = (a for key, a in alarms.items() if key.startswith(f"Alarms{stack}") and "Failed" in key)
     assert (failed["Namespace"], failed["MetricName"]) == ("AWS/Lambda", "Errors")
     (silent,) = (a for key, a in alarms.items() if key.startswith(f"Alarms{stack}") and "Silent" in key)
-    dimensions = {each["Name"]: each["Value"] for each in silent["Dimensions"]}
+    dimensions = {dimension["Name"]: dimension["Value"] for dimension in silent["Dimensions"]}
     account = "444455556666" if stack == "Partner" else {"Ref": "AWS::AccountId"}
     region = "eu-central-1" if stack == "Shop" else "us-east-1"
     assert dimensions == {"account": account, "region": region, "stack": stack}
 
 
-def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: Synthesized) -> None:
+def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: SynthesizedApp) -> None:
     """New alarms start in INSUFFICIENT_DATA; only a later transition to it notifies."""
-    (topic,) = (name for name in example.of_type("AWS::SNS::Topic") if name.startswith("Alerts"))
-    alarms = example.of_type("AWS::CloudWatch::Alarm")
+    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alerts"))
+    alarms = example.find_resources("AWS::CloudWatch::Alarm")
     silent = [alarm for key, alarm in alarms.items() if "Silent" in key]
     assert {(a["TreatMissingData"], a["ComparisonOperator"]) for a in silent} == {
         ("missing", "LessThanThreshold")
@@ -148,21 +157,25 @@ def test_missed_scan_alarm_does_not_fire_on_first_deploy(example: Synthesized) -
 def test_missed_scan_periods_fit_cloudwatch_limits(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
-    watch = load(write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'))
-    pause = pause_minutes(watch.stacks[0], watch.defaults)
-    shape = silence(pause)
-    assert shape is not None
-    period, periods = shape
-    assert pause < period * periods <= (7 * 1440 if period >= 60 else 1440)
-    assert period * periods >= min(2 * pause, 6 * 1440)
+    config = load_config(
+        write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
+    )
+    interval = compute_scan_interval(config.stacks[0], config.defaults)
+    evaluation = compute_evaluation_periods(interval)
+    assert evaluation is not None
+    period, periods = evaluation
+    assert interval < period * periods <= (7 * 1440 if period >= 60 else 1440)
+    assert period * periods >= min(2 * interval, 6 * 1440)
 
 
 @pytest.mark.parametrize("expression", ["cron(0 6 ? * SUN *)", "rate(7 days)", "cron(0 6 1 * ? *)"])
 def test_weekly_schedules_have_no_missed_scan_alarm(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
-    watch = load(write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'))
-    assert silence(pause_minutes(watch.stacks[0], watch.defaults)) is None
+    config = load_config(
+        write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
+    )
+    assert compute_evaluation_periods(compute_scan_interval(config.stacks[0], config.defaults)) is None
 
 
 @pytest.mark.parametrize(
@@ -177,7 +190,7 @@ def test_flexible_time_window(
     write_config: Callable[[str], Path], tmp_path: Path, expression: str, window: dict[str, Any]
 ) -> None:
     config = write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
-    (schedule,) = synthesize(config, tmp_path / "out").of_type("AWS::Scheduler::Schedule").values()
+    (schedule,) = synthesize(config, tmp_path / "out").find_resources("AWS::Scheduler::Schedule").values()
     assert schedule["FlexibleTimeWindow"] == window
 
 
@@ -188,30 +201,30 @@ def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path]
         for region in ("us-east-1", "eu-west-1")
     )
     config = write_config(f'[defaults]\nmetrics = "deployment"\nalarms = "deployment"\n{stacks}')
-    made = synthesize(config, tmp_path / "out")
-    alarms = made.of_type("AWS::CloudWatch::Alarm")
+    assembly = synthesize(config, tmp_path / "out")
+    alarms = assembly.find_resources("AWS::CloudWatch::Alarm")
     assert sorted(a["MetricName"] for a in alarms.values()) == [
         "ApproximateNumberOfMessagesVisible",
         "ScanSeconds",
         "ScanSeconds",
     ]
-    functions = made.of_type("AWS::Lambda::Function").values()
+    functions = assembly.find_resources("AWS::Lambda::Function").values()
     assert {f["Environment"]["Variables"]["METRICS"] for f in functions} == {"deployment"}
 
 
 def test_dead_letter_alarm_exists_and_all_alarms_notify(
-    example: Synthesized,
+    example: SynthesizedApp,
 ) -> None:
-    alarms = example.of_type("AWS::CloudWatch::Alarm")
-    lost = only(alarms, "MonitoringEventsLost")
+    alarms = example.find_resources("AWS::CloudWatch::Alarm")
+    lost = find_by_prefix(alarms, "MonitoringEventsLost")
     assert lost["MetricName"] == "ApproximateNumberOfMessagesVisible"
-    (topic,) = (name for name in example.of_type("AWS::SNS::Topic") if name.startswith("Alerts"))
+    (topic,) = (name for name in example.find_resources("AWS::SNS::Topic") if name.startswith("Alerts"))
     for alarm in alarms.values():
         assert alarm["AlarmActions"] == [{"Ref": topic}]
 
 
-def test_dashboard_uses_search_expressions(example: Synthesized) -> None:
-    (dashboard,) = example.of_type("AWS::CloudWatch::Dashboard").values()
+def test_dashboard_uses_search_expressions(example: SynthesizedApp) -> None:
+    (dashboard,) = example.find_resources("AWS::CloudWatch::Dashboard").values()
     body = json.dumps(dashboard["DashboardBody"])
     for name in ("Drifted", "Deleted", "NotCompared", "ScanSeconds"):
         assert f'{{Driftwarden,account,region,stack}} MetricName=\\\\\\"{name}' in body
@@ -231,10 +244,10 @@ def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: P
         name = "Shop"
         region = "us-east-1"
     """)
-    made = synthesize(config, tmp_path / "out", target="local")
-    protocols = [s["Protocol"] for s in made.of_type("AWS::SNS::Subscription").values()]
+    assembly = synthesize(config, tmp_path / "out", target="local")
+    protocols = [s["Protocol"] for s in assembly.find_resources("AWS::SNS::Subscription").values()]
     assert sorted(protocols) == ["email", "https", "sqs"]
-    (function,) = made.of_type("AWS::Lambda::Function").values()
+    (function,) = assembly.find_resources("AWS::Lambda::Function").values()
     assert function["ReservedConcurrentExecutions"] == 1
 
 
@@ -243,8 +256,8 @@ def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_
         '[defaults]\ntags = { team = "platform" }\n'
         '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\nrevert = true\n'
     )
-    made = synthesize(config, tmp_path / "out")
-    own = [{"Key": "application", "Value": "driftwarden"}, {"Key": "team", "Value": "platform"}]
+    assembly = synthesize(config, tmp_path / "out")
+    expected_tags = [{"Key": "application", "Value": "driftwarden"}, {"Key": "team", "Value": "platform"}]
     untaggable = {
         "AWS::CloudWatch::Dashboard",
         "AWS::IAM::ManagedPolicy",
@@ -258,19 +271,21 @@ def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_
         "AWS::SQS::QueuePolicy",
         "AWS::Scheduler::Schedule",
     }
-    bare = {r["Type"] for r in made.resources.values() if own != r.get("Properties", {}).get("Tags")}
-    assert bare - untaggable == set()
+    untagged = {
+        r["Type"] for r in assembly.resources.values() if expected_tags != r.get("Properties", {}).get("Tags")
+    }
+    assert untagged - untaggable == set()
 
 
-def test_the_deployment_is_protected_from_deletion(example: Synthesized) -> None:
+def test_the_deployment_is_protected_from_deletion(example: SynthesizedApp) -> None:
     manifest = json.loads(example.path.with_name("manifest.json").read_text())
     stacks = [a for a in manifest["artifacts"].values() if a["type"] == "aws:cloudformation:stack"]
     assert stacks
     assert all(stack["properties"]["terminationProtection"] is True for stack in stacks)
 
 
-def test_service_trust_requires_source_account(example: Synthesized) -> None:
-    for role in example.of_type("AWS::IAM::Role").values():
+def test_service_trust_requires_source_account(example: SynthesizedApp) -> None:
+    for role in example.find_resources("AWS::IAM::Role").values():
         for statement in role["AssumeRolePolicyDocument"]["Statement"]:
             if "Service" not in statement["Principal"]:
                 # The revert role, which only the executor assumes.
@@ -282,12 +297,12 @@ def test_service_trust_requires_source_account(example: Synthesized) -> None:
 
 
 def test_key_use_requires_via_service_or_snapshot_context(
-    example: Synthesized,
+    example: SynthesizedApp,
 ) -> None:
     purpose = {f"kms:EncryptionContext:{name}" for name in ("driftwarden", "account", "region", "stack")}
     for kind in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
-        for policy in example.of_type(kind).values():
+        for policy in example.find_resources(kind).values():
             for statement in policy["PolicyDocument"]["Statement"]:
                 if "kms:Decrypt" in json.dumps(statement.get("Action", "")):
-                    bound = statement["Condition"]["StringEquals"].keys()
-                    assert "kms:ViaService" in bound or bound == purpose
+                    condition_keys = statement["Condition"]["StringEquals"].keys()
+                    assert "kms:ViaService" in condition_keys or condition_keys == purpose

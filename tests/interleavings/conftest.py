@@ -13,16 +13,16 @@ from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.cli.main import main
-from tests.caller import from_nowhere
-from tests.interleavings.steps import Program, stepping
+from tests.caller import use_fake_credentials
+from tests.interleavings.steps import SteppedProgram, enable_stepping
 
 REGION = "us-east-1"
 BUCKET = "cdkd-state-123456789012"
-FOLDER = f"cdkd/Shop/{REGION}"
+STATE_PREFIX = f"cdkd/Shop/{REGION}"
 NAMES = ("Orders", "Returns")
 
 
-class Shop:
+class QueueStack:
     """The stack: `recorded` and `live` are the visibility timeouts of its queues, by logical id."""
 
     def __init__(self, *, recorded: int, live: int) -> None:
@@ -33,9 +33,9 @@ class Shop:
             name: str(self._sqs.create_queue(QueueName=name, Attributes=attributes)["QueueUrl"])
             for name in NAMES
         }
-        self._s3.put_object(Bucket=BUCKET, Key=f"{FOLDER}/state.json", Body=self._document(recorded))
+        self._s3.put_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/state.json", Body=self._build_state(recorded))
 
-    def _document(self, seconds: int) -> bytes:
+    def _build_state(self, seconds: int) -> bytes:
         rows = {
             name: {
                 "physicalId": url,
@@ -47,34 +47,39 @@ class Shop:
         document = {"version": 8, "stackName": "Shop", "region": REGION, "resources": rows}
         return json.dumps(document).encode()
 
-    def command(self, *arguments: str) -> Program:
+    def command(self, *arguments: str) -> SteppedProgram:
         """Create a program that runs the CLI."""
-        return Program(f"driftwarden {' '.join(arguments)}", lambda: main(arguments))
+        return SteppedProgram(f"driftwarden {' '.join(arguments)}", lambda: main(arguments))
 
-    def deploy(self, seconds: int) -> Program:
+    def deploy(self, seconds: int) -> SteppedProgram:
         """Create a program that deploys a new timeout as cdkd does. It returns "deployed" or "locked"."""
-        return Program("deploy", lambda: self._deploy(seconds))
+        return SteppedProgram("deploy", lambda: self._deploy(seconds))
 
     def _deploy(self, seconds: int) -> str:
         s3, sqs = (boto3.client(name, region_name=REGION) for name in ("s3", "sqs"))
         lock = json.dumps({"owner": "ci", "timestamp": 1, "expiresAt": 9e12, "operation": "deploy"})
         try:
-            s3.put_object(Bucket=BUCKET, Key=f"{FOLDER}/lock.json", Body=lock, IfNoneMatch="*")
-        except ClientError as held:
-            assert held.response["Error"]["Code"] == "PreconditionFailed"
+            s3.put_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/lock.json", Body=lock, IfNoneMatch="*")
+        except ClientError as error:
+            assert error.response["Error"]["Code"] == "PreconditionFailed"
             return "locked"
-        read = s3.get_object(Bucket=BUCKET, Key=f"{FOLDER}/state.json")
+        read = s3.get_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/state.json")
         for url in self._urls.values():
             sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": str(seconds)})
         s3.put_object(
-            Bucket=BUCKET, Key=f"{FOLDER}/state.json", Body=self._document(seconds), IfMatch=read["ETag"]
+            Bucket=BUCKET,
+            Key=f"{STATE_PREFIX}/state.json",
+            Body=self._build_state(seconds),
+            IfMatch=read["ETag"],
         )
-        s3.delete_object(Bucket=BUCKET, Key=f"{FOLDER}/lock.json")
+        s3.delete_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/lock.json")
         return "deployed"
 
     @property
     def recorded(self) -> dict[str, int]:
-        document = json.loads(self._s3.get_object(Bucket=BUCKET, Key=f"{FOLDER}/state.json")["Body"].read())
+        document = json.loads(
+            self._s3.get_object(Bucket=BUCKET, Key=f"{STATE_PREFIX}/state.json")["Body"].read()
+        )
         return {
             name: int(row["properties"]["VisibilityTimeout"]) for name, row in document["resources"].items()
         }
@@ -92,28 +97,28 @@ class Shop:
 
     @property
     def locked(self) -> bool:
-        return bool(self._s3.list_objects_v2(Bucket=BUCKET, Prefix=f"{FOLDER}/lock.json")["KeyCount"])
+        return bool(self._s3.list_objects_v2(Bucket=BUCKET, Prefix=f"{STATE_PREFIX}/lock.json")["KeyCount"])
 
-    def outlive_the_lock(self) -> None:
+    def expire_lock(self) -> None:
         """Expire the lock that a killed program left."""
         if self.locked:
-            key = f"{FOLDER}/lock.json"
+            key = f"{STATE_PREFIX}/lock.json"
             lock = json.loads(self._s3.get_object(Bucket=BUCKET, Key=key)["Body"].read())
             self._s3.put_object(Bucket=BUCKET, Key=key, Body=json.dumps({**lock, "expiresAt": 1}))
 
 
-MakeShop = Callable[..., Any]
+QueueStackFactory = Callable[..., Any]
 
 
 @pytest.fixture
-def shop(monkeypatch: pytest.MonkeyPatch) -> Iterator[MakeShop]:
+def shop(monkeypatch: pytest.MonkeyPatch) -> Iterator[QueueStackFactory]:
     """Yield a context manager factory that creates the stack in a fresh emulator."""
-    from_nowhere(monkeypatch, REGION)
+    use_fake_credentials(monkeypatch, REGION)
 
     @contextmanager
-    def make(*, recorded: int = 60, live: int = 60) -> Iterator[Shop]:
+    def make(*, recorded: int = 60, live: int = 60) -> Iterator[QueueStack]:
         with mock_aws():
-            yield Shop(recorded=recorded, live=live)
+            yield QueueStack(recorded=recorded, live=live)
 
-    with stepping():
+    with enable_stepping():
         yield make

@@ -18,14 +18,14 @@ from driftwarden.clients import Clients
 from driftwarden.read import pool
 from driftwarden.remedy import revert
 
-_PATIENCE: Final = 60.0
+_TIMEOUT_SECONDS: Final = 60.0
 
 
 class Killed(BaseException):
     """Simulates process death: no further request reaches AWS."""
 
 
-class Program:
+class SteppedProgram:
     """A program under test control. `operations` lists its completed requests.
 
     `stops(operation, params)` selects the requests to pause at. Others are not paused or counted.
@@ -34,93 +34,94 @@ class Program:
     def __init__(
         self, name: str, work: Callable[[], Any], stops: Callable[[str, Any], bool] = lambda *_: True
     ) -> None:
-        self.made: list[str] = []
+        self.operations: list[str] = []
         self._stops = stops
-        self.answer: Any = None
+        self.result: Any = None
         self.error: BaseException | None = None
         self._work = work
-        self._turn = threading.Condition()
-        self._allowed = self._waiting = self._under_way = 0
-        self._dead = self._over = False
+        self._condition = threading.Condition()
+        self._allowed = self._waiting = self._in_flight = 0
+        self._killed = self._finished = False
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
         self._thread.owner = self  # type: ignore[attr-defined]
 
     @property
-    def over(self) -> bool:
+    def finished(self) -> bool:
         """Whether the program has returned or raised."""
-        return self._over
+        return self._finished
 
-    def go(self, requests: int) -> Program:
+    def advance(self, requests: int) -> SteppedProgram:
         """Allow up to `requests` requests, then pause before the next."""
         if not self._thread.ident:
             self._thread.start()
-            self._settle()
+            self._wait_until_paused()
         for _ in range(requests):
-            if self._over:
+            if self._finished:
                 break
-            with self._turn:
+            with self._condition:
                 self._allowed += 1
-                self._turn.notify_all()
-            self._settle()
+                self._condition.notify_all()
+            self._wait_until_paused()
         return self
 
-    def finish(self) -> Program:
+    def finish(self) -> SteppedProgram:
         """Run to completion."""
-        while not self.go(1).over:
+        while not self.advance(1).finished:
             pass
         return self
 
-    def kill(self) -> Program:
+    def kill(self) -> SteppedProgram:
         """Stop the program without cleanup requests, as `kill -9` does."""
-        with self._turn:
-            self._dead = True
-            self._turn.notify_all()
-        self._thread.join(_PATIENCE)
-        assert self._over
+        with self._condition:
+            self._killed = True
+            self._condition.notify_all()
+        self._thread.join(_TIMEOUT_SECONDS)
+        assert self._finished
         return self
 
-    def lets_pass(self, operation: str, params: Any) -> bool:
+    def is_exempt(self, operation: str, params: Any) -> bool:
         """Return whether a request may skip the pause. A killed program's requests never do."""
-        return not self._dead and not self._stops(operation, params)
+        return not self._killed and not self._stops(operation, params)
 
-    def passes(self, request: Callable[[], Any], operation: str) -> Any:
+    def send_when_allowed(self, request: Callable[[], Any], operation: str) -> Any:
         """Block until the test allows a request, then send it."""
-        with self._turn:
+        with self._condition:
             self._waiting += 1
-            self._turn.notify_all()
-            self._turn.wait_for(lambda: self._dead or (self._allowed and not self._under_way))
+            self._condition.notify_all()
+            self._condition.wait_for(lambda: self._killed or (self._allowed and not self._in_flight))
             self._waiting -= 1
-            if self._dead:
+            if self._killed:
                 raise Killed
             self._allowed -= 1
-            self._under_way += 1
+            self._in_flight += 1
         try:
             return request()
         finally:
-            with self._turn:
-                self.made.append(operation)
-                self._under_way -= 1
-                self._turn.notify_all()
+            with self._condition:
+                self.operations.append(operation)
+                self._in_flight -= 1
+                self._condition.notify_all()
 
-    def _settle(self) -> None:
-        with self._turn:
-            stopped = self._turn.wait_for(
-                lambda: self._over or (self._waiting and not self._allowed and not self._under_way), _PATIENCE
+    def _wait_until_paused(self) -> None:
+        with self._condition:
+            stopped = self._condition.wait_for(
+                lambda: self._finished or (self._waiting and not self._allowed and not self._in_flight),
+                _TIMEOUT_SECONDS,
             )
             assert stopped, f"{self._thread.name} neither sent a request nor finished"
 
     def _run(self) -> None:
         try:
-            self.answer = self._work()
+            self.result = self._work()
         except BaseException as error:
             self.error = error
-        with self._turn:
-            self._over = True
-            self._turn.notify_all()
+        with self._condition:
+            self._finished = True
+            self._condition.notify_all()
 
 
 @contextmanager
-def stepping() -> Iterator[None]:
+def enable_stepping() -> Iterator[None]:
     """Pause the requests of programs, but not those of the test itself.
 
     A thread belongs to the program that started it. Reads are sequential, so the request order is
@@ -128,11 +129,11 @@ def stepping() -> Iterator[None]:
     """
     request, start = BaseClient._make_api_call, threading.Thread.start
 
-    def ask(client: Any, operation: str, params: Any) -> Any:
-        owner: Program | None = getattr(threading.current_thread(), "owner", None)
-        if owner is None or owner.lets_pass(operation, params):
+    def intercept(client: Any, operation: str, params: Any) -> Any:
+        owner: SteppedProgram | None = getattr(threading.current_thread(), "owner", None)
+        if owner is None or owner.is_exempt(operation, params):
             return request(client, operation, params)
-        return owner.passes(lambda: request(client, operation, params), operation)
+        return owner.send_when_allowed(lambda: request(client, operation, params), operation)
 
     def start_owned(thread: threading.Thread) -> None:
         owner = getattr(threading.current_thread(), "owner", None)
@@ -141,10 +142,10 @@ def stepping() -> Iterator[None]:
         start(thread)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(BaseClient, "_make_api_call", ask)
+        patch.setattr(BaseClient, "_make_api_call", intercept)
         patch.setattr(threading.Thread, "start", start_owned)
-        patch.setattr(pool, "THREADS", 1)
-        patch.setattr(revert, "_pause", lambda stop: lambda seconds: None)
+        patch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+        patch.setattr(revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None)
         # A cached property's lock would make programs wait for each other, unlike real processes.
         patch.setattr(Clients, "account_id", "123456789012")
         yield

@@ -8,93 +8,99 @@ from typing import Any, TypeAlias
 
 import pytest
 
-from tests.interleavings.conftest import MakeShop, Shop
-from tests.interleavings.steps import Program
+from tests.interleavings.conftest import QueueStack, QueueStackFactory
+from tests.interleavings.steps import SteppedProgram
 
-Start: TypeAlias = Callable[[Shop], Program]
+ProgramFactory: TypeAlias = Callable[[QueueStack], SteppedProgram]
 
 REVERT = ("drift", "Shop", "--revert", "--yes", "--concurrency", "1")
 ACCEPT = ("drift", "Shop", "--accept", "--yes")
 
 
-def scan(shop: Shop) -> Program:
+def scan(shop: QueueStack) -> SteppedProgram:
     return shop.command("drift", "Shop")
 
 
-def revert(shop: Shop) -> Program:
+def revert(shop: QueueStack) -> SteppedProgram:
     return shop.command(*REVERT)
 
 
-def accept(shop: Shop) -> Program:
+def accept(shop: QueueStack) -> SteppedProgram:
     return shop.command(*ACCEPT)
 
 
-def deploy(shop: Shop) -> Program:
+def deploy(shop: QueueStack) -> SteppedProgram:
     return shop.deploy(90)
 
 
-def interrupted(
-    make: MakeShop, first: Start, second: Start, **world: int
-) -> Iterator[tuple[str, Shop, Program, Program]]:
+def iter_interleavings(
+    make: QueueStackFactory, first: ProgramFactory, second: ProgramFactory, **timeouts: int
+) -> Iterator[tuple[str, QueueStack, SteppedProgram, SteppedProgram]]:
     """Run `second` completely at each request of `first`. Yield (label, stack, first, second)."""
     for step in count():
-        with make(**world) as shop:
-            one = first(shop).go(step)
-            whole = one.over
-            other = second(shop).finish()
-            one.finish()
-            yield f"after {one.made[:step]}", shop, one, other
-        if whole:
+        with make(**timeouts) as shop:
+            outer = first(shop).advance(step)
+            finished = outer.finished
+            inner = second(shop).finish()
+            outer.finish()
+            yield f"after {outer.operations[:step]}", shop, outer, inner
+        if finished:
             return
 
 
-def status(program: Program) -> Any:
+def get_exit_code(program: SteppedProgram) -> Any:
     assert isinstance(program.error, SystemExit), program.error
     return program.error.code
 
 
-def test_deploy_during_a_scan_is_not_drift(shop: MakeShop) -> None:
-    for where, _, scanned, deployed in interrupted(shop, scan, deploy):
-        assert deployed.answer == "deployed"
-        assert status(scanned) == 0, where
+def test_deploy_during_a_scan_is_not_drift(shop: QueueStackFactory) -> None:
+    for label, _, scanned, deployed in iter_interleavings(shop, scan, deploy):
+        assert deployed.result == "deployed"
+        assert get_exit_code(scanned) == 0, label
 
 
-def test_scan_during_a_deploy_mentions_the_deploy(shop: MakeShop, capsys: pytest.CaptureFixture[str]) -> None:
-    for where, _, deployed, scanned in interrupted(shop, deploy, scan):
-        assert deployed.answer == "deployed"
-        doubts = "may be caused by a deployment: the stack is locked for deploy" in capsys.readouterr().out
-        assert doubts == (status(scanned) == 1), where
+def test_scan_during_a_deploy_mentions_the_deploy(
+    shop: QueueStackFactory, capsys: pytest.CaptureFixture[str]
+) -> None:
+    for label, _, deployed, scanned in iter_interleavings(shop, deploy, scan):
+        assert deployed.result == "deployed"
+        warned = "may be caused by a deployment: the stack is locked for deploy" in capsys.readouterr().out
+        assert warned == (get_exit_code(scanned) == 1), label
 
 
 @pytest.mark.parametrize(("first", "second"), [(revert, revert), (accept, revert), (revert, accept)])
-def test_concurrent_remediations_do_not_undo_each_other(shop: MakeShop, first: Start, second: Start) -> None:
-    for where, left, one, other in interrupted(shop, first, second, recorded=60, live=77):
-        assert left.recorded == left.live, where
-        assert not left.locked, where
-        assert 0 in (status(one), status(other)), where
+def test_concurrent_remediations_do_not_undo_each_other(
+    shop: QueueStackFactory, first: ProgramFactory, second: ProgramFactory
+) -> None:
+    for label, stack, outer, inner in iter_interleavings(shop, first, second, recorded=60, live=77):
+        assert stack.recorded == stack.live, label
+        assert not stack.locked, label
+        assert 0 in (get_exit_code(outer), get_exit_code(inner)), label
 
 
 @pytest.mark.parametrize("resolve", [revert, accept])
-def test_stale_plan_does_not_undo_a_deploy(shop: MakeShop, resolve: Start) -> None:
+def test_stale_plan_does_not_undo_a_deploy(shop: QueueStackFactory, resolve: ProgramFactory) -> None:
     for pair in ((resolve, deploy), (deploy, resolve)):
-        for where, left, *programs in interrupted(shop, *pair, recorded=60, live=77):
-            (deployed,) = (each for each in programs if each.error is None)
-            assert left.recorded == left.live, where
-            assert deployed.answer == "locked" or set(left.live.values()) == {90}, where
-            assert not left.locked, where
+        for label, stack, *programs in iter_interleavings(shop, *pair, recorded=60, live=77):
+            (deployed,) = (program for program in programs if program.error is None)
+            assert stack.recorded == stack.live, label
+            assert deployed.result == "locked" or set(stack.live.values()) == {90}, label
+            assert not stack.locked, label
 
 
 @pytest.mark.parametrize("start", [revert, accept])
-def test_killed_remediation_leaves_valid_state_and_can_be_retried(shop: MakeShop, start: Start) -> None:
+def test_killed_remediation_leaves_valid_state_and_can_be_retried(
+    shop: QueueStackFactory, start: ProgramFactory
+) -> None:
     for step in count():
-        with shop(recorded=60, live=77) as left:
-            dead = start(left).go(step)
-            if dead.over:
+        with shop(recorded=60, live=77) as stack:
+            killed = start(stack).advance(step)
+            if killed.finished:
                 return
-            dead.kill()
-            where = f"after {dead.made}"
-            assert set(left.recorded.values()) <= {60, 77}, where
-            assert len(set(left.recorded.values())) == 1, where
-            left.outlive_the_lock()
-            assert status(start(left).finish()) == 0, where
-            assert left.recorded == left.live, where
+            killed.kill()
+            label = f"after {killed.operations}"
+            assert set(stack.recorded.values()) <= {60, 77}, label
+            assert len(set(stack.recorded.values())) == 1, label
+            stack.expire_lock()
+            assert get_exit_code(start(stack).finish()) == 0, label
+            assert stack.recorded == stack.live, label

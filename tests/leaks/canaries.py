@@ -7,28 +7,28 @@ import json
 from typing import Any, Final
 from urllib.parse import quote
 
-from tests.leaks.looks import MARK, named, plant_looks
-from tests.leaks.world import World, refused
+from tests.leaks.looks import CANARY_MARKER, format_canary, plant_pattern_canaries
+from tests.leaks.world import LeakHarness, build_client_error
 
 
-def canary(name: str) -> str:
+def make_canary(name: str) -> str:
     """Return a value that must not appear in any output."""
-    return named(name)
+    return format_canary(name)
 
 
-WHOLE: Final = f'{MARK} "whole" a/b+c&d=<e> é {MARK}'
+WHOLE: Final = f'{CANARY_MARKER} "whole" a/b+c&d=<e> é {CANARY_MARKER}'
 """A secret with characters that each encoding escapes differently."""
 
-MEMBER, OTHER, SECURE, NAME = (canary(name) for name in ("member", "other", "secure", "name"))
+MEMBER, OTHER, SECURE, NAME = (make_canary(name) for name in ("member", "other", "secure", "name"))
 PEM: Final = "\n".join(
     (
         "-----BEGIN PRIVATE KEY-----",
-        *(f"{MARK}Line{n}OfAPrivateKey{MARK}" for n in range(3)),
+        *(f"{CANARY_MARKER}Line{n}OfAPrivateKey{CANARY_MARKER}" for n in range(3)),
         "-----END PRIVATE KEY-----",
     )
 )
 
-REF_WHOLE, REF_NAME, REF_PEM, REF_GONE = (
+REF_WHOLE, REF_NAME, REF_PEM, REF_MISSING = (
     f"{{{{resolve:secretsmanager:{name}}}}}" for name in ("prod/whole", "prod/name", "prod/pem", "prod/gone")
 )
 REF_MEMBER: Final = "{{resolve:secretsmanager:prod/db:SecretString:password}}"
@@ -49,8 +49,8 @@ ENCODINGS: Final = {
 }
 
 
-def plant_secrets(world: World) -> None:
-    world.secrets |= {
+def plant_secrets(harness: LeakHarness) -> None:
+    harness.secrets |= {
         "prod/whole": WHOLE,
         "prod/name": NAME,
         "prod/pem": PEM,
@@ -59,31 +59,37 @@ def plant_secrets(world: World) -> None:
     }
 
 
-def plant(world: World) -> None:
+def plant_canaries(harness: LeakHarness) -> None:
     """Save a stack with canaries in drifted, deleted, unreadable and partly compared resources."""
-    plant_secrets(world)
-    _references(world)
-    _masks(world)
-    _in_the_clear(world)
-    _named_after_secrets(world)
-    _failures(world)
-    plant_looks(world)
-    world.rows["NotARow"] = canary("row")
-    world.rows["NoProperties"] = {"physicalId": canary("row-id"), "resourceType": "AWS::SQS::Queue", "x": 1}
-    world.stack_fields = {
-        "outputs": {"Url": canary("output"), "Password": canary("output-2")},
-        "imports": [{"exportName": canary("import"), "sourceStack": "Base", "sourceRegion": "us-east-1"}],
-        "pendingOutputs": {"x": canary("unknown-field")},
+    plant_secrets(harness)
+    _plant_references(harness)
+    _plant_masks(harness)
+    _plant_plaintext(harness)
+    _plant_secret_names(harness)
+    _plant_failures(harness)
+    plant_pattern_canaries(harness)
+    harness.resources["NotARow"] = make_canary("row")
+    harness.resources["NoProperties"] = {
+        "physicalId": make_canary("row-id"),
+        "resourceType": "AWS::SQS::Queue",
+        "x": 1,
     }
-    world.save()
+    harness.stack_fields = {
+        "outputs": {"Url": make_canary("output"), "Password": make_canary("output-2")},
+        "imports": [
+            {"exportName": make_canary("import"), "sourceStack": "Base", "sourceRegion": "us-east-1"}
+        ],
+        "pendingOutputs": {"x": make_canary("unknown-field")},
+    }
+    harness.save()
 
 
-def _references(world: World) -> None:
-    world.add(
+def _plant_references(harness: LeakHarness) -> None:
+    harness.add(
         "Database",
         "AWS::RDS::DBInstance",
         {"MasterUserPassword": REF_MEMBER, "StorageType": "gp2"},
-        {"MasterUserPassword": canary("rotated"), "StorageType": "gp3"},
+        {"MasterUserPassword": make_canary("rotated"), "StorageType": "gp3"},
     )
     variables = {
         "URL": f"postgres://ann:{REF_MEMBER}@db/x",
@@ -91,40 +97,40 @@ def _references(world: World) -> None:
         "DOC": f'{{"a":"{REF_WHOLE}"}}',
     }
     live = {
-        "URL": f"postgres://ann:{canary('rotated-url')}@db/x",
-        "TOKEN": canary("rotated-token"),
-        "DOC": json.dumps({"a": canary("rotated-doc")}),
+        "URL": f"postgres://ann:{make_canary('rotated-url')}@db/x",
+        "TOKEN": make_canary("rotated-token"),
+        "DOC": json.dumps({"a": make_canary("rotated-doc")}),
         "ADDED": WHOLE,
     }
-    world.add(
+    harness.add(
         "Function",
         "AWS::Lambda::Function",
         {"Environment": {"Variables": variables}, "Description": "ours"},
         {"Environment": {"Variables": live}, "Description": f"theirs, {SECURE}"},
     )
-    world.add(
+    harness.add(
         "Keys",
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {REF_MEMBER: "1", "B": "1"}}},
         {"Environment": {"Variables": {MEMBER: "2", "B": "2", WHOLE: "3"}}},
     )
-    world.add(
+    harness.add(
         "UnknownKeys",
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {REF_UNKNOWN: "1"}}, "Timeout": 3},
-        {"Environment": {"Variables": {canary("unknown-key"): "2"}}, "Timeout": 4},
+        {"Environment": {"Variables": {make_canary("unknown-key"): "2"}}, "Timeout": 4},
     )
-    world.add(
+    harness.add(
         "Partly",
         "AWS::CodeBuild::Project",
-        {"Source": {"Auth": REF_GONE}, "Name": "p", "Cache": {"Location": REF_UNKNOWN}},
+        {"Source": {"Auth": REF_MISSING}, "Name": "p", "Cache": {"Location": REF_UNKNOWN}},
         {
-            "Source": {"Auth": canary("uncompared")},
+            "Source": {"Auth": make_canary("uncompared")},
             "Name": "q",
-            "Cache": {"Location": canary("uncompared-2")},
+            "Cache": {"Location": make_canary("uncompared-2")},
         },
     )
-    world.add(
+    harness.add(
         "Lists",
         "AWS::ECS::TaskDefinition",
         {
@@ -135,195 +141,204 @@ def _references(world: World) -> None:
         },
         {
             "ContainerDefinitions": [
-                {"Name": "b", "Environment": [{"Name": "N", "Value": canary("in-list")}]},
-                {"Name": "a", "Command": ["--token", canary("in-command"), "--y"]},
+                {"Name": "b", "Environment": [{"Name": "N", "Value": make_canary("in-list")}]},
+                {"Name": "a", "Command": ["--token", make_canary("in-command"), "--y"]},
             ]
         },
     )
-    world.add(
+    harness.add(
         "Pem",
         "AWS::IoT::Certificate",
         {"Status": "A", "CertificatePem": REF_PEM},
         {"Status": f"B {PEM.splitlines()[2]}", "CertificatePem": PEM.replace("\n", "\r\n")},
     )
-    for number, (how, text) in enumerate(ENCODINGS.items()):
-        world.add(
+    for number, (encoding, text) in enumerate(ENCODINGS.items()):
+        harness.add(
             f"Encoded{number}",
             "AWS::SNS::Topic",
-            {"DisplayName": how, "Tags": [{"Key": "a", "Value": "b"}]},
-            {"DisplayName": f"{how}: {text}", "Tags": [{"Key": text, "Value": text}]},
+            {"DisplayName": encoding, "Tags": [{"Key": "a", "Value": "b"}]},
+            {"DisplayName": f"{encoding}: {text}", "Tags": [{"Key": text, "Value": text}]},
         )
-    world.add(
+    harness.add(
         "Observed",
         "AWS::Events::Connection",
         {"Description": REF_WHOLE, "Name": "c"},
-        {"Description": canary("observed-live"), "Name": "d"},
-        observedProperties={"Description": canary("observed"), "Name": "c"},
+        {"Description": make_canary("observed-live"), "Name": "d"},
+        observedProperties={"Description": make_canary("observed"), "Name": "c"},
     )
 
 
-def _masks(world: World) -> None:
-    world.add(
+def _plant_masks(harness: LeakHarness) -> None:
+    harness.add(
         "NoEcho",
         "AWS::SSM::Parameter",
         {"Value": "***", "Description": "a"},
-        {"Value": canary("noecho"), "Description": "b"},
+        {"Value": make_canary("noecho"), "Description": "b"},
         noEchoLeaves=[["Value"]],
     )
-    world.add("Echo", "AWS::SNS::Topic", {"DisplayName": "a"}, {"DisplayName": f"x {canary('noecho')} y"})
-    world.add(
+    harness.add(
+        "Echo", "AWS::SNS::Topic", {"DisplayName": "a"}, {"DisplayName": f"x {make_canary('noecho')} y"}
+    )
+    harness.add(
         "Custom",
         "AWS::SSM::Parameter",
         {"Value": "***", "Description": "a"},
-        {"Value": canary("custom"), "Description": f"{canary('custom')} too"},
+        {"Value": make_canary("custom"), "Description": f"{make_canary('custom')} too"},
     )
-    world.add(
+    harness.add(
         "UserData",
         "AWS::EC2::Instance",
         {"UserData": "***", "Monitoring": False},
         {"UserData": ENCODINGS["base64"], "Monitoring": True},
     )
-    world.add(
+    harness.add(
         "DeepMask",
         "AWS::Batch::JobDefinition",
         {"Parameters": {"a": ["x", "***"]}},
-        {"Parameters": {"a": ["y", canary("deep")]}},
+        {"Parameters": {"a": ["y", make_canary("deep")]}},
     )
 
 
-def _in_the_clear(world: World) -> None:
-    world.add(
+def _plant_plaintext(harness: LeakHarness) -> None:
+    harness.add(
         "Clear",
         "AWS::Lambda::Function",
         {
             "Environment": {
-                "Variables": {"DB_PASSWORD": canary("env"), "STRIPE_KEY": canary("env-key"), "A": "1"}
+                "Variables": {
+                    "DB_PASSWORD": make_canary("env"),
+                    "STRIPE_KEY": make_canary("env-key"),
+                    "A": "1",
+                }
             }
         },
         {
             "Environment": {
                 "Variables": {
-                    "DB_PASSWORD": canary("env-2"),
-                    "STRIPE_KEY": canary("env-key-2"),
+                    "DB_PASSWORD": make_canary("env-2"),
+                    "STRIPE_KEY": make_canary("env-key-2"),
                     "A": "2",
-                    "NEW_SECRET": canary("env-new"),
+                    "NEW_SECRET": make_canary("env-new"),
                 }
             }
         },
-        attributes={"SecretAccessKey": canary("attribute"), "Arn": canary("attribute-arn")},
+        attributes={"SecretAccessKey": make_canary("attribute"), "Arn": make_canary("attribute-arn")},
     )
-    world.add(
+    harness.add(
         "ClearList",
         "AWS::ECS::TaskDefinition",
         {
             "ContainerDefinitions": [
-                {"Name": "a", "Environment": [{"Name": "API_TOKEN", "Value": canary("pair")}]}
+                {"Name": "a", "Environment": [{"Name": "API_TOKEN", "Value": make_canary("pair")}]}
             ]
         },
         {
             "ContainerDefinitions": [
-                {"Name": "a", "Environment": [{"Name": "API_TOKEN", "Value": canary("pair-2")}]}
+                {"Name": "a", "Environment": [{"Name": "API_TOKEN", "Value": make_canary("pair-2")}]}
             ]
         },
     )
-    world.add(
+    harness.add(
         "Tagged",
         "AWS::SQS::Queue",
-        {"Tags": [{"Key": "api-token", "Value": canary("tag")}], "DelaySeconds": 1},
-        {"Tags": [{"Key": "api-token", "Value": canary("tag-2")}], "DelaySeconds": 2},
+        {"Tags": [{"Key": "api-token", "Value": make_canary("tag")}], "DelaySeconds": 1},
+        {"Tags": [{"Key": "api-token", "Value": make_canary("tag-2")}], "DelaySeconds": 2},
     )
-    world.add(
+    harness.add(
         "Document",
         "AWS::StepFunctions::StateMachine",
-        {"DefinitionString": json.dumps({"A": {"Parameters": {"Password": canary("json"), "n": 1}}})},
-        {"DefinitionString": json.dumps({"A": {"Parameters": {"Password": canary("json-2"), "n": 2}}})},
+        {"DefinitionString": json.dumps({"A": {"Parameters": {"Password": make_canary("json"), "n": 1}}})},
+        {"DefinitionString": json.dumps({"A": {"Parameters": {"Password": make_canary("json-2"), "n": 2}}})},
     )
-    world.add(
+    harness.add(
         "Issued",
         "AWS::Glue::Job",
         {"Description": "a", "DefaultArguments": {"--x": "1"}},
         {
-            "Description": f"Server=db;Password={canary('assigned')};",
-            "DefaultArguments": {"--x": f"https://u:{canary('in-url')}@h/", "--y": f"ghp_{MARK * 6}"},
+            "Description": f"Server=db;Password={make_canary('assigned')};",
+            "DefaultArguments": {
+                "--x": f"https://u:{make_canary('in-url')}@h/",
+                "--y": f"ghp_{CANARY_MARKER * 6}",
+            },
         },
     )
     # Repeat the values in properties that are not recognizable as credentials.
     for number, name in enumerate(("env", "attribute", "pair", "json", "tag", "env-2", "pair-2", "json-2")):
-        world.add(
+        harness.add(
             f"Elsewhere{number}",
             "AWS::SNS::Topic",
             {"DisplayName": "a"},
-            {"DisplayName": f"is {canary(name)} known"},
+            {"DisplayName": f"is {make_canary(name)} known"},
         )
-    world.add(
+    harness.add(
         "Typed",
         "AWS::ApiGateway::ApiKey",
-        {"Value": canary("api-key"), "Enabled": True},
-        {"Value": canary("api-key-2"), "Enabled": False},
+        {"Value": make_canary("api-key"), "Enabled": True},
+        {"Value": make_canary("api-key-2"), "Enabled": False},
     )
 
 
-def _named_after_secrets(world: World) -> None:
+def _plant_secret_names(harness: LeakHarness) -> None:
     arn = f"arn:aws:sqs:us-east-1:123456789012:{NAME}"
-    world.add(
+    harness.add(
         "Named",
         "AWS::SQS::Queue",
         {"QueueName": REF_NAME, "DelaySeconds": 1},
         {"QueueName": NAME, "DelaySeconds": 2, "Arn": arn},
         physicalId=f"https://sqs.us-east-1.amazonaws.com/123456789012/{NAME}",
     )
-    world.add(
+    harness.add(
         "Policy",
         "AWS::IAM::Policy",
         {"PolicyDocument": {"Statement": [{"Effect": "Allow", "Action": "sqs:*", "Resource": arn}]}},
         {"PolicyDocument": {"Statement": [{"Effect": "Allow", "Action": "*", "Resource": arn + "*"}]}},
     )
-    world.add("NamedGone", "AWS::SQS::Queue", {"QueueName": REF_NAME}, None, physicalId=f"{NAME}-gone")
-    world.add(
+    harness.add("NamedGone", "AWS::SQS::Queue", {"QueueName": REF_NAME}, None, physicalId=f"{NAME}-gone")
+    harness.add(
         "NoEchoName",
         "AWS::SNS::Topic",
         {"TopicName": "***", "DisplayName": "a"},
-        {"TopicName": canary("noecho-name"), "DisplayName": "b"},
-        physicalId=f"arn:aws:sns:us-east-1:123456789012:{canary('noecho-name')}",
+        {"TopicName": make_canary("noecho-name"), "DisplayName": "b"},
+        physicalId=f"arn:aws:sns:us-east-1:123456789012:{make_canary('noecho-name')}",
         noEchoLeaves=[["TopicName"]],
     )
-    world.add(
+    harness.add(
         "NoEchoNameUnread",
         "AWS::S3::Bucket",
         {"BucketName": "***"},
-        refused("Throttling", f"bucket {canary('noecho-bucket')} is busy"),
-        physicalId=canary("noecho-bucket"),
+        build_client_error("Throttling", f"bucket {make_canary('noecho-bucket')} is busy"),
+        physicalId=make_canary("noecho-bucket"),
         noEchoLeaves=[["BucketName"]],
     )
-    world.add(
+    harness.add(
         "UnresolvedName",
         "AWS::S3::Bucket",
-        {"BucketName": REF_GONE, "Tags": []},
-        refused("AccessDenied", f"not {canary('unresolved-name')}"),
-        physicalId=canary("unresolved-name"),
+        {"BucketName": REF_MISSING, "Tags": []},
+        build_client_error("AccessDenied", f"not {make_canary('unresolved-name')}"),
+        physicalId=make_canary("unresolved-name"),
     )
 
 
-def _failures(world: World) -> None:
-    world.add(
+def _plant_failures(harness: LeakHarness) -> None:
+    harness.add(
         "Denied",
         "AWS::SNS::Topic",
         {"DisplayName": REF_WHOLE},
-        refused("AccessDeniedException", f"not with {WHOLE} or {quote(WHOLE)}"),
+        build_client_error("AccessDeniedException", f"not with {WHOLE} or {quote(WHOLE)}"),
     )
-    world.add(
+    harness.add(
         "Throttled",
         "AWS::SNS::Topic",
         {"DisplayName": "a"},
-        refused("ThrottlingException", f"slower with {SECURE}, {MEMBER}, {canary('env')}"),
+        build_client_error("ThrottlingException", f"slower with {SECURE}, {MEMBER}, {make_canary('env')}"),
     )
-    world.add("Broken", "AWS::SNS::Topic", {"DisplayName": "a"}, ValueError(canary("exception")))
-    world.add("Crashed", "AWS::SNS::Topic", {"DisplayName": "a"}, RuntimeError(canary("exception-2")))
-    world.add("Gone", "AWS::SNS::Topic", {"DisplayName": REF_WHOLE, "Password": canary("gone")}, None)
-    world.add("Skipped", "Custom::Thing", {"Password": canary("custom-resource")}, None)
+    harness.add("Broken", "AWS::SNS::Topic", {"DisplayName": "a"}, ValueError(make_canary("exception")))
+    harness.add("Crashed", "AWS::SNS::Topic", {"DisplayName": "a"}, RuntimeError(make_canary("exception-2")))
+    harness.add("Gone", "AWS::SNS::Topic", {"DisplayName": REF_WHOLE, "Password": make_canary("gone")}, None)
+    harness.add("Skipped", "Custom::Thing", {"Password": make_canary("custom-resource")}, None)
 
 
-def everything_planted(world: World) -> list[dict[str, Any]]:
+def build_offline_cases(harness: LeakHarness) -> list[dict[str, Any]]:
     """Return the stack's resources as inputs for `driftwarden compare --jsonl`."""
     return [
         {
@@ -332,10 +347,12 @@ def everything_planted(world: World) -> list[dict[str, Any]]:
             "region": "us-east-1",
             **row,
             "siblings": {
-                other: row for other, row in world.rows.items() if isinstance(row, dict) and other != name
+                other: row
+                for other, row in harness.resources.items()
+                if isinstance(row, dict) and other != name
             },
-            "aws": None if isinstance(live := world.live.get(row["physicalId"]), Exception) else live,
+            "aws": None if isinstance(live := harness.live.get(row["physicalId"]), Exception) else live,
         }
-        for name, row in world.rows.items()
+        for name, row in harness.resources.items()
         if isinstance(row, dict) and "properties" in row
     ]

@@ -16,30 +16,30 @@ from moto import mock_aws
 
 import driftwarden.remedy.revert
 from driftwarden.clients import Clients
-from driftwarden.secrets.encodings import spellings
+from driftwarden.secrets.encodings import generate_variants
 from runtime import function as runtime
-from tests.leaks.looks import MARK
-from tests.leaks.world import REGION, REPORTS_BUCKET, World, in_front_of_aws
+from tests.leaks.looks import CANARY_MARKER
+from tests.leaks.world import REGION, REPORTS_BUCKET, LeakHarness, build_api_interceptor
 from tests.step_functions import ACCOUNT, MACHINES
 
 LIBRARIES = ("", "driftwarden", "botocore", "boto3", "urllib3")
-KNOWN_SPELLINGS = cache(spellings)
+CACHED_VARIANTS = cache(generate_variants)
 """Cached because every test registers the same secrets."""
 
 
 @pytest.fixture(scope="session")
 def session() -> Session:
     """Share one botocore session, because loading service models is slow."""
-    made = get_session()
-    made.set_credentials("testing", "testing")
-    made.set_config_variable("region", REGION)
-    return made
+    shared_session = get_session()
+    shared_session.set_credentials("testing", "testing")
+    shared_session.set_config_variable("region", REGION)
+    return shared_session
 
 
 @pytest.fixture
-def world(
+def harness(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], session: Session
-) -> Iterator[World]:
+) -> Iterator[LeakHarness]:
     for name in [name for name in os.environ if name.startswith(("AWS_", "POWERTOOLS_", "STATE_", "CDKD_"))]:
         monkeypatch.delenv(name)
     topic = f"arn:aws:sns:{REGION}:{ACCOUNT}:alerts"
@@ -61,30 +61,32 @@ def world(
         monkeypatch.setenv(name, value)
     log = io.StringIO()
     monkeypatch.setattr(runtime.logger.registered_handler, "stream", log)
-    monkeypatch.setattr(Clients, "_new_session", lambda clients: session)
+    monkeypatch.setattr(Clients, "_create_session", lambda clients: session)
     # Simulate a cold start and keep these clients out of other tests.
-    monkeypatch.setattr("driftwarden.clients._own", {})
-    monkeypatch.setattr("driftwarden.secrets.redact.spellings", KNOWN_SPELLINGS)
-    monkeypatch.setattr(driftwarden.remedy.revert, "_pause", lambda stop: lambda seconds: None)
-    monkeypatch.setattr("driftwarden.gate.witness._PAUSES", ())
+    monkeypatch.setattr("driftwarden.clients._default_clients", {})
+    monkeypatch.setattr("driftwarden.secrets.redact.generate_variants", CACHED_VARIANTS)
+    monkeypatch.setattr(
+        driftwarden.remedy.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
+    )
+    monkeypatch.setattr("driftwarden.gate.witness._RETRY_DELAYS", ())
     for name in LIBRARIES:
         library = logging.getLogger(name)
         for attribute in ("handlers", "level", "propagate"):
             monkeypatch.setattr(library, attribute, copy(getattr(library, attribute)))
     with mock_aws():
-        world = World(log, capsys)
-        monkeypatch.setattr(BaseClient, "_make_api_call", in_front_of_aws(world))
-        yield world
-    runtime.redactor.forget()
+        harness = LeakHarness(log, capsys)
+        monkeypatch.setattr(BaseClient, "_make_api_call", build_api_interceptor(harness))
+        yield harness
+    runtime.redactor.clear()
 
 
 @pytest.fixture
-def assert_silent(leaks: Callable[[str, str], bool]) -> Callable[[Mapping[str, str]], None]:
+def assert_no_leaks(leaks: Callable[[str, str], bool]) -> Callable[[Mapping[str, str]], None]:
     """Return a check that fails if any output contains part of a canary, in any encoding."""
 
     def check(outputs: Mapping[str, str]) -> None:
         assert any(outputs.values()), "no output was captured"
-        telling = [name for name, text in outputs.items() if leaks(text, MARK)]
-        assert not telling, "\n".join(f"{name}: {outputs[name]}" for name in telling)
+        leaking = [name for name, text in outputs.items() if leaks(text, CANARY_MARKER)]
+        assert not leaking, "\n".join(f"{name}: {outputs[name]}" for name in leaking)
 
     return check

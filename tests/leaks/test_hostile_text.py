@@ -12,19 +12,19 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from driftwarden.cli.console import Output
+from driftwarden.cli.console import ConsoleOutput
 from driftwarden.model import (
-    Cause,
     Change,
     Finding,
     IgnoredChange,
+    NotComparedCause,
     Outcome,
     StackRef,
     StackReport,
-    Unanswered,
+    UnreturnedProperty,
 )
 from driftwarden.secrets import Redactor
-from tests.leaks.world import STACK, Outputs, World, refused
+from tests.leaks.world import STACK, LeakHarness, Outputs, build_client_error
 
 CLICKABLE = "\x1b]8;;https://evil.example\x07here\x1b]8;;\x07"
 HOSTILE = {
@@ -52,7 +52,7 @@ GROUPS = (
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 
 
-def finding(text: str) -> Finding:
+def build_finding(text: str) -> Finding:
     change = Change(path=(text,), state=[text], aws=[text, {text: text}])
     return Finding(
         logical_id=text,
@@ -62,30 +62,30 @@ def finding(text: str) -> Finding:
         appeared=(change,),
         ignored=(IgnoredChange(change=change, reason=text),),
         masked=((text,),),
-        unanswered=(Unanswered(path=(text,), reason="not returned"),),
-        cause=Cause.REFUSED,
+        unreturned=(UnreturnedProperty(path=(text,), reason="not returned"),),
+        cause=NotComparedCause.REFUSED,
         reason=text,
     )
 
 
-def plant_hostile(world: World, text: str) -> None:
+def plant_hostile(harness: LeakHarness, text: str) -> None:
     name = f"Name{text}"
-    world.add(
+    harness.add(
         name,
         f"AWS::SNS::Topic{text}",
         {text: text, "A": text},
         {text: f"b{text}", "A": [text], f"k{text}": 1},
         physicalId=f"one{text}",
     )
-    world.add(f"Gone{text}", "AWS::SNS::Topic", {text: text}, None, physicalId=f"two{text}")
-    world.add(
+    harness.add(f"Gone{text}", "AWS::SNS::Topic", {text: text}, None, physicalId=f"two{text}")
+    harness.add(
         f"Denied{text}",
         "AWS::SNS::Topic",
         {text: text},
-        refused(f"Code{text}", f"said {text}"),
+        build_client_error(f"Code{text}", f"said {text}"),
         physicalId=f"three{text}",
     )
-    world.add(
+    harness.add(
         f"Masked{text}",
         "AWS::SNS::Topic",
         {text: "***"},
@@ -93,55 +93,55 @@ def plant_hostile(world: World, text: str) -> None:
         physicalId=f"four{text}",
         noEchoLeaves=[[text]],
     )
-    world.add(
+    harness.add(
         f"Lost{text}",
         "AWS::SNS::Topic",
         {"A": f"{{{{resolve:secretsmanager:{text}}}}}"},
         {"A": "x"},
         physicalId=f"five{text}",
     )
-    world.add(
+    harness.add(
         f"Tags{text}",
         "AWS::SNS::Topic",
         {"Tags": [{"Key": text, "Value": text}], "L": [text, "a"]},
         {"Tags": [{"Key": f"{text}2", "Value": text}], "L": ["a", f"c{text}"]},
         physicalId=f"six{text}",
     )
-    world.stack_fields = {"region": f"us-east-1{text}"}
-    world.save()
+    harness.stack_fields = {"region": f"us-east-1{text}"}
+    harness.save()
 
 
-def unsafe(text: str) -> set[str]:
+def find_unsafe_chars(text: str) -> set[str]:
     """Return the control and invisible characters in a string, except newline."""
     hidden = {c for c in text if unicodedata.category(c) in {"Cc", "Cf", "Zl", "Zp", "Cs", "Co"}}
     return (hidden | (set("\u3164\u115f\ufe0f") & set(text))) - {"\n"}
 
 
-def assert_plain(outputs: Outputs, text: str) -> None:
+def assert_sanitized(outputs: Outputs, text: str) -> None:
     first = re.escape(text.rpartition("\n")[2][:12]) if "\n" in text else ""
     for name, output in outputs.items():
-        assert not unsafe(output), f"{name}: {sorted(map(ascii, unsafe(output)))}"
+        assert not find_unsafe_chars(output), f"{name}: {sorted(map(ascii, find_unsafe_chars(output)))}"
         if first:
             assert not re.search(rf"^\s*{first}", output, re.MULTILINE), f"{name}: a forged line"
 
 
 @pytest.mark.parametrize("names", GROUPS, ids=" and ".join)
-def test_all_entry_points_escape_control_characters(world: World, names: tuple[str, ...]) -> None:
+def test_all_entry_points_escape_control_characters(harness: LeakHarness, names: tuple[str, ...]) -> None:
     text = "".join(HOSTILE[name] for name in names)
-    plant_hostile(world, text)
+    plant_hostile(harness, text)
     outputs = {
-        way: world.cli("drift", STACK, *way.split())
-        for way in ("--verbose", "--json", "--accept --dry-run", "--revert --yes --verbose")
+        options: harness.run_cli("drift", STACK, *options.split())
+        for options in ("--verbose", "--json", "--accept --dry-run", "--revert --yes --verbose")
     }
     for name in (f"Name{text}", f"Denied{text}", f"Nobody{text}"):
-        outputs[name] = world.cli("read", STACK, name)
-    outputs["other stack"] = world.cli("drift", f"Other{text}")
-    outputs["bad option"] = world.cli("drift", f"--{text}")
-    assert_plain(outputs, text)
-    assert_plain(world.scanner(), text)
-    steps = dict(world.gate())
-    for found in steps.values():
-        assert_plain(found, text)
+        outputs[name] = harness.run_cli("read", STACK, name)
+    outputs["other stack"] = harness.run_cli("drift", f"Other{text}")
+    outputs["bad option"] = harness.run_cli("drift", f"--{text}")
+    assert_sanitized(outputs, text)
+    assert_sanitized(harness.run_scanner(), text)
+    steps = dict(harness.run_gate())
+    for step_outputs in steps.values():
+        assert_sanitized(step_outputs, text)
     assert "A revert to the recorded values was requested" in steps["ask"]["ask: email"]
 
 
@@ -150,31 +150,31 @@ def test_terminal_output_contains_only_colour_escapes(
 ) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm-256color")
-    out = Output(json=False, redactor=Redactor())
+    out = ConsoleOutput(json=False, redactor=Redactor())
     for text in HOSTILE.values():
-        out.say(text)
+        out.print_line(text)
         out.warn(text)
-        out.fail(text)
+        out.print_error(text)
         monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
         out.confirm(text)
-        report = StackReport(ref=StackRef(text, text), findings=(finding(text),), warnings=(text,))
-        out.reports([report])
+        report = StackReport(ref=StackRef(text, text), findings=(build_finding(text),), warnings=(text,))
+        out.print_reports([report])
     captured = capsys.readouterr()
-    shown = captured.out + captured.err
-    assert "\x1b[33m" in shown
-    assert not unsafe(COLOUR.sub("", shown))
+    printed = captured.out + captured.err
+    assert "\x1b[33m" in printed
+    assert not find_unsafe_chars(COLOUR.sub("", printed))
 
 
-def test_log_and_metric_lines_cannot_be_forged(world: World) -> None:
-    plant_hostile(world, HOSTILE["log line"])
-    outputs = world.scanner()
+def test_log_and_metric_lines_cannot_be_forged(harness: LeakHarness) -> None:
+    plant_hostile(harness, HOSTILE["log line"])
+    outputs = harness.run_scanner()
     for line in [*outputs["scan: log"].splitlines(), *outputs["scan: printed"].splitlines()]:
         assert "forged" not in json.loads(line).get("message", "")
 
 
-def test_notification_lines_cannot_be_forged(world: World) -> None:
-    plant_hostile(world, HOSTILE["line"])
-    outputs = world.scanner()
+def test_notification_lines_cannot_be_forged(harness: LeakHarness) -> None:
+    plant_hostile(harness, HOSTILE["line"])
+    outputs = harness.run_scanner()
     for protocol in ("default", "email", "sms", "Subject", "MessageAttributes"):
         text = outputs[f"scan: {protocol}"]
         assert not [line for line in text.splitlines() if line.startswith("✓")]
@@ -183,7 +183,7 @@ def test_notification_lines_cannot_be_forged(world: World) -> None:
     ] == [1] * 4
 
 
-ANYTHING = st.text(
+CONTROL_TEXT = st.text(
     st.characters(categories=["Cc", "Cf", "Zl", "Zp", "Lu", "Po"], include_characters="\x1b\u202e\u3164]8;"),
     min_size=1,
     max_size=12,
@@ -191,18 +191,21 @@ ANYTHING = st.text(
 
 
 @settings(max_examples=8, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(text=ANYTHING)
-def test_generated_text_is_escaped(world: World, text: str) -> None:
-    world.rows.clear()
-    plant_hostile(world, text)
-    outputs = {"human": world.cli("drift", STACK, "--verbose"), "json": world.cli("drift", STACK, "--json")}
-    assert_plain(outputs, text)
-    assert_plain(world.scanner(), text)
+@given(text=CONTROL_TEXT)
+def test_generated_text_is_escaped(harness: LeakHarness, text: str) -> None:
+    harness.resources.clear()
+    plant_hostile(harness, text)
+    outputs = {
+        "human": harness.run_cli("drift", STACK, "--verbose"),
+        "json": harness.run_cli("drift", STACK, "--json"),
+    }
+    assert_sanitized(outputs, text)
+    assert_sanitized(harness.run_scanner(), text)
 
 
-def test_ignore_rule_text_is_escaped(world: World, tmp_path: Path) -> None:
-    world.add("A", "AWS::SNS::Topic", {"A": "a"}, {"A": "b"})
-    world.save()
+def test_ignore_rule_text_is_escaped(harness: LeakHarness, tmp_path: Path) -> None:
+    harness.add("A", "AWS::SNS::Topic", {"A": "a"}, {"A": "b"})
+    harness.save()
     text = CLICKABLE + HOSTILE["line"] + HOSTILE["bidi"]
     rules = tmp_path / "rules.toml"
     outputs = {}
@@ -210,8 +213,10 @@ def test_ignore_rule_text_is_escaped(world: World, tmp_path: Path) -> None:
         rules.write_text(
             f'[[ignore]]\nlogical_id = {json.dumps(id_)}\npath = "A"\nreason = {json.dumps(reason)}\n'
         )
-        for way in ((), ("--json",)):
-            outputs[f"{id_} {way}"] = world.cli("drift", STACK, "--ignore-file", str(rules), *way)
+        for options in ((), ("--json",)):
+            outputs[f"{id_} {options}"] = harness.run_cli(
+                "drift", STACK, "--ignore-file", str(rules), *options
+            )
     assert "ignored" in outputs["A ()"]
     assert [line[0] for line in outputs["A ()"].splitlines()].count("✓") == 1
-    assert_plain(outputs, "")
+    assert_sanitized(outputs, "")

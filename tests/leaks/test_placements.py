@@ -12,17 +12,17 @@ from hypothesis import strategies as st
 from tests.leaks.canaries import (
     ENCODINGS,
     MEMBER,
-    REF_GONE,
     REF_MEMBER,
+    REF_MISSING,
     REF_SECURE,
     REF_UNKNOWN,
     REF_WHOLE,
     SECURE,
     WHOLE,
-    canary,
+    make_canary,
     plant_secrets,
 )
-from tests.leaks.world import STACK, World, refused
+from tests.leaks.world import STACK, LeakHarness, build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 Pair = tuple[Any, Any]
@@ -59,10 +59,10 @@ KEYS = st.sampled_from(
 )
 CURRENT = {REF_WHOLE: WHOLE, REF_MEMBER: MEMBER, REF_SECURE: SECURE}
 RESOLVED = st.sampled_from(sorted(CURRENT))
-ROTATED = st.integers(0, 9).map(lambda number: canary(f"rotated{number}"))
+ROTATED = st.integers(0, 9).map(lambda number: make_canary(f"rotated{number}"))
 SECRET_PAIRS: st.SearchStrategy[Pair] = st.one_of(
     RESOLVED.map(lambda ref: (ref, CURRENT[ref])),
-    st.tuples(st.sampled_from([*CURRENT, REF_GONE, REF_UNKNOWN, "***"]), ROTATED),
+    st.tuples(st.sampled_from([*CURRENT, REF_MISSING, REF_UNKNOWN, "***"]), ROTATED),
     RESOLVED.map(lambda ref: (f"x {ref} y", f"x {CURRENT[ref]} z")),
     st.tuples(RESOLVED, ROTATED).map(
         lambda pair: (f'{{"p":"{pair[0]}","n":1}}', f'{{"p":"{pair[1]}","n":2}}')
@@ -74,7 +74,7 @@ PLAIN_PAIRS: st.SearchStrategy[Pair] = st.sampled_from(
 )
 
 
-def together(pairs: Any) -> Pair:
+def unzip_pairs(pairs: Any) -> Pair:
     """Split a container of pairs into a recorded container and a live container."""
     if isinstance(pairs, dict):
         return {key: pair[0] for key, pair in pairs.items()}, {key: pair[1] for key, pair in pairs.items()}
@@ -90,25 +90,25 @@ NAMED: st.SearchStrategy[Pair] = st.tuples(st.sampled_from("ab"), SECRET_PAIRS |
 TREES: st.SearchStrategy[Pair] = st.recursive(
     SECRET_PAIRS | PLAIN_PAIRS | CREDENTIALS,
     lambda inner: (
-        st.dictionaries(KEYS, inner, min_size=1, max_size=3).map(together)
-        | st.lists(inner, max_size=3).map(together)
-        | st.lists(NAMED, max_size=3).map(together)
+        st.dictionaries(KEYS, inner, min_size=1, max_size=3).map(unzip_pairs)
+        | st.lists(inner, max_size=3).map(unzip_pairs)
+        | st.lists(NAMED, max_size=3).map(unzip_pairs)
     ),
     max_leaves=8,
 )
 RESOURCES = st.tuples(
-    st.sampled_from(KINDS), st.dictionaries(KEYS, TREES, min_size=1, max_size=4).map(together)
+    st.sampled_from(KINDS), st.dictionaries(KEYS, TREES, min_size=1, max_size=4).map(unzip_pairs)
 )
 STACKS = st.lists(RESOURCES, min_size=1, max_size=5)
 
 
-def disturbed(value: Any, chance: random.Random) -> Any:
+def perturb(value: Any, rng: random.Random) -> Any:
     """Shuffle lists and randomly drop entries."""
     if isinstance(value, dict):
-        return {key: disturbed(item, chance) for key, item in value.items() if chance.random() < 0.95}
+        return {key: perturb(item, rng) for key, item in value.items() if rng.random() < 0.95}
     if isinstance(value, list):
-        items = [disturbed(item, chance) for item in value if chance.random() < 0.95]
-        chance.shuffle(items)
+        items = [perturb(item, rng) for item in value if rng.random() < 0.95]
+        rng.shuffle(items)
         return items
     return value
 
@@ -116,19 +116,21 @@ def disturbed(value: Any, chance: random.Random) -> Any:
 @settings(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
 @given(resources=STACKS, seed=st.integers(0, 2**16), unread=st.sampled_from(sorted(ENCODINGS.values())))
 def test_no_placement_leaks(
-    world: World, assert_silent: Check, resources: list[tuple[str, Pair]], seed: int, unread: str
+    harness: LeakHarness, assert_no_leaks: Check, resources: list[tuple[str, Pair]], seed: int, unread: str
 ) -> None:
-    chance = random.Random(seed)  # noqa: S311 - a reproducible disturbance, not a key
-    world.rows.clear()
-    plant_secrets(world)
+    rng = random.Random(seed)  # noqa: S311 - a reproducible disturbance, not a key
+    harness.resources.clear()
+    plant_secrets(harness)
     for number, (kind, (recorded, live)) in enumerate(resources):
-        world.add(f"R{number}", kind, recorded, disturbed(live, chance))
-    known = {"A": REF_WHOLE, "B": REF_SECURE, "C": REF_MEMBER}
-    world.add("Unread", "AWS::SNS::Topic", known, refused("InternalError", f"{unread} and {MEMBER}"))
-    world.save()
-    way = chance.choice([("--accept", "--yes"), ("--revert", "--yes"), ("--json", "--undeclared", "drift")])
+        harness.add(f"R{number}", kind, recorded, perturb(live, rng))
+    references = {"A": REF_WHOLE, "B": REF_SECURE, "C": REF_MEMBER}
+    harness.add(
+        "Unread", "AWS::SNS::Topic", references, build_client_error("InternalError", f"{unread} and {MEMBER}")
+    )
+    harness.save()
+    options = rng.choice([("--accept", "--yes"), ("--revert", "--yes"), ("--json", "--undeclared", "drift")])
     outputs = {
-        "drift": world.cli("drift", STACK),
-        " ".join(way): world.cli("drift", STACK, "--verbose", *way),
+        "drift": harness.run_cli("drift", STACK),
+        " ".join(options): harness.run_cli("drift", STACK, "--verbose", *options),
     }
-    assert_silent(outputs | world.scanner())
+    assert_no_leaks(outputs | harness.run_scanner())

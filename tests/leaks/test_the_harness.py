@@ -18,32 +18,32 @@ import pytest
 from driftwarden.compare import compare
 from driftwarden.report.formats import FORMATS
 from driftwarden.secrets import Redactor
-from tests.leaks.canaries import MEMBER, SECURE, WHOLE, canary, plant
-from tests.leaks.looks import MARK
-from tests.leaks.world import STACK, Outputs, World, refused
+from tests.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
+from tests.leaks.looks import CANARY_MARKER
+from tests.leaks.world import STACK, LeakHarness, Outputs, build_client_error
 
 Check = Callable[[Mapping[str, str]], None]
 
-CALLS = ("redact_text", "safe_text", "redact", "redact_path", "redact_change", "redact_report")
-SCAN = "scan.py:_redacted"
-TELLING = f"because password={canary('reason')}"
+REDACTOR_METHODS = ("redact_text", "sanitize_text", "redact", "redact_path", "redact_change", "redact_report")
+SCAN_SITE = "driftwarden/scan.py:_redact_reports"
+LEAKY_REASON = f"because password={make_canary('reason')}"
 
 
-def without(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
+def disable_redaction(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
     """Disable the redactor for calls from these `file:function` sites. "*" means all outside `secrets`."""
 
-    def leaky(original: Any) -> Any:
+    def wrap(original: Any) -> Any:
         def call(redactor: Redactor, value: Any) -> Any:
             code = sys._getframe(1).f_code
-            return value if _is_one_of(sites, code) else original(redactor, value)
+            return value if _matches_site(sites, code) else original(redactor, value)
 
         return call
 
-    for name in CALLS:
-        monkeypatch.setattr(Redactor, name, leaky(getattr(Redactor, name)))
+    for name in REDACTOR_METHODS:
+        monkeypatch.setattr(Redactor, name, wrap(getattr(Redactor, name)))
 
 
-def _is_one_of(sites: frozenset[str], code: Any) -> bool:
+def _matches_site(sites: frozenset[str], code: Any) -> bool:
     if "*" in sites:
         return "/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
     return any(
@@ -53,179 +53,224 @@ def _is_one_of(sites: frozenset[str], code: Any) -> bool:
 
 
 @dataclass(frozen=True)
-class Run:
+class Invocation:
     """An entry point to run, and the name prefixes of the outputs to check."""
 
-    walk: Callable[[World], Outputs]
-    parts: tuple[str, ...] = ("",)
+    execute: Callable[[LeakHarness], Outputs]
+    output_prefixes: tuple[str, ...] = ("",)
 
 
-def drift(*arguments: str) -> Run:
-    return Run(lambda world: {"drift": world.cli("drift", STACK, *arguments)})
+def invoke_drift(*arguments: str) -> Invocation:
+    return Invocation(lambda harness: {"drift": harness.run_cli("drift", STACK, *arguments)})
 
 
-def scanned(*parts: str) -> Run:
+def invoke_scanner(*parts: str) -> Invocation:
     """Select scanner outputs by name prefix."""
-    return Run(World.scanner, parts)
+    return Invocation(LeakHarness.run_scanner, parts)
 
 
-def gated(*parts: str, until: str = "") -> Run:
+def invoke_gate(*parts: str, until: str = "") -> Invocation:
     """Select approval gate outputs by name prefix, stopping after the step `until`."""
-    return Run(_gate_until(until), parts)
+    return Invocation(_build_gate_runner(until), parts)
 
 
 @cache
-def _gate_until(last: str) -> Callable[[World], Outputs]:
-    def walk(world: World) -> Outputs:
+def _build_gate_runner(last: str) -> Callable[[LeakHarness], Outputs]:
+    def execute(harness: LeakHarness) -> Outputs:
         outputs: Outputs = {}
-        for step, found in world.gate(TELLING):
-            outputs |= found
+        for step, step_outputs in harness.run_gate(LEAKY_REASON):
+            outputs |= step_outputs
             if step == last:
                 break
         return outputs
 
-    return walk
+    return execute
 
 
 @dataclass(frozen=True)
-class Way:
+class OutputChannel:
     """An output, the call sites that redact it, the sites that redact earlier, and any fault setup."""
 
-    run: Run
+    run: Invocation
     sites: tuple[str, ...]
-    before: tuple[str, ...] = (SCAN,)
-    prepare: Callable[[World, pytest.MonkeyPatch], None] = lambda world, patch: None
+    upstream_sites: tuple[str, ...] = (SCAN_SITE,)
+    prepare: Callable[[LeakHarness, pytest.MonkeyPatch], None] = lambda harness, patch: None
 
 
-def noisy(world: World, patch: pytest.MonkeyPatch) -> None:
+def log_secret_from_library(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
 
-    def compared(*arguments: Any) -> Any:
-        logging.getLogger("botocore.hooks").warning("sent password=%s", canary("logged"))
+    def log_and_compare(*arguments: Any) -> Any:
+        logging.getLogger("botocore.hooks").warning("sent password=%s", make_canary("logged"))
         return compare(*arguments)
 
-    patch.setattr("driftwarden.examine.compare", compared)
+    patch.setattr("driftwarden.examine.compare", log_and_compare)
 
 
-def failing(operation: str, told: str) -> Callable[[World, pytest.MonkeyPatch], None]:
+def fail_operation(operation: str, message: str) -> Callable[[LeakHarness, pytest.MonkeyPatch], None]:
     def fail(params: Any) -> None:
-        raise refused("AccessDenied", told)
+        raise build_client_error("AccessDenied", message)
 
-    def prepare(world: World, patch: pytest.MonkeyPatch) -> None:
-        world.faults[operation] = fail
+    def prepare(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
+        harness.faults[operation] = fail
 
     return prepare
 
 
-UNRESOLVED = f"not db://u:{canary('said')}@h"
+UNRESOLVED = f"not db://u:{make_canary('said')}@h"
 RESOLVED = f"not {WHOLE}, {SECURE} or {MEMBER}"
-REPORT = "report/document.py:completed"
-PLAN = ("remedy/plan.py:plan_resource", "remedy/plan.py:_Drifted._shown", "remedy/plan.py:_Drifted._text")
-PRINTED = "console.py:Output._print"
-TOLD = ("events.py:Telling.outcome", "events.py:message_of")
-ASKED = "events.py:approval_of"
-WAYS = {
-    "the command line, for people": Way(drift("--verbose"), (PRINTED,)),
-    "the command line, in JSON": Way(drift("--json"), ("console.py:Output.reports",)),
+REPORT_SITE = "report/document.py:build_scan_report"
+PLAN_SITES = (
+    "remedy/plan.py:plan_resource",
+    "remedy/plan.py:_ResourcePlanner._redact_changes",
+    "remedy/plan.py:_ResourcePlanner._redact",
+)
+PRINT_SITE = "cli/console.py:ConsoleOutput._print"
+OUTCOME_SITES = (
+    "request_approval/events.py:OutcomeEvent.build_outcome",
+    "request_approval/events.py:format_execution_error",
+)
+APPROVAL_SITE = "request_approval/events.py:build_approval_request"
+CHANNELS = {
+    "the command line, for people": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
+    "the command line, in JSON": OutputChannel(
+        invoke_drift("--json"), ("cli/console.py:ConsoleOutput.print_reports",)
+    ),
     **{
-        f"the command line, as {name}": Way(
-            drift("--format", name, "--undeclared", "report"),
-            ("commands/detect.py:_present", "console.py:Output.reports"),
+        f"the command line, as {name}": OutputChannel(
+            invoke_drift("--format", name, "--undeclared", "report"),
+            ("cli/commands/detect.py:_write_reports", "cli/console.py:ConsoleOutput.print_reports"),
         )
         for name in FORMATS
     },
-    "a rehearsed plan": Way(drift("--revert", "--dry-run"), (PRINTED, *PLAN)),
-    "accepting": Way(drift("--accept", "--yes"), (PRINTED, "remedy/accept.py:_differences", *PLAN)),
-    "reverting": Way(drift("--revert", "--yes"), (PRINTED, "remedy/revert.py:_Work._redacted", *PLAN)),
-    "an error on the command line": Way(drift(), (PRINTED,), prepare=failing("GetObject", UNRESOLVED)),
-    "what libraries log on the command line": Way(
-        drift("--json"), ("console.py:_RedactingFormatter.format",), (), noisy
+    "a rehearsed plan": OutputChannel(invoke_drift("--revert", "--dry-run"), (PRINT_SITE, *PLAN_SITES)),
+    "accepting": OutputChannel(
+        invoke_drift("--accept", "--yes"), (PRINT_SITE, "remedy/accept.py:_iter_changes", *PLAN_SITES)
     ),
-    "a live value, read": Way(
-        Run(lambda world: {"read": world.cli("read", STACK, "Spelled0")}),
-        ("cli/console.py:Output.payload",),
-        ("secrets/conceal.py:_screened",),
+    "reverting": OutputChannel(
+        invoke_drift("--revert", "--yes"), (PRINT_SITE, "remedy/revert.py:_RevertWorker._redact", *PLAN_SITES)
     ),
-    "the stored report": Way(scanned("s3 "), (REPORT,)),
-    "the alert by mail": Way(scanned("scan: email"), (REPORT,)),
-    "the alert for programs": Way(scanned("scan: sqs", "scan: https", "scan: lambda"), (REPORT,)),
-    "the stored report of a crash": Way(
-        scanned("s3 "), ("report/document.py:crashed",), (), failing("GetCallerIdentity", UNRESOLVED)
+    "an error on the command line": OutputChannel(
+        invoke_drift(), (PRINT_SITE,), prepare=fail_operation("GetObject", UNRESOLVED)
     ),
-    "what could not be delivered": Way(
-        scanned("scan: log", "scan: answer"),
-        ("delivery/courier.py:Courier._note", "run.py:_result", "runtime/function.py:"),
-        prepare=failing("Publish", RESOLVED),
+    "what libraries log on the command line": OutputChannel(
+        invoke_drift("--json"), ("cli/console.py:_RedactingFormatter.format",), (), log_secret_from_library
     ),
-    "the log of a function": Way(
-        scanned("scan: log"), ("runtime/function.py:RedactingFormatter.serialize",), (), noisy
+    "a live value, read": OutputChannel(
+        Invocation(lambda harness: {"read": harness.run_cli("read", STACK, "Spelled0")}),
+        ("cli/console.py:ConsoleOutput.print_json",),
+        ("secrets/conceal.py:_redact_value",),
     ),
-    "the plan of the gate": Way(gated("s3 plans/", until="wait"), (SCAN, *PLAN), ()),
-    "the mail that asks for approval": Way(gated("ask: email", until="wait"), (SCAN, *PLAN, ASKED), ()),
-    "the stored approval": Way(gated("s3 approvals/", until="wait"), (ASKED,), ()),
-    "the stored decision": Way(gated("s3 decisions/", until="wait"), ("inputs.py:DecisionInput.answer",), ()),
-    "the stored results": Way(
-        gated("s3 results/", until="execute"),
-        ("remedy/revert.py:_Work._redacted", "gate/execution.py:_Recorder.result"),
+    "the stored report": OutputChannel(invoke_scanner("s3 "), (REPORT_SITE,)),
+    "the alert by mail": OutputChannel(invoke_scanner("scan: email"), (REPORT_SITE,)),
+    "the alert for programs": OutputChannel(
+        invoke_scanner("scan: sqs", "scan: https", "scan: lambda"), (REPORT_SITE,)
+    ),
+    "the stored report of a crash": OutputChannel(
+        invoke_scanner("s3 "),
+        ("report/document.py:build_failure_report",),
         (),
-        failing("UpdateResource", RESOLVED),
+        fail_operation("GetCallerIdentity", UNRESOLVED),
     ),
-    "the stored outcome": Way(gated("s3 outcomes/"), TOLD, ()),
-    "the mail that tells the end": Way(gated("tell: email", "tell of a failure: email"), TOLD, ()),
-    "the end for programs": Way(gated("tell: default", "tell of a failure: default"), TOLD, ()),
-    "the mail that tells of a stop": Way(gated("tell of a stop: email"), TOLD, ()),
-    "the mail that reminds of a question": Way(
-        gated("remind: email", until="wait"), (SCAN, *PLAN, ASKED), ()
+    "what could not be delivered": OutputChannel(
+        invoke_scanner("scan: log", "scan: answer"),
+        (
+            "delivery/courier.py:ReportPublisher._record_error",
+            "scan_stack/run.py:_build_response",
+            "runtime/function.py:",
+        ),
+        prepare=fail_operation("Publish", RESOLVED),
     ),
-    "the mail that tells what a run waits for": Way(
-        gated("wait: email", until="wait"), ("events.py:message_of",), ()
+    "the log of a function": OutputChannel(
+        invoke_scanner("scan: log"),
+        ("runtime/function.py:RedactingFormatter.serialize",),
+        (),
+        log_secret_from_library,
+    ),
+    "the plan of the gate": OutputChannel(
+        invoke_gate("s3 plans/", until="wait"), (SCAN_SITE, *PLAN_SITES), ()
+    ),
+    "the mail that asks for approval": OutputChannel(
+        invoke_gate("ask: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+    ),
+    "the stored approval": OutputChannel(invoke_gate("s3 approvals/", until="wait"), (APPROVAL_SITE,), ()),
+    "the stored decision": OutputChannel(
+        invoke_gate("s3 decisions/", until="wait"),
+        ("record_decision/inputs.py:DecisionInput.to_request",),
+        (),
+    ),
+    "the stored results": OutputChannel(
+        invoke_gate("s3 results/", until="execute"),
+        ("remedy/revert.py:_RevertWorker._redact", "gate/execution.py:_ResultRecorder.build_result"),
+        (),
+        fail_operation("UpdateResource", RESOLVED),
+    ),
+    "the stored outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),
+    "the mail that tells the end": OutputChannel(
+        invoke_gate("tell: email", "tell of a failure: email"), OUTCOME_SITES, ()
+    ),
+    "the end for programs": OutputChannel(
+        invoke_gate("tell: default", "tell of a failure: default"), OUTCOME_SITES, ()
+    ),
+    "the mail that tells of a stop": OutputChannel(invoke_gate("tell of a stop: email"), OUTCOME_SITES, ()),
+    "the mail that reminds of a question": OutputChannel(
+        invoke_gate("remind: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+    ),
+    "the mail that tells what a run waits for": OutputChannel(
+        invoke_gate("wait: email", until="wait"), ("request_approval/events.py:format_execution_error",), ()
     ),
 }
-SOME = (
+RESOURCE_SUBSET = (
     "Againjoined", "Clear", "Custom", "Denied", "Elsewhere0", "Encoded0", "Function", "Issued", "Joined",
     "Keys", "Look0", "NoEcho", "Spelled0", "Tagged", "Throttled", "UsesParts",
 )  # fmt: skip
 
 
 @pytest.fixture
-def planted(world: World) -> World:
+def planted(harness: LeakHarness) -> LeakHarness:
     """A subset of the planted stack that covers each kind of redaction."""
-    plant(world)
-    world.rows = {name: world.rows[name] for name in SOME}
-    world.save()
-    return world
+    plant_canaries(harness)
+    harness.resources = {name: harness.resources[name] for name in RESOURCE_SUBSET}
+    harness.save()
+    return harness
 
 
-LetOut = Callable[[Way, tuple[str, ...]], Outputs]
+CaptureOutputs = Callable[[OutputChannel, tuple[str, ...]], Outputs]
 
 
 @pytest.fixture(scope="module")
-def known() -> dict[Any, Outputs]:
+def output_cache() -> dict[Any, Outputs]:
     """Cache outputs, because several channels share one invocation."""
     return {}
 
 
 @pytest.fixture
-def let_out(planted: World, monkeypatch: pytest.MonkeyPatch, known: dict[Any, Outputs]) -> LetOut:
+def capture_outputs(
+    planted: LeakHarness, monkeypatch: pytest.MonkeyPatch, output_cache: dict[Any, Outputs]
+) -> CaptureOutputs:
     """Return a function that captures a channel's outputs with the given sites disabled."""
 
-    def look(way: Way, silenced: tuple[str, ...]) -> Outputs:
-        run = way.run.walk, way.prepare, silenced
-        if run not in known:
+    def capture(way: OutputChannel, disabled_sites: tuple[str, ...]) -> Outputs:
+        run = way.run.execute, way.prepare, disabled_sites
+        if run not in output_cache:
             way.prepare(planted, monkeypatch)
-            without(monkeypatch, frozenset(silenced))
-            known[run] = way.run.walk(planted)
-        return {name: text for name, text in known[run].items() if name.startswith(way.run.parts)}
+            disable_redaction(monkeypatch, frozenset(disabled_sites))
+            output_cache[run] = way.run.execute(planted)
+        return {
+            name: text for name, text in output_cache[run].items() if name.startswith(way.run.output_prefixes)
+        }
 
-    return look
+    return capture
 
 
-@pytest.mark.parametrize("way", WAYS.values(), ids=WAYS)
-class TestEveryWayOut:
-    def test_channel_redacts_independently(self, let_out: LetOut, assert_silent: Check, way: Way) -> None:
-        assert_silent(let_out(way, way.before))
+@pytest.mark.parametrize("way", CHANNELS.values(), ids=CHANNELS)
+class TestOutputChannels:
+    def test_channel_redacts_independently(
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
+    ) -> None:
+        assert_no_leaks(capture_outputs(way, way.upstream_sites))
 
     def test_leak_is_detected_without_channel_redaction(
-        self, let_out: LetOut, assert_silent: Check, way: Way
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
     ) -> None:
-        with pytest.raises(AssertionError, match=MARK):
-            assert_silent(let_out(way, (*way.before, *way.sites)))
+        with pytest.raises(AssertionError, match=CANARY_MARKER):
+            assert_no_leaks(capture_outputs(way, (*way.upstream_sites, *way.sites)))

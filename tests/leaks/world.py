@@ -22,7 +22,16 @@ import record_decision.handler
 import request_approval.handler
 import scan_stack.handler
 from driftwarden.cli.main import main
-from tests.step_functions import ACCOUNT, DECIDE, LATER, REVERT, RUN, Missing, StepFunctions, recorded
+from tests.step_functions import (
+    ACCOUNT,
+    DECIDE,
+    LATER,
+    REVERT,
+    RUN,
+    FakeServiceError,
+    FakeStepFunctions,
+    make_cloudtrail_event,
+)
 
 REGION = "us-east-1"
 STATE_BUCKET = f"cdkd-state-{ACCOUNT}"
@@ -34,24 +43,24 @@ Outputs = dict[str, str]
 Fault = Callable[[Mapping[str, Any]], None]
 
 
-def refused(code: str, message: str, operation: str = "Anything") -> ClientError:
+def build_client_error(code: str, message: str, operation: str = "Anything") -> ClientError:
     return ClientError({"Error": {"Code": code, "Message": message}}, operation)
 
 
-class World:
+class LeakHarness:
     """A test stack with live resources. Captures everything that is printed, stored or published."""
 
     def __init__(self, log: io.StringIO, capsys: pytest.CaptureFixture[str]) -> None:
-        self.rows: dict[str, Any] = {}
+        self.resources: dict[str, Any] = {}
         self.live: dict[str, Any] = {}
         self.secrets: dict[str, Any] = {}
         self.faults: dict[str, Fault] = {}
         self.stack_fields: dict[str, Any] = {}
         self.sent: list[dict[str, Any]] = []
         self.requests: list[tuple[str, str]] = []
-        self.states = StepFunctions()
+        self.states = FakeStepFunctions()
         self.trail: dict[str, str] = {}
-        self._seen: dict[str, str] = {}
+        self._seen_etags: dict[str, str] = {}
         self._log = log
         self._capsys = capsys
         self.s3 = boto3.client("s3", region_name=REGION)
@@ -68,7 +77,7 @@ class World:
             "properties": properties,
             **fields,
         }
-        self.rows[name] = row
+        self.resources[name] = row
         self.live[row["physicalId"]] = live
 
     def save(self, body: bytes = b"") -> None:
@@ -76,96 +85,105 @@ class World:
             "version": 11,
             "stackName": STACK,
             "region": REGION,
-            "resources": self.rows,
+            "resources": self.resources,
             **self.stack_fields,
         }
         self.s3.put_object(Bucket=STATE_BUCKET, Key=STATE_KEY, Body=body or json.dumps(document).encode())
 
-    def state(self) -> str:
+    def read_state(self) -> str:
         """Return the state file's content from S3."""
         return str(self.s3.get_object(Bucket=STATE_BUCKET, Key=STATE_KEY)["Body"].read().decode())
 
     # --- entry points
 
-    def cli(self, *arguments: str, stdin: str = "") -> str:
+    def run_cli(self, *arguments: str, stdin: str = "") -> str:
         """Run the CLI and return its stdout and stderr."""
         with pytest.MonkeyPatch.context() as patch, pytest.raises(SystemExit):
             patch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin.encode())))
             main(arguments)
-        return self._printed()
+        return self._read_console()
 
-    def stored(self) -> Outputs:
+    def read_new_objects(self) -> Outputs:
         """Return the key, metadata and body of each report object written since the last call."""
         self.faults, faults = {}, self.faults
-        found = {}
+        result = {}
         for item in self.s3.list_objects_v2(Bucket=REPORTS_BUCKET).get("Contents", []):
-            if self._seen.get(item["Key"]) == item["ETag"]:
+            if self._seen_etags.get(item["Key"]) == item["ETag"]:
                 continue
-            self._seen[item["Key"]] = item["ETag"]
-            answer = self.s3.get_object(Bucket=REPORTS_BUCKET, Key=item["Key"])
-            body = answer["Body"].read().decode()
-            found[f"s3 {item['Key']}"] = "\n".join((item["Key"], json.dumps(answer["Metadata"]), body))
+            self._seen_etags[item["Key"]] = item["ETag"]
+            response = self.s3.get_object(Bucket=REPORTS_BUCKET, Key=item["Key"])
+            body = response["Body"].read().decode()
+            result[f"s3 {item['Key']}"] = "\n".join((item["Key"], json.dumps(response["Metadata"]), body))
         self.faults = faults
-        return found
+        return result
 
-    def scanner(self) -> Outputs:
+    def run_scanner(self) -> Outputs:
         """Invoke the scanner Lambda function and return its outputs."""
-        return self._lambda("scan", scan_stack.handler.handler, {"stack": STACK, "region": REGION})
+        return self._invoke("scan", scan_stack.handler.handler, {"stack": STACK, "region": REGION})
 
-    def gate(self, reason: str = "because") -> Iterator[tuple[str, Outputs]]:
+    def run_gate(self, reason: str = "because") -> Iterator[tuple[str, Outputs]]:
         """Run a revert through the approval gate and yield each step's outputs. Stops if planning fails.
 
         `reason` is used for the request, the decision and every failure cause.
         """
         request = {"stack": STACK, "region": REGION, "reason": reason, "requestedBy": "ann"}
-        asked = self.states.start(f"{REVERT}:one", request)
+        request_execution = self.states.start(f"{REVERT}:one", request)
         planned: dict[str, Any] = {}
-        plan = {"step": "plan", "execution": asked}
-        yield "plan", self._lambda("plan", plan_revert.handler.handler, plan, planned)
+        plan = {"step": "plan", "execution": request_execution}
+        yield "plan", self._invoke("plan", plan_revert.handler.handler, plan, planned)
         if not planned:
             return
         run = f"{RUN}:{planned['name']}"
-        self.states.enter(asked, "Open", plan=planned)
-        own = {name: planned[name] for name in ("planId", "number", "requestedBy")}
-        by = {"request": asked, "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": asked}
-        self.states.start(run, {**request, **own, **by})
-        yield from self._on_the_way(run, reason)
-        yield from self._told(run, reason)
+        self.states.enter(request_execution, "Open", plan=planned)
+        plan_fields = {name: planned[name] for name in ("planId", "number", "requestedBy")}
+        parent_fields = {
+            "request": request_execution,
+            "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID": request_execution,
+        }
+        self.states.start(run, {**request, **plan_fields, **parent_fields})
+        yield from self._run_approval_steps(run, reason)
+        yield from self._run_outcome_steps(run, reason)
 
-    def _on_the_way(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
+    def _run_approval_steps(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
         """Run the steps from the approval request through verification."""
-        talker, recorder = request_approval.handler.handler, record_decision.handler.handler
+        notifier, recorder = request_approval.handler.handler, record_decision.handler.handler
         self.states.enter(run, "WaitForApproval", LATER)
         self.states.waiting["token"] = run
-        yield "ask", self._step("ask", run, talker, taskToken="token")
-        yield "remind", self._step("remind", run, talker)
-        said = {"planId": self.states.carried(run)["planId"], "decision": "approve", "reason": reason}
-        yield "decide", self._step("decide", self.states.start(f"{DECIDE}:one", said), recorder)
+        yield "ask", self._run_step("ask", run, notifier, taskToken="token")
+        yield "remind", self._run_step("remind", run, notifier)
+        decision = {
+            "planId": self.states.get_state_input(run)["planId"],
+            "decision": "approve",
+            "reason": reason,
+        }
+        yield "decide", self._run_step("decide", self.states.start(f"{DECIDE}:one", decision), recorder)
         self.trail = {f"{REVERT}:one": "ann", f"{DECIDE}:one": "bob"}
         for step, state, handler in (
             ("identify", "Identify", recorder),
-            ("wait", "NotifyWaiting", talker),
+            ("wait", "NotifyWaiting", notifier),
             ("execute", "ExecuteOnceUnlocked", execute_revert.handler.handler),
             ("verify", "Verify", plan_revert.handler.handler),
         ):
             self.states.enter(run, state, locked={"Error": "Locked", "Cause": reason})
-            yield step, self._step(step, run, handler)
+            yield step, self._run_step(step, run, handler)
 
-    def _told(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
+    def _run_outcome_steps(self, run: str, reason: str) -> Iterator[tuple[str, Outputs]]:
         """Send the outcome notifications for a completed, a failed and an aborted execution."""
-        talker = request_approval.handler.handler
+        notifier = request_approval.handler.handler
         self.states.enter(run, "NotifyOutcome")
-        yield "tell", self._step("tell", run, talker)
+        yield "tell", self._run_step("tell", run, notifier)
         self.states.enter(run, "NotifyFailed", error={"Error": "E", "Cause": reason})
-        yield "tell of a failure", self._step("tell", run, talker, name="tell of a failure")
+        yield "tell of a failure", self._run_step("tell", run, notifier, name="tell of a failure")
         self.states.end(run, "ABORTED", cause=reason)
-        yield "tell of a stop", self._step("stopped", run, talker, name="tell of a stop")
+        yield "tell of a stop", self._run_step("stopped", run, notifier, name="tell of a stop")
 
-    def _step(self, step: str, execution: str, handler: Any, *, name: str = "", **more: Any) -> Outputs:
+    def _run_step(self, step: str, execution: str, handler: Any, *, name: str = "", **extra: Any) -> Outputs:
         """Invoke a handler as a Step Functions task does."""
-        return self._lambda(name or step, handler, {"step": step, "execution": execution, **more})
+        return self._invoke(name or step, handler, {"step": step, "execution": execution, **extra})
 
-    def _lambda(self, name: str, handler: Any, event: Any, answered: dict[str, Any] | None = None) -> Outputs:
+    def _invoke(
+        self, name: str, handler: Any, event: Any, response_out: dict[str, Any] | None = None
+    ) -> Outputs:
         context = SimpleNamespace(
             function_name="driftwarden",
             memory_limit_in_mb=1024,
@@ -177,47 +195,47 @@ class World:
         self._log.truncate()
         self.sent.clear()
         try:
-            answer = handler(event, context)
-            if answered is not None:
-                answered.update(answer)
-            outcome = json.dumps(answer)
+            response = handler(event, context)
+            if response_out is not None:
+                response_out.update(response)
+            outcome = json.dumps(response)
         except Exception as error:
-            outcome = _all_of(error)
+            outcome = _format_error_chain(error)
         return {
             f"{name}: answer": outcome,
             f"{name}: log": self._log.getvalue(),
-            f"{name}: printed": self._printed(),
-            **{f"{name}: {part}": told for part, told in self._told_others().items()},
-            **self.stored(),
+            f"{name}: printed": self._read_console(),
+            **{f"{name}: {part}": text for part, text in self._collect_messages().items()},
+            **self.read_new_objects(),
         }
 
-    def _told_others(self) -> Outputs:
+    def _collect_messages(self) -> Outputs:
         """Return what was sent to SNS, Security Hub and EventBridge, by message field."""
         parts: dict[str, list[str]] = {}
         for sent in self.sent:
             for part, text in sent.items():
-                parts.setdefault(part, []).append(_spoken(text))
+                parts.setdefault(part, []).append(_format_message_part(text))
         return {part: "\n".join(texts) for part, texts in parts.items()}
 
-    def _printed(self) -> str:
+    def _read_console(self) -> str:
         captured = self._capsys.readouterr()
         return captured.out + captured.err
 
     # --- fake AWS responses
 
-    def answer(self, operation: str, params: Mapping[str, Any]) -> Any:
+    def handle_request(self, operation: str, params: Mapping[str, Any]) -> Any:
         """Return a fake response, or NotImplemented to pass the call to moto."""
         self.requests.append((operation, json.dumps(params, default=repr)))
         if fault := self.faults.get(operation):
             fault(params)
-        answers: dict[str, Callable[[Mapping[str, Any]], Any]] = {
+        handlers: dict[str, Callable[[Mapping[str, Any]], Any]] = {
             "GetResource": self._get_resource,
             "UpdateResource": self._update_resource,
             "GetSecretValue": self._get_secret,
-            "BatchGetSecretValue": self._batch,
+            "BatchGetSecretValue": self._deny_batch,
             "GetParameter": self._get_parameter,
-            "GetParameters": self._batch,
-            "LookupEvents": self._lookup,
+            "GetParameters": self._deny_batch,
+            "LookupEvents": self._lookup_events,
         }
         if operation == "Publish":
             bodies = json.loads(params["Message"]) if "MessageStructure" in params else {}
@@ -226,49 +244,55 @@ class World:
             self.sent.extend({"event": entry["Detail"]} for entry in params["Entries"])
         if operation == "BatchImportFindings":
             self.sent.extend({"asff": json.dumps(finding)} for finding in params["Findings"])
-        if operation in answers:
-            return answers[operation](params)
-        answer = self.states.answer(operation, dict(params))
-        return NotImplemented if answer is None else answer
+        if operation in handlers:
+            return handlers[operation](params)
+        response = self.states.answer(operation, dict(params))
+        return NotImplemented if response is None else response
 
-    def _lookup(self, params: Mapping[str, Any]) -> Any:
-        return {"Events": [{"CloudTrailEvent": recorded(*each)} for each in self.trail.items()]}
+    def _lookup_events(self, params: Mapping[str, Any]) -> Any:
+        return {
+            "Events": [{"CloudTrailEvent": make_cloudtrail_event(*entry)} for entry in self.trail.items()]
+        }
 
     def _get_resource(self, params: Mapping[str, Any]) -> Any:
         live = self.live.get(params["Identifier"])
         if live is None:
-            raise refused("ResourceNotFoundException", f"{params['Identifier']} was not found", "GetResource")
+            raise build_client_error(
+                "ResourceNotFoundException", f"{params['Identifier']} was not found", "GetResource"
+            )
         if isinstance(live, Exception):
             raise live
         return {"ResourceDescription": {"Properties": json.dumps(live)}}
 
     def _update_resource(self, params: Mapping[str, Any]) -> Any:
         """Fail with a message that echoes the request."""
-        said = f"Invalid request provided: {params['PatchDocument']}"
+        message = f"Invalid request provided: {params['PatchDocument']}"
         event = {"OperationStatus": "FAILED", "RequestToken": "t", "ErrorCode": "InvalidRequest"}
-        return {"ProgressEvent": {**event, "StatusMessage": said}}
+        return {"ProgressEvent": {**event, "StatusMessage": message}}
 
     def _get_secret(self, params: Mapping[str, Any]) -> Any:
-        found = self.secrets.get(params["SecretId"])
-        if found is None:
-            raise refused("ResourceNotFoundException", f"no {params['SecretId']}", "GetSecretValue")
-        return {"SecretString": found, "Name": params["SecretId"]}
+        result = self.secrets.get(params["SecretId"])
+        if result is None:
+            raise build_client_error(
+                "ResourceNotFoundException", f"no {params['SecretId']}", "GetSecretValue"
+            )
+        return {"SecretString": result, "Name": params["SecretId"]}
 
     def _get_parameter(self, params: Mapping[str, Any]) -> Any:
         value = self._get_secret({"SecretId": params["Name"]})["SecretString"]
         return {"Parameter": {"Name": params["Name"], "Type": "SecureString", "Value": value}}
 
-    def _batch(self, params: Mapping[str, Any]) -> Any:
-        raise refused("AccessDeniedException", "no batches")
+    def _deny_batch(self, params: Mapping[str, Any]) -> Any:
+        raise build_client_error("AccessDeniedException", "no batches")
 
 
-def _spoken(part: Any) -> str:
+def _format_message_part(part: Any) -> str:
     if isinstance(part, str):
         return part
-    return "\n".join(f"{name}={each['StringValue']}" for name, each in part.items())
+    return "\n".join(f"{name}={entry['StringValue']}" for name, entry in part.items())
 
 
-def _all_of(error: BaseException | None) -> str:
+def _format_error_chain(error: BaseException | None) -> str:
     parts = []
     while error is not None:
         parts.append(f"{type(error).__name__}: {error} {error!r}")
@@ -276,15 +300,15 @@ def _all_of(error: BaseException | None) -> str:
     return "\n".join(parts)
 
 
-def in_front_of_aws(world: World) -> Callable[..., Any]:
+def build_api_interceptor(harness: LeakHarness) -> Callable[..., Any]:
     """Return a replacement for `BaseClient._make_api_call` that routes calls through the harness."""
     original = BaseClient._make_api_call
 
     def call(client: Any, operation: str, params: Any) -> Any:
         try:
-            answer = world.answer(operation, params)
-        except Missing as missing:
-            raise missing.told_by(client, operation) from None
-        return original(client, operation, params) if answer is NotImplemented else answer
+            response = harness.handle_request(operation, params)
+        except FakeServiceError as missing:
+            raise missing.to_client_error(client, operation) from None
+        return original(client, operation, params) if response is NotImplemented else response
 
     return call

@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import REGION, Life
+from tests.lifecycle.conftest import REGION, Sandbox
 
 ACCOUNT = "123456789012"
 BUCKET = "shop-invoices"
@@ -19,8 +19,13 @@ ROLE = f"arn:aws:iam::{ACCOUNT}:role/replication"
 TOPIC = f"arn:aws:sns:us-east-1:{ACCOUNT}:arrivals"
 OTHER_TOPIC = f"arn:aws:sns:us-east-1:{ACCOUNT}:audit"
 
-KEEP = {"ID": "keep", "Status": "Enabled", "Filter": {"Prefix": "logs/"}, "Expiration": {"Days": 90}}
-MOVE = {
+EXPIRATION_RULE = {
+    "ID": "keep",
+    "Status": "Enabled",
+    "Filter": {"Prefix": "logs/"},
+    "Expiration": {"Days": 90},
+}
+TRANSITION_RULE = {
     "ID": "move",
     "Status": "Enabled",
     "Filter": {"And": {"Prefix": "raw/", "Tags": [{"Key": "cold", "Value": "yes"}]}},
@@ -29,7 +34,7 @@ MOVE = {
 }
 CORS = {"AllowedMethods": ["GET"], "AllowedOrigins": ["https://shop.example"], "MaxAgeSeconds": 300}
 WEBSITE = {"IndexDocument": {"Suffix": "index.html"}, "ErrorDocument": {"Key": "sorry.html"}}
-ON_ARRIVAL = {
+OBJECT_CREATED_NOTIFICATION = {
     "Id": "arrivals",
     "TopicArn": TOPIC,
     "Events": ["s3:ObjectCreated:*"],
@@ -50,71 +55,71 @@ ALL_BLOCKED = {
 
 
 @dataclass(frozen=True)
-class Bucket:
+class BucketFixture:
     """The bucket under test, with a client for out-of-band changes."""
 
-    life: Life
+    sandbox: Sandbox
     s3: Any
 
-    def recorded(self) -> None:
-        self.life.record("Invoices", "AWS::S3::Bucket", BUCKET, {"BucketName": BUCKET})
+    def record_baseline(self) -> None:
+        self.sandbox.record("Invoices", "AWS::S3::Bucket", BUCKET, {"BucketName": BUCKET})
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        self.life.goes_round("Invoices", edit, expect=expect)
-        return self.life.calls
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        self.sandbox.assert_round_trip("Invoices", edit, expect=expect)
+        return self.sandbox.calls
 
 
-def a_bucket(life: Life) -> Bucket:
+def create_bucket(sandbox: Sandbox) -> BucketFixture:
     """Create a bucket and two topics, and treat undeclared changes as drift."""
-    life.settings = ScanSettings(undeclared="drift")
+    sandbox.settings = ScanSettings(undeclared="drift")
     s3 = boto3.client("s3", region_name=REGION)
     s3.create_bucket(Bucket=BUCKET)
     for name in ("arrivals", "audit"):
         boto3.client("sns", region_name=REGION).create_topic(Name=name)
-    return Bucket(life, s3)
+    return BucketFixture(sandbox, s3)
 
 
-def put_lifecycle(bucket: Bucket, *rules: dict[str, Any]) -> None:
+def put_lifecycle(bucket: BucketFixture, *rules: dict[str, Any]) -> None:
     bucket.s3.put_bucket_lifecycle_configuration(Bucket=BUCKET, LifecycleConfiguration={"Rules": list(rules)})
 
 
-def put_cors(bucket: Bucket, *rules: dict[str, Any]) -> None:
+def put_cors(bucket: BucketFixture, *rules: dict[str, Any]) -> None:
     bucket.s3.put_bucket_cors(Bucket=BUCKET, CORSConfiguration={"CORSRules": list(rules)})
 
 
-def put_notifications(bucket: Bucket, *topics: dict[str, Any], **more: Any) -> None:
+def put_notifications(bucket: BucketFixture, *topics: dict[str, Any], **extra: Any) -> None:
     bucket.s3.put_bucket_notification_configuration(
-        Bucket=BUCKET, NotificationConfiguration={"TopicConfigurations": list(topics), **more}
+        Bucket=BUCKET, NotificationConfiguration={"TopicConfigurations": list(topics), **extra}
     )
 
 
-def put_tags(bucket: Bucket, **tags: str) -> None:
+def put_tags(bucket: BucketFixture, **tags: str) -> None:
     pairs = [{"Key": key, "Value": value} for key, value in tags.items()]
     bucket.s3.put_bucket_tagging(Bucket=BUCKET, Tagging={"TagSet": pairs})
 
 
-def put_versioning(bucket: Bucket, status: str) -> None:
+def put_versioning(bucket: BucketFixture, status: str) -> None:
     bucket.s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": status})
 
 
-def put_encryption(bucket: Bucket, rules: dict[str, Any]) -> None:
+def put_encryption(bucket: BucketFixture, rules: dict[str, Any]) -> None:
     bucket.s3.put_bucket_encryption(Bucket=BUCKET, ServerSideEncryptionConfiguration=rules)
 
 
-def put_ownership(bucket: Bucket, owner: str) -> None:
+def put_ownership(bucket: BucketFixture, owner: str) -> None:
     controls = {"Rules": [{"ObjectOwnership": owner}]}
     bucket.s3.put_bucket_ownership_controls(Bucket=BUCKET, OwnershipControls=controls)
 
 
-def put_access(bucket: Bucket, **flags: bool) -> None:
+def put_access(bucket: BucketFixture, **flags: bool) -> None:
     bucket.s3.put_public_access_block(Bucket=BUCKET, PublicAccessBlockConfiguration={**ALL_BLOCKED, **flags})
 
 
-def put_website(bucket: Bucket, **more: Any) -> None:
-    bucket.s3.put_bucket_website(Bucket=BUCKET, WebsiteConfiguration={**WEBSITE, **more})
+def put_website(bucket: BucketFixture, **extra: Any) -> None:
+    bucket.s3.put_bucket_website(Bucket=BUCKET, WebsiteConfiguration={**WEBSITE, **extra})
 
 
-def put_logging(bucket: Bucket, prefix: str) -> None:
+def put_logging(bucket: BucketFixture, prefix: str) -> None:
     delivery = {
         "Effect": "Allow",
         "Principal": {"Service": "logging.s3.amazonaws.com"},
@@ -128,10 +133,10 @@ def put_logging(bucket: Bucket, prefix: str) -> None:
     )
 
 
-def put_acceleration(bucket: Bucket, status: str) -> None:
+def put_acceleration(bucket: BucketFixture, status: str) -> None:
     bucket.s3.put_bucket_accelerate_configuration(Bucket=BUCKET, AccelerateConfiguration={"Status": status})
 
 
-def put_policy(bucket: Bucket, *statements: dict[str, Any]) -> None:
+def put_policy(bucket: BucketFixture, *statements: dict[str, Any]) -> None:
     document = {"Version": "2012-10-17", "Statement": list(statements)}
     bucket.s3.put_bucket_policy(Bucket=BUCKET, Policy=json.dumps(document))

@@ -12,36 +12,36 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from moto import mock_aws
 
-from driftwarden.choice import EVERYTHING
+from driftwarden.choice import SELECT_ALL
 from driftwarden.clients import Clients
-from driftwarden.model import Live, Outcome, Record, StackRef, StackReport, StackState
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import LiveResource, Outcome, ResourceState, StackRef, StackReport, StackState
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from driftwarden.remedy.accept import AcceptPlan, accept, plan_accept
 from driftwarden.remedy.plan import plan_stack
-from driftwarden.remedy.revert import Result, Reverter
-from driftwarden.remedy.steps import PlanContent, Status
-from driftwarden.remedy.update import Patience
-from driftwarden.scan import ScanSettings, StackExamination, examine_all, scan
+from driftwarden.remedy.revert import Reverter, RevertResult
+from driftwarden.remedy.steps import PlanContent, RevertStatus
+from driftwarden.remedy.update import RevertTimeouts
+from driftwarden.scan import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import StateStore
-from driftwarden.wording.paths import dotted
-from tests.caller import from_nowhere
+from driftwarden.wording.paths import format_path
+from tests.caller import use_fake_credentials
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
 BUCKET = f"cdkd-state-{ACCOUNT}"
 REF = StackRef("Shop", REGION)
 KEY = f"cdkd/{REF.name}/{REF.region}/state.json"
-HASTY = Patience(retries=(0, 0), polls=(0,) * 50, settling=(0, 0))
+NO_DELAYS = RevertTimeouts(retry_delays=(0, 0), poll_delays=(0,) * 50, verify_delays=(0, 0))
 
-READS = ("Get", "Describe", "List", "Head", "Batch", "Search")
+READ_PREFIXES = ("Get", "Describe", "List", "Head", "Batch", "Search")
 CLIENTS = Clients(region=REGION)
 """Shared by all tests, which use the same credentials."""
 
 
-class Life:
+class Sandbox:
     """One recorded stack and its live resources."""
 
     def __init__(self) -> None:
@@ -108,67 +108,67 @@ class Life:
     def read(self, logical_id: str) -> dict[str, Any]:
         """Return all live properties of a recorded resource."""
         state = self.state
-        record: Record = state.records[logical_id]
-        access = Access(region=REGION, clients=self.clients, limits=Limits())
-        result = read_record(record, access, state.records)
-        assert isinstance(result, Live), result
+        record: ResourceState = state.records[logical_id]
+        access = ReadAccess(region=REGION, clients=self.clients, rate_limiter=RateLimiter())
+        result = read_resource(record, access, state.records)
+        assert isinstance(result, LiveResource), result
         return dict(result.properties)
 
     def scan(self) -> StackReport:
-        (report,) = scan([self.state], self.clients, settings=self.settings)
+        (report,) = scan_stacks([self.state], self.clients, settings=self.settings)
         return report
 
-    def drift(self) -> dict[str, list[str]]:
+    def find_drift(self) -> dict[str, list[str]]:
         """Scan and return the drifted paths by logical id."""
-        return drifted(self.scan())
+        return get_drifted_paths(self.scan())
 
-    def examine(self, state: StackState | None = None) -> StackExamination:
+    def scan_in_detail(self, state: StackState | None = None) -> StackScanDetails:
         """Scan and return the report together with the live properties."""
-        (examined,) = examine_all(
+        (stack_scan,) = scan_with_details(
             [state or self.state], self.clients, settings=self.settings, redactor=self.redactor
         )
-        return examined
+        return stack_scan
 
     def plan(self) -> PlanContent:
-        return plan_stack(self.examine())
+        return plan_stack(self.scan_in_detail())
 
-    def withheld(self) -> list[str]:
+    def list_refusal_reasons(self) -> list[str]:
         """Return the plan's reasons for refused properties and unremovable values."""
         plan = self.plan()
-        stays = [item.cannot for removal in plan.removals for item in removal.items if item.cannot]
-        return [refusal.reason for refusal in plan.refused] + stays
+        unremovable = [item.cannot for removal in plan.removals for item in removal.items if item.cannot]
+        return [refusal.reason for refusal in plan.refused] + unremovable
 
-    def reverter(self, **changes: Any) -> Reverter:
+    def create_reverter(self, **changes: Any) -> Reverter:
         return Reverter(
             **{
                 "store": self.store,
                 "clients": self.clients,
                 "redactor": self.redactor,
                 "settings": self.settings,
-                "patience": HASTY,
+                "timeouts": NO_DELAYS,
                 **changes,
             }
         )
 
-    def revert(self, plan: PlanContent | None = None) -> list[Result]:
+    def revert(self, plan: PlanContent | None = None) -> list[RevertResult]:
         """Execute a plan. If undeclared values count as drift, also approve their removal."""
-        consent = EVERYTHING if self.settings.undeclared == "drift" else None
-        return self.reverter().revert(plan or self.plan(), removals=consent)
+        removals = SELECT_ALL if self.settings.undeclared == "drift" else None
+        return self.create_reverter().revert(plan or self.plan(), removals=removals)
 
     def plan_accept(self) -> AcceptPlan:
-        return plan_accept(self.examine())
+        return plan_accept(self.scan_in_detail())
 
     def accept(self) -> None:
         accept(self.store, self.plan_accept(), self.redactor)
 
-    def forget_calls(self) -> None:
+    def clear_calls(self) -> None:
         self.calls.clear()
 
-    def written(self) -> list[str]:
+    def list_writes(self) -> list[str]:
         """Return the write operations since `clear_calls`, excluding those on the state bucket."""
         return [operation for operation, _ in self.calls]
 
-    def goes_round(
+    def assert_round_trip(
         self, logical_id: str, edit: Callable[[], object], *, expect: Sequence[str], side_effects: str = ""
     ) -> list[tuple[str, dict[str, Any]]]:
         """Assert that `edit` causes exactly the expected drift and that a revert restores every property.
@@ -177,51 +177,53 @@ class Life:
             The revert's write requests.
         """
         state = self.state
-        before = self.examine(state)
-        assert drifted(before.report) == {}, "clean before the edit"
+        before = self.scan_in_detail(state)
+        assert get_drifted_paths(before.report) == {}, "clean before the edit"
         edit()
-        edited = self.examine(state)
-        found = {name: sorted(paths) for name, paths in drifted(edited.report).items()}
+        edited = self.scan_in_detail(state)
+        found = {name: sorted(paths) for name, paths in get_drifted_paths(edited.report).items()}
         assert found == {logical_id: sorted(expect)}, "exactly the edit is reported"
         plan = plan_stack(edited)
         assert [r.reason for r in plan.refused] == []
-        self.forget_calls()
+        self.clear_calls()
         results = self.revert(plan)
         sent = list(self.calls)
         reason = side_effects and f"also changed during the update, outside the plan: {side_effects}"
-        assert [(r.status, r.reason, r.remaining) for r in results] == [(Status.REVERTED, reason, ())]
+        assert [(r.status, r.reason, r.remaining) for r in results] == [(RevertStatus.REVERTED, reason, ())]
         assert self.state == state, "a revert leaves the record alone"
-        after = self.examine(state)
-        assert drifted(after.report) == {}, "clean after the revert"
-        whole = read_back(after, logical_id)
-        assert whole == read_back(before, logical_id), "the whole read-back is what it was before the edit"
+        after = self.scan_in_detail(state)
+        assert get_drifted_paths(after.report) == {}, "clean after the revert"
+        properties = read_back(after, logical_id)
+        assert properties == read_back(before, logical_id), (
+            "the whole read-back is what it was before the edit"
+        )
         return sent
 
 
-def drifted(report: StackReport) -> dict[str, list[str]]:
+def get_drifted_paths(report: StackReport) -> dict[str, list[str]]:
     found = [finding for finding in report.findings if finding.outcome is Outcome.DRIFTED]
-    return {finding.logical_id: [dotted(change.path) for change in finding.changes] for finding in found}
+    return {finding.logical_id: [format_path(change.path) for change in finding.changes] for finding in found}
 
 
-def read_back(examined: StackExamination, logical_id: str) -> dict[str, Any]:
+def read_back(stack_scan: StackScanDetails, logical_id: str) -> dict[str, Any]:
     """Return the live properties that a scan read for one resource."""
-    (live,) = (one.live for one in examined.examinations if one.record.logical_id == logical_id)
+    (live,) = (resource.live for resource in stack_scan.results if resource.record.logical_id == logical_id)
     assert live is not None, "it was read"
     return dict(live)
 
 
 @pytest.fixture
-def life(monkeypatch: pytest.MonkeyPatch) -> Iterator[Life]:
+def sandbox(monkeypatch: pytest.MonkeyPatch) -> Iterator[Sandbox]:
     """Yield an empty stack on moto that records resource writes in `calls`."""
-    from_nowhere(monkeypatch, REGION)
+    use_fake_credentials(monkeypatch, REGION)
     original = BaseClient._make_api_call
     with mock_aws():
-        life = Life()
+        sandbox = Sandbox()
 
         def call(client: Any, operation: str, params: Any) -> Any:
-            ours = params.get("Bucket") == BUCKET
-            if not ours and not operation.startswith(READS):
-                life.calls.append((operation, params))
+            is_state_bucket = params.get("Bucket") == BUCKET
+            if not is_state_bucket and not operation.startswith(READ_PREFIXES):
+                sandbox.calls.append((operation, params))
             try:
                 return original(client, operation, params)
             except NotImplementedError as missing:
@@ -229,4 +231,4 @@ def life(monkeypatch: pytest.MonkeyPatch) -> Iterator[Life]:
                 raise ClientError(unknown, operation) from missing
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
-        yield life
+        yield sandbox

@@ -10,16 +10,16 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
-from tests.lifecycle.conftest import READS, Life
+from tests.lifecycle.conftest import READ_PREFIXES, Sandbox
 
-Answer = Callable[[dict[str, Any]], Any]
+Responder = Callable[[dict[str, Any]], Any]
 Through = Callable[[dict[str, Any]], dict[str, Any]]
 
 
-def fill(
-    life: Life,
+def stub_operations(
+    sandbox: Sandbox,
     monkeypatch: pytest.MonkeyPatch,
-    answers: Mapping[str, Answer],
+    responses: Mapping[str, Responder],
     *,
     amended: Mapping[str, Callable[[dict[str, Any], dict[str, Any]], Any]] | None = None,
 ) -> None:
@@ -27,28 +27,28 @@ def fill(
 
     `amended` maps emulated operations to functions of (request, response) that return a new response.
     """
-    below = BaseClient._make_api_call
+    original = BaseClient._make_api_call
 
     def call(client: Any, operation: str, params: dict[str, Any]) -> Any:
         if amended and operation in amended:
-            return amended[operation](params, below(client, operation, params))
-        if operation not in answers:
-            return below(client, operation, params)
+            return amended[operation](params, original(client, operation, params))
+        if operation not in responses:
+            return original(client, operation, params)
         shape = client.meta.service_model.operation_model(operation).input_shape
         report = ParamValidator().validate(params, shape)
         assert not report.has_errors(), f"{operation}: {report.generate_report()}"
-        if not operation.startswith(READS):
-            life.calls.append((operation, params))
-        answer = answers[operation](params)
-        return answer if isinstance(answer, dict) else {}
+        if not operation.startswith(READ_PREFIXES):
+            sandbox.calls.append((operation, params))
+        response = responses[operation](params)
+        return response if isinstance(response, dict) else {}
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
 
 
-def refusing(code: str, operation: str) -> Answer:
+def make_failing_stub(code: str, operation: str) -> Responder:
     """Return a stub that always raises the given error code."""
 
-    def answer(params: dict[str, Any]) -> Any:
+    def respond(params: dict[str, Any]) -> Any:
         raise ClientError({"Error": {"Code": code, "Message": "refused"}}, operation)
 
-    return answer
+    return respond

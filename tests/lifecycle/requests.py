@@ -14,50 +14,50 @@ from botocore.validate import ParamValidator
 
 from driftwarden.clients import Clients
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import ABSENT, Live, Record
-from driftwarden.read.api import read_into, reading_of
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
-from driftwarden.remedy.update import Patience, Update
-from driftwarden.remedy.writes import push
-from driftwarden.resources.answers import dig
-from driftwarden.resources.registry import find
+from driftwarden.model import ABSENT, LiveResource, ResourceState
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
+from driftwarden.remedy.update import RevertTimeouts, UpdateContext
+from driftwarden.remedy.writes import apply_update
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.registry import find_service_reader
 
 REGION = "us-east-1"
 Requests = list[tuple[str, dict[str, Any]]]
-Answers = Mapping[str, Any]
-HASTY = Patience(retries=(0,), polls=(0, 0), settling=(0,))
+Responses = Mapping[str, Any]
+NO_DELAYS = RevertTimeouts(retry_delays=(0,), poll_delays=(0, 0), verify_delays=(0,))
 
 
-def failure(code: str, operation: str) -> ClientError:
+def make_client_error(code: str, operation: str) -> ClientError:
     """Build a ClientError with the given code."""
     return ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
 
 
 @cache
-def _clients() -> Clients:
+def _get_clients() -> Clients:
     """Shared by all tests, because every request is stubbed."""
     return Clients(region=REGION)
 
 
 @contextmanager
-def update_of(
-    record: Record,
-    answers: Answers,
-    wanted: Mapping[str, Any],
+def stub_update(
+    record: ResourceState,
+    responses: Responses,
+    overrides: Mapping[str, Any],
     *,
-    siblings: Mapping[str, Record] | None = None,
-) -> Iterator[tuple[Update, Requests]]:
+    siblings: Mapping[str, ResourceState] | None = None,
+) -> Iterator[tuple[UpdateContext, Requests]]:
     """Yield an update context for a stubbed resource, and the list that records its writes.
 
     `overrides` are merged into the live properties; ABSENT removes one. An unstubbed read reports "not
     configured". A list stubs successive requests. Requests are validated against the service model.
     """
-    spec = find(record.resource_type)
+    spec = find_service_reader(record.resource_type)
     assert spec is not None
-    absent = {call.operation: call.absent for call in spec.calls if call.absent}
+    absent = {call.operation: call.not_configured_codes for call in spec.calls if call.not_configured_codes}
     requests: Requests = []
-    asked: dict[str, int] = {}
+    call_counts: dict[str, int] = {}
 
     def call(client: Any, operation: str, params: dict[str, Any]) -> Any:
         shape = client.meta.service_model.operation_model(operation).input_shape
@@ -65,57 +65,59 @@ def update_of(
         assert not report.has_errors(), f"{operation}: {report.generate_report()}"
         if not operation.startswith(("BatchGet", "Describe", "Get", "Head", "List")):
             requests.append((operation, params))
-        elif operation not in answers and operation in absent:
-            raise failure(absent[operation][0], operation)
-        found = answers.get(operation, {})
-        if isinstance(found, list):
-            asked[operation] = asked.get(operation, 0) + 1
-            found = found[min(asked[operation], len(found)) - 1]
-        if isinstance(found, Exception):
-            raise found
-        return found
+        elif operation not in responses and operation in absent:
+            raise make_client_error(absent[operation][0], operation)
+        result = responses.get(operation, {})
+        if isinstance(result, list):
+            call_counts[operation] = call_counts.get(operation, 0) + 1
+            result = result[min(call_counts[operation], len(result)) - 1]
+        if isinstance(result, Exception):
+            raise result
+        return result
 
     with (
         mock.patch.object(BaseClient, "_make_api_call", call),
         mock.patch.dict("os.environ", {"AWS_ACCESS_KEY_ID": "testing", "AWS_SECRET_ACCESS_KEY": "testing"}),
     ):
-        access = Access(region=REGION, clients=_clients(), limits=Limits())
-        reading = reading_of(record, access, siblings or {record.logical_id: record})
-        found = read_into(reading)
-        assert isinstance(found, Live), found
-        desired = {k: v for k, v in {**found.properties, **wanted}.items() if v is not ABSENT}
+        access = ReadAccess(region=REGION, clients=_get_clients(), rate_limiter=RateLimiter())
+        reading = create_read_context(record, access, siblings or {record.logical_id: record})
+        result = run_read(reading)
+        assert isinstance(result, LiveResource), result
+        desired = {k: v for k, v in {**result.properties, **overrides}.items() if v is not ABSENT}
         yield (
-            Update(
+            UpdateContext(
                 reading,
-                clients=_clients(),
+                clients=_get_clients(),
                 desired=desired,
-                live=found.properties,
-                drifted=frozenset(wanted),
-                patience=HASTY,
+                live=result.properties,
+                drifted=frozenset(overrides),
+                timeouts=NO_DELAYS,
                 pause=lambda seconds: None,
             ),
             requests,
         )
 
 
-def sent(
-    record: Record,
-    answers: Answers,
-    wanted: Mapping[str, Any],
+def capture_writes(
+    record: ResourceState,
+    responses: Responses,
+    overrides: Mapping[str, Any],
     *,
-    siblings: Mapping[str, Record] | None = None,
+    siblings: Mapping[str, ResourceState] | None = None,
 ) -> Requests:
     """Run the update and return its write requests in order."""
-    with update_of(record, answers, wanted, siblings=siblings) as (update, requests):
-        push(update)
+    with stub_update(record, responses, overrides, siblings=siblings) as (update, requests):
+        apply_update(update)
     return requests
 
 
-def stopped(record: Record, answers: Answers, wanted: Mapping[str, Any], *, because: str) -> Requests:
+def capture_failed_update(
+    record: ResourceState, responses: Responses, overrides: Mapping[str, Any], *, because: str
+) -> Requests:
     """Assert that the update fails with `because` in its message, and return the writes sent before."""
-    with update_of(record, answers, wanted) as (update, requests):
+    with stub_update(record, responses, overrides) as (update, requests):
         try:
-            push(update)
+            apply_update(update)
         except UpdateFailed as error:
             assert because in str(error), error
         else:
@@ -123,9 +125,9 @@ def stopped(record: Record, answers: Answers, wanted: Mapping[str, Any], *, beca
     return requests
 
 
-def a_record(resource_type: str, physical_id: str, **properties: Any) -> Record:
+def make_resource_state(resource_type: str, physical_id: str, **properties: Any) -> ResourceState:
     """Build a minimal state entry."""
-    return Record(
+    return ResourceState(
         logical_id="Subject",
         resource_type=resource_type,
         physical_id=physical_id,
@@ -133,7 +135,7 @@ def a_record(resource_type: str, physical_id: str, **properties: Any) -> Record:
     )
 
 
-def member(requests: Requests, operation: str, path: str) -> Any:
+def get_request_field(requests: Requests, operation: str, path: str) -> Any:
     """Return the value at a dotted path in an operation's only request, or ABSENT."""
     (params,) = [params for name, params in requests if name == operation]
-    return dig(params, path)
+    return get_path(params, path)

@@ -11,8 +11,8 @@ import pytest
 from driftwarden.errors import StateConflict
 from driftwarden.remedy.accept import AcceptPlan, accept
 from driftwarden.state import LockOperation
-from driftwarden.wording.paths import dotted
-from tests.lifecycle.conftest import ACCOUNT, BUCKET, KEY, REF, REGION, Life
+from driftwarden.wording.paths import format_path
+from tests.lifecycle.conftest import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox
 
 REFERENCE = "{{resolve:secretsmanager:db}}"
 SECRET = "tr0ub4dor-and-3"
@@ -23,9 +23,9 @@ def sqs() -> Any:
 
 
 @pytest.fixture
-def queue(life: Life) -> str:
+def queue(sandbox: Sandbox) -> str:
     url: str = sqs().create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "60"})["QueueUrl"]
-    life.record("Queue", "AWS::SQS::Queue", url, {"VisibilityTimeout": 60})
+    sandbox.record("Queue", "AWS::SQS::Queue", url, {"VisibilityTimeout": 60})
     return url
 
 
@@ -33,138 +33,142 @@ def edit(url: str, **attributes: str) -> None:
     sqs().set_queue_attributes(QueueUrl=url, Attributes=attributes)
 
 
-def rewrite(document: dict[str, Any]) -> None:
+def put_state(document: dict[str, Any]) -> None:
     body = json.dumps(document).encode()
     boto3.client("s3", region_name=REGION).put_object(Bucket=BUCKET, Key=KEY, Body=body)
 
 
-def paths(plan: AcceptPlan) -> tuple[list[str], list[str]]:
+def get_plan_paths(plan: AcceptPlan) -> tuple[list[str], list[str]]:
     """(accepted, refused) paths of the only resource."""
-    (one,) = plan.acceptances
-    return [dotted(e.path) for e in one.edits], [dotted(change.path) for change, _ in one.refused]
+    (acceptance,) = plan.acceptances
+    return [format_path(e.path) for e in acceptance.edits], [
+        format_path(change.path) for change, _ in acceptance.refused
+    ]
 
 
-def test_accept_updates_only_the_observed_baseline(life: Life, queue: str) -> None:
+def test_accept_updates_only_the_observed_baseline(sandbox: Sandbox, queue: str) -> None:
     edit(queue, VisibilityTimeout="77")
-    life.accept()
-    row = life.document["resources"]["Queue"]
+    sandbox.accept()
+    row = sandbox.document["resources"]["Queue"]
     assert row["observedProperties"]["VisibilityTimeout"] == 77
     assert row["properties"] == {"VisibilityTimeout": 60}
-    assert life.drift() == {}
+    assert sandbox.find_drift() == {}
 
 
-def test_accept_updates_the_template_without_an_observed_baseline(life: Life, queue: str) -> None:
-    life.record("Queue", "AWS::SQS::Queue", queue, {"VisibilityTimeout": 60}, observed=False)
+def test_accept_updates_the_template_without_an_observed_baseline(sandbox: Sandbox, queue: str) -> None:
+    sandbox.record("Queue", "AWS::SQS::Queue", queue, {"VisibilityTimeout": 60}, observed=False)
     edit(queue, VisibilityTimeout="77", DelaySeconds="3")
-    life.accept()
-    row = life.document["resources"]["Queue"]
+    sandbox.accept()
+    row = sandbox.document["resources"]["Queue"]
     assert row["properties"] == {"VisibilityTimeout": 77}
     assert "observedProperties" not in row
 
 
-def test_unknown_state_fields_are_preserved(life: Life, queue: str) -> None:
-    document = life.document
+def test_unknown_state_fields_are_preserved(sandbox: Sandbox, queue: str) -> None:
+    document = sandbox.document
     document["futureField"] = {"deep": [1, 2.5, None, "ünïcode"]}
     document["resources"]["Queue"]["futureField"] = ["kept"]
-    rewrite(document)
+    put_state(document)
     edit(queue, VisibilityTimeout="77")
-    life.accept()
-    after = life.document
+    sandbox.accept()
+    after = sandbox.document
     after["resources"]["Queue"]["observedProperties"]["VisibilityTimeout"] = 60
     assert {**after, "lastModified": 0} == {**document, "lastModified": 0}
 
 
-def test_state_version_is_preserved(life: Life, queue: str) -> None:
-    document = life.document
+def test_state_version_is_preserved(sandbox: Sandbox, queue: str) -> None:
+    document = sandbox.document
     document["version"] = 5
-    rewrite(document)
+    put_state(document)
     edit(queue, VisibilityTimeout="77")
-    life.accept()
-    assert life.document["version"] == 5
+    sandbox.accept()
+    assert sandbox.document["version"] == 5
 
 
-def test_a_deploy_between_scan_and_write_stops_the_accept(life: Life, queue: str) -> None:
+def test_a_deploy_between_scan_and_write_stops_the_accept(sandbox: Sandbox, queue: str) -> None:
     edit(queue, VisibilityTimeout="77")
-    plan = life.plan_accept()
-    document = life.document
+    plan = sandbox.plan_accept()
+    document = sandbox.document
     document["outputs"] = {"new": "deploy"}
-    rewrite(document)
+    put_state(document)
     with pytest.raises(StateConflict):
-        accept(life.store, plan, life.redactor)
-    assert life.document == document
-    with life.store.lock(REF, LockOperation.ACCEPT) as lock:
+        accept(sandbox.store, plan, sandbox.redactor)
+    assert sandbox.document == document
+    with sandbox.store.lock(REF, LockOperation.ACCEPT) as lock:
         lock.check(REF)
 
 
-def test_nested_value_is_accepted_in_place(life: Life) -> None:
+def test_nested_value_is_accepted_in_place(sandbox: Sandbox) -> None:
     policy = {
         "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}]
     }
     url = sqs().create_queue(QueueName="q", Attributes={"Policy": json.dumps(policy)})["QueueUrl"]
     document = {"Version": "2012-10-17", **policy}
-    life.record(
+    sandbox.record(
         "Policy", "AWS::SQS::QueuePolicy", url, {"Queues": [url], "PolicyDocument": document}, observed=False
     )
     closed = [{**policy["Statement"][0], "Action": "sqs:ReceiveMessage"}]
     edit(url, Policy=json.dumps({"Version": "2012-10-17", "Statement": closed}))
-    life.accept()
-    assert life.document["resources"]["Policy"]["properties"]["PolicyDocument"]["Statement"] == closed
-    assert life.drift() == {}
+    sandbox.accept()
+    assert sandbox.document["resources"]["Policy"]["properties"]["PolicyDocument"]["Statement"] == closed
+    assert sandbox.find_drift() == {}
 
 
-def test_document_recorded_as_a_string_is_replaced(life: Life) -> None:
+def test_document_recorded_as_a_string_is_replaced(sandbox: Sandbox) -> None:
     policy = {
         "Version": "2012-10-17",
         "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}],
     }
     url = sqs().create_queue(QueueName="q", Attributes={"Policy": json.dumps(policy)})["QueueUrl"]
     text = json.dumps(policy)
-    life.record("Policy", "AWS::SQS::QueuePolicy", url, {"PolicyDocument": text}, observed=False)
+    sandbox.record("Policy", "AWS::SQS::QueuePolicy", url, {"PolicyDocument": text}, observed=False)
     edit(url, Policy=text.replace("sqs:SendMessage", "sqs:ReceiveMessage"))
-    assert life.drift() != {}
-    life.accept()
-    assert life.drift() == {}
+    assert sandbox.find_drift() != {}
+    sandbox.accept()
+    assert sandbox.find_drift() == {}
 
 
-def topic(life: Life, live: str, recorded: dict[str, Any], **fields: Any) -> None:
+def create_topic(sandbox: Sandbox, live: str, recorded: dict[str, Any], **fields: Any) -> None:
     boto3.client("secretsmanager", region_name=REGION).create_secret(Name="db", SecretString=SECRET)
     arn = boto3.client("sns", region_name=REGION).create_topic(
         Name="t", Attributes={"DisplayName": live}, Tags=[{"Key": "team", "Value": "x"}]
     )["TopicArn"]
-    life.record("Topic", "AWS::SNS::Topic", arn, recorded, observed=False, **fields)
+    sandbox.record("Topic", "AWS::SNS::Topic", arn, recorded, observed=False, **fields)
 
 
-def test_reference_is_refused_and_the_rest_is_accepted(life: Life) -> None:
-    topic(life, "stale", {"DisplayName": REFERENCE, "Tags": [{"Key": "team", "Value": "shop"}]})
-    assert paths(life.plan_accept()) == (["Tags"], ["DisplayName"])
-    life.accept()
-    properties = life.document["resources"]["Topic"]["properties"]
+def test_reference_is_refused_and_the_rest_is_accepted(sandbox: Sandbox) -> None:
+    create_topic(sandbox, "stale", {"DisplayName": REFERENCE, "Tags": [{"Key": "team", "Value": "shop"}]})
+    assert get_plan_paths(sandbox.plan_accept()) == (["Tags"], ["DisplayName"])
+    sandbox.accept()
+    properties = sandbox.document["resources"]["Topic"]["properties"]
     assert properties == {"DisplayName": REFERENCE, "Tags": [{"Key": "team", "Value": "x"}]}
-    assert life.drift() == {"Topic": ["DisplayName"]}
+    assert sandbox.find_drift() == {"Topic": ["DisplayName"]}
 
 
-def test_deleted_parent_of_a_reference_is_refused(life: Life) -> None:
-    topic(life, "x", {"ArchivePolicy": {"KEY": REFERENCE}})
-    accepted, refused = paths(life.plan_accept())
+def test_deleted_parent_of_a_reference_is_refused(sandbox: Sandbox) -> None:
+    create_topic(sandbox, "x", {"ArchivePolicy": {"KEY": REFERENCE}})
+    accepted, refused = get_plan_paths(sandbox.plan_accept())
     assert accepted == []
     assert refused[0].startswith("ArchivePolicy")
 
 
-def test_masked_value_is_refused(life: Life) -> None:
-    topic(life, "real", {"DisplayName": "***"})
-    assert paths(life.plan_accept()) == ([], ["DisplayName"])
+def test_masked_value_is_refused(sandbox: Sandbox) -> None:
+    create_topic(sandbox, "real", {"DisplayName": "***"})
+    assert get_plan_paths(sandbox.plan_accept()) == ([], ["DisplayName"])
 
 
-def test_secret_copied_to_another_property_is_not_stored(life: Life) -> None:
-    topic(life, f"pw {SECRET}", {"DisplayName": "plain", "Tags": [{"Key": "team", "Value": REFERENCE}]})
-    accepted, refused = paths(life.plan_accept())
+def test_secret_copied_to_another_property_is_not_stored(sandbox: Sandbox) -> None:
+    create_topic(
+        sandbox, f"pw {SECRET}", {"DisplayName": "plain", "Tags": [{"Key": "team", "Value": REFERENCE}]}
+    )
+    accepted, refused = get_plan_paths(sandbox.plan_accept())
     assert accepted == []
     assert set(refused) == {"DisplayName", "Tags"}
-    life.accept()
-    assert SECRET not in json.dumps(life.document)
+    sandbox.accept()
+    assert SECRET not in json.dumps(sandbox.document)
 
 
-def test_sibling_owned_elements_are_not_accepted(life: Life) -> None:
+def test_sibling_owned_elements_are_not_accepted(sandbox: Sandbox) -> None:
     iam = boto3.client("iam", region_name=REGION)
     trust = {
         "Version": "2012-10-17",
@@ -180,10 +184,10 @@ def test_sibling_owned_elements_are_not_accepted(life: Life) -> None:
     for name in ("own", "sibling"):
         iam.put_role_policy(RoleName="app", PolicyName=name, PolicyDocument=json.dumps(document))
     own = [{"PolicyName": "own", "PolicyDocument": document}]
-    life.record(
+    sandbox.record(
         "Role", "AWS::IAM::Role", "app", {"AssumeRolePolicyDocument": trust, "Policies": own}, observed=False
     )
-    life.record(
+    sandbox.record(
         "Policy",
         "AWS::IAM::Policy",
         "Policy",
@@ -191,57 +195,61 @@ def test_sibling_owned_elements_are_not_accepted(life: Life) -> None:
         observed=False,
     )
     iam.put_role_policy(RoleName="app", PolicyName="hand", PolicyDocument=json.dumps(document))
-    life.accept()
-    recorded = life.document["resources"]["Role"]["properties"]["Policies"]
+    sandbox.accept()
+    recorded = sandbox.document["resources"]["Role"]["properties"]["Policies"]
     assert sorted(policy["PolicyName"] for policy in recorded) == ["hand", "own"]
 
 
-def machine(life: Life, template: dict[str, Any], live: dict[str, Any], **fields: Any) -> str:
+def create_state_machine(
+    sandbox: Sandbox, template: dict[str, Any], live: dict[str, Any], **fields: Any
+) -> str:
     states = boto3.client("stepfunctions", region_name=REGION)
     role = f"arn:aws:iam::{ACCOUNT}:role/orders"
     arn: str = states.create_state_machine(name="orders", definition=json.dumps(live), roleArn=role)[
         "stateMachineArn"
     ]
     properties = {"StateMachineName": "orders", "RoleArn": role, **template}
-    life.record("Machine", "AWS::StepFunctions::StateMachine", arn, properties, observed=False, **fields)
+    sandbox.record("Machine", "AWS::StepFunctions::StateMachine", arn, properties, observed=False, **fields)
     return arn
 
 
 DEFINITION = {"StartAt": "A", "Comment": "${Password}", "States": {"A": {"Type": "Succeed"}}}
 
 
-@pytest.mark.parametrize("hidden", ["***", REFERENCE])
-@pytest.mark.parametrize("whole", [True, False], ids=["text", "object"])
-def test_document_with_a_substituted_secret_is_not_stored(life: Life, hidden: str, whole: bool) -> None:
-    definition = {"DefinitionString": json.dumps(DEFINITION)} if whole else {"Definition": DEFINITION}
+@pytest.mark.parametrize("placeholder", ["***", REFERENCE])
+@pytest.mark.parametrize("as_string", [True, False], ids=["text", "object"])
+def test_document_with_a_substituted_secret_is_not_stored(
+    sandbox: Sandbox, placeholder: str, as_string: bool
+) -> None:
+    definition = {"DefinitionString": json.dumps(DEFINITION)} if as_string else {"Definition": DEFINITION}
     live = {**DEFINITION, "Comment": SECRET, "TimeoutSeconds": 5, "StartAt": "B"}
-    leaves = [["DefinitionSubstitutions", "Password"]] if hidden == "***" else []
-    template = {**definition, "DefinitionSubstitutions": {"Password": hidden}}
-    machine(life, template, live, noEchoLeaves=leaves)
-    before = life.document["resources"]
-    assert not any(one.edits for one in life.plan_accept().acceptances)
-    life.accept()
-    assert SECRET not in json.dumps(life.document)
-    assert life.document["resources"] == before
+    leaves = [["DefinitionSubstitutions", "Password"]] if placeholder == "***" else []
+    template = {**definition, "DefinitionSubstitutions": {"Password": placeholder}}
+    create_state_machine(sandbox, template, live, noEchoLeaves=leaves)
+    before = sandbox.document["resources"]
+    assert not any(acceptance.edits for acceptance in sandbox.plan_accept().acceptances)
+    sandbox.accept()
+    assert SECRET not in json.dumps(sandbox.document)
+    assert sandbox.document["resources"] == before
 
 
 def test_masked_key_matches_case_insensitively(
-    life: Life,
+    sandbox: Sandbox,
 ) -> None:
-    topic(life, "x", {"ArchivePolicy": {"key": "***"}}, noEchoLeaves=[["archivePolicy", "KEY"]])
-    plan = life.plan_accept()
-    assert not any(one.edits for one in plan.acceptances)
+    create_topic(sandbox, "x", {"ArchivePolicy": {"key": "***"}}, noEchoLeaves=[["archivePolicy", "KEY"]])
+    plan = sandbox.plan_accept()
+    assert not any(acceptance.edits for acceptance in plan.acceptances)
 
 
-@pytest.mark.parametrize("whole", [True, False], ids=["text", "object"])
-def test_document_returned_under_an_alias_is_accepted(life: Life, whole: bool) -> None:
+@pytest.mark.parametrize("as_string", [True, False], ids=["text", "object"])
+def test_document_returned_under_an_alias_is_accepted(sandbox: Sandbox, as_string: bool) -> None:
     recorded = {**DEFINITION, "Comment": "for ${Shop}"}
     live = {**DEFINITION, "Comment": "by hand"}
-    definition = {"DefinitionString": json.dumps(recorded)} if whole else {"Definition": recorded}
-    machine(life, {**definition, "DefinitionSubstitutions": {"Shop": "us"}}, live)
-    assert life.drift() != {}
-    life.accept()
-    assert life.drift() == {}
+    definition = {"DefinitionString": json.dumps(recorded)} if as_string else {"Definition": recorded}
+    create_state_machine(sandbox, {**definition, "DefinitionSubstitutions": {"Shop": "us"}}, live)
+    assert sandbox.find_drift() != {}
+    sandbox.accept()
+    assert sandbox.find_drift() == {}
     (name,) = definition
-    held = life.document["resources"]["Machine"]["properties"][name]
-    assert (json.loads(held) if isinstance(held, str) else held) == live
+    stored = sandbox.document["resources"]["Machine"]["properties"][name]
+    assert (json.loads(stored) if isinstance(stored, str) else stored) == live

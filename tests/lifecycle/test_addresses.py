@@ -7,32 +7,36 @@ from typing import Any
 import pytest
 
 from driftwarden.model import ABSENT, Outcome
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 
 @pytest.fixture
-def address(life: Life) -> dict[str, Any]:
+def address(sandbox: Sandbox) -> dict[str, Any]:
     tagged = {"ResourceType": "elastic-ip", "Tags": [{"Key": "team", "Value": "shop"}]}
-    found: dict[str, Any] = life.client("ec2").allocate_address(Domain="vpc", TagSpecifications=[tagged])
-    life.record("Address", "AWS::EC2::EIP", f"{found['PublicIp']}|{found['AllocationId']}", {"Domain": "vpc"})
-    return found
+    result: dict[str, Any] = sandbox.client("ec2").allocate_address(Domain="vpc", TagSpecifications=[tagged])
+    sandbox.record(
+        "Address", "AWS::EC2::EIP", f"{result['PublicIp']}|{result['AllocationId']}", {"Domain": "vpc"}
+    )
+    return result
 
 
-def test_reverts_tags_by_allocation_id(life: Life, address: dict[str, Any]) -> None:
+def test_reverts_tags_by_allocation_id(sandbox: Sandbox, address: dict[str, Any]) -> None:
     tag = {"Key": "made", "Value": "by hand"}
     edit = {"Resources": [address["AllocationId"]], "Tags": [tag]}
-    calls = life.goes_round("Address", lambda: life.client("ec2").create_tags(**edit), expect=["Tags"])
+    calls = sandbox.assert_round_trip(
+        "Address", lambda: sandbox.client("ec2").create_tags(**edit), expect=["Tags"]
+    )
     assert calls == [("DeleteTags", {"Resources": [address["AllocationId"]], "Tags": [{"Key": "made"}]})]
 
 
-def test_released_address_is_deleted(life: Life, address: dict[str, Any]) -> None:
-    life.client("ec2").release_address(AllocationId=address["AllocationId"])
-    (finding,) = life.scan().findings
+def test_released_address_is_deleted(sandbox: Sandbox, address: dict[str, Any]) -> None:
+    sandbox.client("ec2").release_address(AllocationId=address["AllocationId"])
+    (finding,) = sandbox.scan().findings
     assert finding.outcome is Outcome.DELETED
 
 
-BOUND = {
+ASSOCIATED_ADDRESS = {
     "PublicIp": "192.0.2.7",
     "AllocationId": "eipalloc-1",
     "Domain": "vpc",
@@ -42,16 +46,16 @@ BOUND = {
 
 
 def test_reassociates_baseline_instance() -> None:
-    record = a_record("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
-    now = {"DescribeAddresses": {"Addresses": [BOUND]}}
-    assert sent(record, now, {"InstanceId": "i-2"}) == [
+    record = make_resource_state("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
+    live_responses = {"DescribeAddresses": {"Addresses": [ASSOCIATED_ADDRESS]}}
+    assert capture_writes(record, live_responses, {"InstanceId": "i-2"}) == [
         ("AssociateAddress", {"AllocationId": "eipalloc-1", "InstanceId": "i-2"})
     ]
 
 
 def test_disassociates_when_baseline_has_no_instance() -> None:
-    record = a_record("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
-    now = {"DescribeAddresses": {"Addresses": [BOUND]}}
-    assert sent(record, now, {"InstanceId": ABSENT}) == [
+    record = make_resource_state("AWS::EC2::EIP", "192.0.2.7|eipalloc-1")
+    live_responses = {"DescribeAddresses": {"Addresses": [ASSOCIATED_ADDRESS]}}
+    assert capture_writes(record, live_responses, {"InstanceId": ABSENT}) == [
         ("DisassociateAddress", {"AssociationId": "eipassoc-1"})
     ]

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remedy.steps import Refusal
+from driftwarden.remedy.steps import RefusalKind
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import REGION, Life
-from tests.lifecycle.gaps import fill
-from tests.lifecycle.requests import a_record, sent, stopped
+from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
+from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -24,16 +24,16 @@ JWT = {"Issuer": "https://id.example", "Audience": ["shop"]}
 class Api:
     """The HTTP API under test, with a stage, an integration, an authorizer and a route."""
 
-    def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.life = life
-        self.gateway = life.client("apigatewayv2")
+    def __init__(self, sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sandbox = sandbox
+        self.gateway = sandbox.client("apigatewayv2")
         self.stage: dict[str, Any] = {
             "StageName": "live",
             "AutoDeploy": True,
             "StageVariables": {"shop": "1"},
         }
-        fill(
-            life,
+        stub_operations(
+            sandbox,
             monkeypatch,
             {
                 "GetStage": lambda p: dict(self.stage),
@@ -42,16 +42,16 @@ class Api:
                 "DeleteRouteSettings": lambda p: self.stage["RouteSettings"].pop(p["RouteKey"]) and None,
             },
         )
-        made = self.gateway.create_api(
+        result = self.gateway.create_api(
             Name="shop",
             ProtocolType="HTTP",
             CorsConfiguration=CORS,
             Description="the shop",
             Tags={"team": "shop", "cost": "7"},
         )
-        self.id = str(made["ApiId"])
+        self.id = str(result["ApiId"])
         self.api = {"ApiId": self.id}
-        life.record("Api", "AWS::ApiGatewayV2::Api", self.id, {"Name": "shop", "ProtocolType": "HTTP"})
+        sandbox.record("Api", "AWS::ApiGatewayV2::Api", self.id, {"Name": "shop", "ProtocolType": "HTTP"})
 
     def _update_stage(self, params: dict[str, Any]) -> None:
         for name in ("StageVariables", "RouteSettings"):
@@ -61,18 +61,18 @@ class Api:
         given = {k: v for k, v in params.items() if k not in ("ApiId", "StageVariables", "RouteSettings")}
         self.stage.update(given)
 
-    def goes_round(self, logical_id: str, edit: Callable[[], object], *expect: str) -> Calls:
-        return self.life.goes_round(logical_id, edit, expect=expect)
+    def assert_round_trip(self, logical_id: str, edit: Callable[[], object], *expect: str) -> Calls:
+        return self.sandbox.assert_round_trip(logical_id, edit, expect=expect)
 
 
 @pytest.fixture
-def api(life: Life, monkeypatch: pytest.MonkeyPatch) -> Api:
-    life.settings = ScanSettings(undeclared="drift")
-    return Api(life, monkeypatch)
+def api(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Api:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return Api(sandbox, monkeypatch)
 
 
 @pytest.mark.parametrize(
-    ("edited", "expect", "member"),
+    ("edited", "expect", "field"),
     [
         ({"Description": "x"}, "Description", "Description"),
         ({"Name": "x"}, "Name", "Name"),
@@ -85,17 +85,17 @@ def api(life: Life, monkeypatch: pytest.MonkeyPatch) -> Api:
     ],
 )
 def test_api_revert_sends_only_drifted_field(
-    api: Api, edited: dict[str, Any], expect: str, member: str
+    api: Api, edited: dict[str, Any], expect: str, field: str
 ) -> None:
-    ((operation, params),) = api.goes_round(
+    ((operation, params),) = api.assert_round_trip(
         "Api", lambda: api.gateway.update_api(ApiId=api.id, **edited), expect
     )
-    assert (operation, set(params)) == ("UpdateApi", {"ApiId", member})
+    assert (operation, set(params)) == ("UpdateApi", {"ApiId", field})
 
 
 def test_restores_deleted_cors(api: Api) -> None:
-    take_away = partial(api.gateway.delete_cors_configuration, ApiId=api.id)
-    calls = api.goes_round("Api", take_away, "CorsConfiguration")
+    delete_cors = partial(api.gateway.delete_cors_configuration, ApiId=api.id)
+    calls = api.assert_round_trip("Api", delete_cors, "CorsConfiguration")
     assert [name for name, _ in calls] == ["UpdateApi"]
 
 
@@ -110,21 +110,23 @@ def test_restores_deleted_cors(api: Api) -> None:
 )
 def test_sends_only_tag_difference(api: Api, edit: Callable[[Any, str], object], written: str) -> None:
     arn = f"arn:aws:apigateway:{REGION}::/apis/{api.id}"
-    calls = api.goes_round("Api", lambda: edit(api.gateway, arn), "Tags")
+    calls = api.assert_round_trip("Api", lambda: edit(api.gateway, arn), "Tags")
     assert [(name, params["ResourceArn"]) for name, params in calls] == [(written, arn)]
 
 
-API = a_record("AWS::ApiGatewayV2::Api", "a1")
+API = make_resource_state("AWS::ApiGatewayV2::Api", "a1")
 
 
 def test_empty_baseline_deletes_cors() -> None:
-    now = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "CorsConfiguration": CORS}}
-    assert sent(API, now, {"CorsConfiguration": {}}) == [("DeleteCorsConfiguration", {"ApiId": "a1"})]
+    live_responses = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "CorsConfiguration": CORS}}
+    assert capture_writes(API, live_responses, {"CorsConfiguration": {}}) == [
+        ("DeleteCorsConfiguration", {"ApiId": "a1"})
+    ]
 
 
 def test_empty_baseline_clears_strings() -> None:
-    now = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "Description": "x", "Version": "2"}}
-    requests = sent(API, now, {"Description": "", "Version": ""})
+    live_responses = {"GetApi": {"ApiId": "a1", "ProtocolType": "HTTP", "Description": "x", "Version": "2"}}
+    requests = capture_writes(API, live_responses, {"Description": "", "Version": ""})
     assert requests == [("UpdateApi", {"ApiId": "a1", "Description": "", "Version": ""})]
 
 
@@ -136,7 +138,7 @@ def stage(api: Api) -> Api:
         "RouteSettings": {"GET /a": {"ThrottlingBurstLimit": 5}},
     }
     template = {"ApiId": api.id, "StageName": "live"}
-    api.life.record("Stage", "AWS::ApiGatewayV2::Stage", "live", template)
+    api.sandbox.record("Stage", "AWS::ApiGatewayV2::Stage", "live", template)
     return api
 
 
@@ -161,41 +163,46 @@ def stage(api: Api) -> Api:
 def test_stage_revert_sends_only_drifted_field(
     stage: Api, edited: dict[str, Any], expect: str, expected: dict[str, Any]
 ) -> None:
-    calls = stage.goes_round("Stage", lambda: stage.stage.update(edited), expect)
+    calls = stage.assert_round_trip("Stage", lambda: stage.stage.update(edited), expect)
     assert calls == [("UpdateStage", {"ApiId": stage.id, "StageName": "live", **expected})]
 
 
 def test_deletes_extra_route_settings_first(stage: Api) -> None:
     settings = {"GET /a": {"ThrottlingBurstLimit": 5}, "GET /b": {"ThrottlingBurstLimit": 1}}
-    calls = stage.goes_round(
+    calls = stage.assert_round_trip(
         "Stage", lambda: stage.stage.update(RouteSettings=settings), "RouteSettings.GET /b"
     )
     assert calls[0] == ("DeleteRouteSettings", {"ApiId": stage.id, "StageName": "live", "RouteKey": "GET /b"})
 
 
-STAGE = a_record("AWS::ApiGatewayV2::Stage", "live", ApiId="a1", DeploymentId="d1")
-AT = {"ApiId": "a1", "StageName": "live"}
+STAGE = make_resource_state("AWS::ApiGatewayV2::Stage", "live", ApiId="a1", DeploymentId="d1")
+STAGE_ID_PARAMS = {"ApiId": "a1", "StageName": "live"}
 
 
 def test_empty_baseline_deletes_access_logs() -> None:
-    now = {"GetStage": {"StageName": "live", "AccessLogSettings": LOGS}}
-    assert sent(STAGE, now, {"AccessLogSettings": {}}) == [("DeleteAccessLogSettings", AT)]
+    live_responses = {"GetStage": {"StageName": "live", "AccessLogSettings": LOGS}}
+    assert capture_writes(STAGE, live_responses, {"AccessLogSettings": {}}) == [
+        ("DeleteAccessLogSettings", STAGE_ID_PARAMS)
+    ]
 
 
 def test_auto_deploy_stage_keeps_deployment() -> None:
-    now = {"GetStage": {"StageName": "live", "AutoDeploy": True, "DeploymentId": "d2"}}
-    assert stopped(STAGE, now, {"DeploymentId": "d1"}, because="deploys automatically") == []
+    live_responses = {"GetStage": {"StageName": "live", "AutoDeploy": True, "DeploymentId": "d2"}}
+    assert (
+        capture_failed_update(STAGE, live_responses, {"DeploymentId": "d1"}, because="deploys automatically")
+        == []
+    )
 
 
-def test_deployment_rollback_warns(life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
-    api = Api(life, monkeypatch)
+def test_deployment_rollback_warns(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+    api = Api(sandbox, monkeypatch)
     api.stage |= {"AutoDeploy": False, "DeploymentId": "d1"}
     template = {"ApiId": api.id, "StageName": "live", "DeploymentId": "d1"}
-    life.record("Stage", "AWS::ApiGatewayV2::Stage", "live", template)
-    calls = api.goes_round("Stage", lambda: api.stage.update(DeploymentId="d2"), "DeploymentId")
+    sandbox.record("Stage", "AWS::ApiGatewayV2::Stage", "live", template)
+    calls = api.assert_round_trip("Stage", lambda: api.stage.update(DeploymentId="d2"), "DeploymentId")
     assert [params["DeploymentId"] for _, params in calls] == ["d1"]
     api.stage["DeploymentId"] = "d2"
-    (step,) = life.plan().resources
+    (step,) = sandbox.plan().resources
     assert any("rolled back" in text for text in step.warnings)
 
 
@@ -208,7 +215,7 @@ def route(api: Api) -> tuple[Api, str]:
         Name="id",
         JwtConfiguration=JWT,
     )["AuthorizerId"]
-    made = api.gateway.create_route(
+    result = api.gateway.create_route(
         ApiId=api.id,
         RouteKey="GET /orders",
         Target="integrations/i1",
@@ -217,8 +224,8 @@ def route(api: Api) -> tuple[Api, str]:
         AuthorizationScopes=["orders"],
     )
     template = {"ApiId": api.id, "RouteKey": "GET /orders"}
-    api.life.record("Route", "AWS::ApiGatewayV2::Route", made["RouteId"], template)
-    return api, str(made["RouteId"])
+    api.sandbox.record("Route", "AWS::ApiGatewayV2::Route", result["RouteId"], template)
+    return api, str(result["RouteId"])
 
 
 @pytest.mark.parametrize(
@@ -232,7 +239,7 @@ def route(api: Api) -> tuple[Api, str]:
 )
 def test_reverts_route_change(route: tuple[Api, str], edited: dict[str, Any], expect: str) -> None:
     api, name = route
-    calls = api.goes_round(
+    calls = api.assert_round_trip(
         "Route", lambda: api.gateway.update_route(ApiId=api.id, RouteId=name, **edited), expect
     )
     assert [operation for operation, _ in calls] == ["UpdateRoute"]
@@ -241,7 +248,7 @@ def test_reverts_route_change(route: tuple[Api, str], edited: dict[str, Any], ex
 
 def test_restores_route_authorization(route: tuple[Api, str]) -> None:
     api, name = route
-    ((_, params),) = api.goes_round(
+    ((_, params),) = api.assert_round_trip(
         "Route",
         lambda: api.gateway.update_route(ApiId=api.id, RouteId=name, AuthorizationType="NONE"),
         "AuthorizationType",
@@ -252,7 +259,7 @@ def test_restores_route_authorization(route: tuple[Api, str]) -> None:
     assert params["AuthorizerId"]
 
 
-ROUTE = a_record("AWS::ApiGatewayV2::Route", "r1", ApiId="a1")
+ROUTE = make_resource_state("AWS::ApiGatewayV2::Route", "r1", ApiId="a1")
 JWT_ROUTE = {
     "RouteId": "r1",
     "RouteKey": "GET /",
@@ -262,79 +269,90 @@ JWT_ROUTE = {
 }
 
 
-@pytest.mark.parametrize("nothing", ["", None])
-def test_missing_authorization_type_never_opens_route(nothing: Any) -> None:
-    wanted = {"AuthorizationType": nothing, "AuthorizerId": ""}
-    assert stopped(ROUTE, {"GetRoute": JWT_ROUTE}, wanted, because="has no authorization type") == []
+@pytest.mark.parametrize("empty", ["", None])
+def test_missing_authorization_type_never_opens_route(empty: Any) -> None:
+    desired = {"AuthorizationType": empty, "AuthorizerId": ""}
+    assert (
+        capture_failed_update(ROUTE, {"GetRoute": JWT_ROUTE}, desired, because="has no authorization type")
+        == []
+    )
 
 
-@pytest.mark.parametrize("wanted", [{"Target": "integrations/i1"}, {"RouteKey": "GET /x"}])
-def test_unrelated_route_update_omits_authorization(wanted: dict[str, Any]) -> None:
-    ((_, params),) = sent(ROUTE, {"GetRoute": JWT_ROUTE}, wanted)
+@pytest.mark.parametrize("desired", [{"Target": "integrations/i1"}, {"RouteKey": "GET /x"}])
+def test_unrelated_route_update_omits_authorization(desired: dict[str, Any]) -> None:
+    ((_, params),) = capture_writes(ROUTE, {"GetRoute": JWT_ROUTE}, desired)
     assert not {"AuthorizationType", "AuthorizerId"} & params.keys()
 
 
 def test_removing_route_authorization_warns(route: tuple[Api, str]) -> None:
     api, name = route
     observed = {
-        k: v for k, v in api.life.read("Route").items() if k not in ("AuthorizerId", "AuthorizationScopes")
+        k: v for k, v in api.sandbox.read("Route").items() if k not in ("AuthorizerId", "AuthorizationScopes")
     }
     observed["AuthorizationType"] = "NONE"
     template = {"ApiId": api.id, "RouteKey": "GET /orders"}
-    api.life.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
-    (step,) = api.life.plan().resources
+    api.sandbox.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
+    (step,) = api.sandbox.plan().resources
     assert any("anyone can call" in text for text in step.warnings)
-    ((_, params),) = sent(ROUTE, {"GetRoute": JWT_ROUTE}, {"AuthorizationType": "NONE"})
+    ((_, params),) = capture_writes(ROUTE, {"GetRoute": JWT_ROUTE}, {"AuthorizationType": "NONE"})
     assert params == {"ApiId": "a1", "RouteId": "r1", "AuthorizationType": "NONE"}
 
 
 def test_plan_refuses_missing_authorization_type(route: tuple[Api, str]) -> None:
     api, name = route
-    observed = {**api.life.read("Route"), "AuthorizationType": ""}
+    observed = {**api.sandbox.read("Route"), "AuthorizationType": ""}
     template = {"ApiId": api.id, "RouteKey": "GET /orders"}
-    api.life.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
-    assert [refusal.kind for refusal in api.life.plan().refused] == [Refusal.REFUSED]
+    api.sandbox.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
+    assert [refusal.kind for refusal in api.sandbox.plan().refused] == [RefusalKind.REFUSED]
 
 
 def test_removes_extra_route_parameters_and_models() -> None:
-    now = {
+    live_responses = {
         "GetRoute": {
             **JWT_ROUTE,
             "RequestParameters": {"a": {"Required": True}, "b": {"Required": True}},
             "RequestModels": {"x": "m", "y": "n"},
         }
     }
-    wanted = {"RequestParameters": {"a": {"Required": False}}, "RequestModels": {"x": "m"}}
-    at = {"ApiId": "a1", "RouteId": "r1"}
-    assert sent(ROUTE, now, wanted) == [
+    desired = {"RequestParameters": {"a": {"Required": False}}, "RequestModels": {"x": "m"}}
+    id_params = {"ApiId": "a1", "RouteId": "r1"}
+    assert capture_writes(ROUTE, live_responses, desired) == [
         (
             "UpdateRoute",
-            {**at, "RequestParameters": {"a": {"Required": False}}, "RequestModels": {"x": "m", "y": ""}},
+            {
+                **id_params,
+                "RequestParameters": {"a": {"Required": False}},
+                "RequestModels": {"x": "m", "y": ""},
+            },
         ),
-        ("DeleteRouteRequestParameter", {**at, "RequestParameterKey": "b"}),
+        ("DeleteRouteRequestParameter", {**id_params, "RequestParameterKey": "b"}),
     ]
 
 
 def test_reverts_authorizer(api: Api) -> None:
-    made = api.gateway.create_authorizer(
+    result = api.gateway.create_authorizer(
         ApiId=api.id,
         AuthorizerType="JWT",
         IdentitySource=["$request.header.A"],
         Name="id",
         JwtConfiguration=JWT,
     )
-    at = {"ApiId": api.id, "AuthorizerId": made["AuthorizerId"]}
-    api.life.record("Authorizer", "AWS::ApiGatewayV2::Authorizer", made["AuthorizerId"], {"ApiId": api.id})
-    calls = api.goes_round(
+    id_params = {"ApiId": api.id, "AuthorizerId": result["AuthorizerId"]}
+    api.sandbox.record(
+        "Authorizer", "AWS::ApiGatewayV2::Authorizer", result["AuthorizerId"], {"ApiId": api.id}
+    )
+    calls = api.assert_round_trip(
         "Authorizer",
-        lambda: api.gateway.update_authorizer(**at, JwtConfiguration={**JWT, "Audience": ["all"]}),
+        lambda: api.gateway.update_authorizer(**id_params, JwtConfiguration={**JWT, "Audience": ["all"]}),
         "JwtConfiguration.Audience",
     )
-    assert calls == [("UpdateAuthorizer", {**at, "JwtConfiguration": JWT})]
-    calls = api.goes_round(
-        "Authorizer", lambda: api.gateway.update_authorizer(**at, IdentitySource=["x"]), "IdentitySource"
+    assert calls == [("UpdateAuthorizer", {**id_params, "JwtConfiguration": JWT})]
+    calls = api.assert_round_trip(
+        "Authorizer",
+        lambda: api.gateway.update_authorizer(**id_params, IdentitySource=["x"]),
+        "IdentitySource",
     )
-    assert calls == [("UpdateAuthorizer", {**at, "IdentitySource": ["$request.header.A"]})]
+    assert calls == [("UpdateAuthorizer", {**id_params, "IdentitySource": ["$request.header.A"]})]
 
 
 @pytest.mark.parametrize(
@@ -346,7 +364,7 @@ def test_reverts_authorizer(api: Api) -> None:
     ],
 )
 def test_integration_revert_sends_only_drifted_field(api: Api, edited: dict[str, Any], expect: str) -> None:
-    made = api.gateway.create_integration(
+    result = api.gateway.create_integration(
         ApiId=api.id,
         IntegrationType="HTTP_PROXY",
         IntegrationMethod="GET",
@@ -355,19 +373,21 @@ def test_integration_revert_sends_only_drifted_field(api: Api, edited: dict[str,
         TimeoutInMillis=5000,
         Description="the shop",
     )
-    at = {"ApiId": api.id, "IntegrationId": made["IntegrationId"]}
-    api.life.record("Integration", "AWS::ApiGatewayV2::Integration", made["IntegrationId"], {"ApiId": api.id})
-    ((operation, params),) = api.goes_round(
-        "Integration", lambda: api.gateway.update_integration(**at, **edited), expect
+    id_params = {"ApiId": api.id, "IntegrationId": result["IntegrationId"]}
+    api.sandbox.record(
+        "Integration", "AWS::ApiGatewayV2::Integration", result["IntegrationId"], {"ApiId": api.id}
     )
-    assert (operation, set(params)) == ("UpdateIntegration", {*at, *edited})
+    ((operation, params),) = api.assert_round_trip(
+        "Integration", lambda: api.gateway.update_integration(**id_params, **edited), expect
+    )
+    assert (operation, set(params)) == ("UpdateIntegration", {*id_params, *edited})
 
 
-INTEGRATION = a_record("AWS::ApiGatewayV2::Integration", "i1", ApiId="a1")
+INTEGRATION = make_resource_state("AWS::ApiGatewayV2::Integration", "i1", ApiId="a1")
 
 
 def test_extra_integration_parameters_are_sent_empty() -> None:
-    now = {
+    live_responses = {
         "GetIntegration": {
             "IntegrationSubtype": "SQS-SendMessage",
             "RequestParameters": {"QueueUrl": "x", "MessageBody": "y"},
@@ -378,8 +398,8 @@ def test_extra_integration_parameters_are_sent_empty() -> None:
         }
     }
     mapped = {"200": {"ResponseParameters": [{"Destination": "overwrite:statuscode", "Source": "204"}]}}
-    wanted = {"RequestParameters": {"QueueUrl": "q"}, "ResponseParameters": mapped}
-    assert sent(INTEGRATION, now, wanted) == [
+    desired = {"RequestParameters": {"QueueUrl": "q"}, "ResponseParameters": mapped}
+    assert capture_writes(INTEGRATION, live_responses, desired) == [
         (
             "UpdateIntegration",
             {
@@ -394,8 +414,8 @@ def test_extra_integration_parameters_are_sent_empty() -> None:
 
 
 def test_tags_stage_by_arn() -> None:
-    now = {"GetStage": {"StageName": "live", "Tags": {"team": "api"}}}
+    live_responses = {"GetStage": {"StageName": "live", "Tags": {"team": "api"}}}
     arn = "arn:aws:apigateway:us-east-1::/apis/a1/stages/live"
-    assert sent(STAGE, now, {"Tags": {"team": "web"}}) == [
+    assert capture_writes(STAGE, live_responses, {"Tags": {"team": "web"}}) == [
         ("TagResource", {"ResourceArn": arn, "Tags": {"team": "web"}})
     ]

@@ -5,14 +5,14 @@ from __future__ import annotations
 from io import BytesIO
 from typing import Any
 
-from tests.lifecycle.requests import a_record, sent, stopped
+from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 
-API = a_record("AWS::AppSync::GraphQLApi", "a1b2")
+API = make_resource_state("AWS::AppSync::GraphQLApi", "a1b2")
 ARN = "arn:aws:appsync:us-east-1:123456789012:apis/abcdefghijklmnopqrstuvwxyz"
 LOGS = {"fieldLogLevel": "ALL", "cloudWatchLogsRoleArn": "arn:of:a:role"}
 
 
-def api(**members: Any) -> dict[str, Any]:
+def build_api_responses(**fields: Any) -> dict[str, Any]:
     known = {
         "apiId": "a1b2",
         "arn": ARN,
@@ -21,13 +21,13 @@ def api(**members: Any) -> dict[str, Any]:
         "logConfig": LOGS,
     }
     return {
-        "GetGraphqlApi": {"graphqlApi": {**known, "xrayEnabled": True, **members}},
+        "GetGraphqlApi": {"graphqlApi": {**known, "xrayEnabled": True, **fields}},
         "GetGraphqlApiEnvironmentVariables": {"environmentVariables": {"STAGE": "test"}},
     }
 
 
 def test_resends_undrifted_fields() -> None:
-    ((name, params),) = sent(API, api(), {"Name": "shop", "XrayEnabled": False})
+    ((name, params),) = capture_writes(API, build_api_responses(), {"Name": "shop", "XrayEnabled": False})
     assert (name, params) == (
         "UpdateGraphqlApi",
         {
@@ -41,33 +41,35 @@ def test_resends_undrifted_fields() -> None:
 
 
 def test_environment_variables_use_separate_request() -> None:
-    assert sent(API, api(), {"EnvironmentVariables": {"STAGE": "prod"}}) == [
+    assert capture_writes(API, build_api_responses(), {"EnvironmentVariables": {"STAGE": "prod"}}) == [
         ("PutGraphqlApiEnvironmentVariables", {"apiId": "a1b2", "environmentVariables": {"STAGE": "prod"}})
     ]
 
 
 def test_sends_only_tag_difference() -> None:
-    assert sent(API, api(tags={"by": "hand"}), {"Tags": [{"Key": "team", "Value": "shop"}]}) == [
+    assert capture_writes(
+        API, build_api_responses(tags={"by": "hand"}), {"Tags": [{"Key": "team", "Value": "shop"}]}
+    ) == [
         ("UntagResource", {"resourceArn": ARN, "tagKeys": ["by"]}),
         ("TagResource", {"resourceArn": ARN, "tags": {"team": "shop"}}),
     ]
 
 
 def test_omits_unconfigured_block() -> None:
-    ((_, params),) = sent(API, api(logConfig={}), {"Name": "shop"})
+    ((_, params),) = capture_writes(API, build_api_responses(logConfig={}), {"Name": "shop"})
     assert "logConfig" not in params
 
 
 def test_removes_undeclared_log_config_by_omission() -> None:
-    ((_, params),) = sent(API, api(), {"LogConfig": {}})
+    ((_, params),) = capture_writes(API, build_api_responses(), {"LogConfig": {}})
     assert "logConfig" not in params
 
 
-SCHEMA = a_record("AWS::AppSync::GraphQLSchema", "a1b2")
+SCHEMA = make_resource_state("AWS::AppSync::GraphQLSchema", "a1b2")
 DEFINITION = "type Query {\n  item: String\n}"
 
 
-def schema(status: str) -> dict[str, Any]:
+def build_schema_responses(status: str) -> dict[str, Any]:
     return {
         "GetIntrospectionSchema": {"schema": BytesIO(b"type Query { edited: String }")},
         "GetSchemaCreationStatus": {"status": status, "details": "Unknown type: Item"},
@@ -75,10 +77,12 @@ def schema(status: str) -> dict[str, Any]:
 
 
 def test_uploads_baseline_schema_verbatim() -> None:
-    (request,) = sent(SCHEMA, schema("SUCCESS"), {"Definition": DEFINITION})
+    (request,) = capture_writes(SCHEMA, build_schema_responses("SUCCESS"), {"Definition": DEFINITION})
     assert request == ("StartSchemaCreation", {"apiId": "a1b2", "definition": DEFINITION.encode()})
 
 
 def test_rejected_schema_fails_revert() -> None:
-    wanted = {"Definition": DEFINITION}
-    assert stopped(SCHEMA, schema("FAILED"), wanted, because="rejected the schema: Unknown type: Item")
+    desired = {"Definition": DEFINITION}
+    assert capture_failed_update(
+        SCHEMA, build_schema_responses("FAILED"), desired, because="rejected the schema: Unknown type: Item"
+    )

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.writes import written_by
+from driftwarden.remedy.writes import get_written_properties
 from driftwarden.resources.cloudwatch import ALARM
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.requests import a_record, sent
-from tests.registry.service_models import operation_model
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
+from tests.registry.service_models import get_operation_model
 
 TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:pages"
 ONE_METRIC: dict[str, Any] = {
@@ -23,7 +23,7 @@ ONE_METRIC: dict[str, Any] = {
     "Period": 60,
     "Dimensions": [{"Name": "FunctionName", "Value": "orders"}],
 }
-REST: dict[str, Any] = {
+COMMON_FIELDS: dict[str, Any] = {
     "AlarmName": "errors",
     "AlarmDescription": "orders fail",
     "ActionsEnabled": True,
@@ -34,36 +34,36 @@ REST: dict[str, Any] = {
     "ComparisonOperator": "GreaterThanThreshold",
     "TreatMissingData": "ignore",
 }
-MEMBERS = {**ONE_METRIC, **REST}
+ALARM_FIELDS = {**ONE_METRIC, **COMMON_FIELDS}
 METRICS = [{"Id": "m1", "Expression": "1 + 1", "Label": "two", "ReturnData": True, "Period": 60}]
 
 
 class Alarm:
     """The alarm under test."""
 
-    def __init__(self, life: Life, **members: Any) -> None:
-        self.life = life
-        self.cloudwatch = life.client("cloudwatch")
-        self.members = {**MEMBERS, **members}
+    def __init__(self, sandbox: Sandbox, **fields: Any) -> None:
+        self.sandbox = sandbox
+        self.cloudwatch = sandbox.client("cloudwatch")
+        self.members = {**ALARM_FIELDS, **fields}
         self.cloudwatch.put_metric_alarm(
             **self.members, Tags=[{"Key": "team", "Value": "shop"}, {"Key": "cost", "Value": "7"}]
         )
         described = self.cloudwatch.describe_alarms(AlarmNames=["errors"])["MetricAlarms"]
         self.arn = str(described[0]["AlarmArn"])
-        life.record("Alarm", "AWS::CloudWatch::Alarm", "errors", {"AlarmName": "errors"})
+        sandbox.record("Alarm", "AWS::CloudWatch::Alarm", "errors", {"AlarmName": "errors"})
 
-    def put(self, **members: Any) -> None:
-        stated = {**self.members, **members}
-        self.cloudwatch.put_metric_alarm(**{k: v for k, v in stated.items() if v not in ("", [], None)})
+    def put(self, **fields: Any) -> None:
+        merged = {**self.members, **fields}
+        self.cloudwatch.put_metric_alarm(**{k: v for k, v in merged.items() if v not in ("", [], None)})
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Alarm", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Alarm", edit, expect=expect)
 
 
 @pytest.fixture
-def alarm(life: Life) -> Alarm:
-    life.settings = ScanSettings(undeclared="drift")
-    return Alarm(life)
+def alarm(sandbox: Sandbox) -> Alarm:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return Alarm(sandbox)
 
 
 @pytest.mark.parametrize(
@@ -80,22 +80,22 @@ def alarm(life: Life) -> Alarm:
     ],
 )
 def test_revert_puts_whole_alarm(alarm: Alarm, edited: dict[str, Any], expect: str) -> None:
-    ((operation, params),) = alarm.goes_round(lambda: alarm.put(**edited), expect)
+    ((operation, params),) = alarm.assert_round_trip(lambda: alarm.put(**edited), expect)
     assert operation == "PutMetricAlarm"
-    assert params == MEMBERS
+    assert params == ALARM_FIELDS
 
 
-def test_disabled_actions_stay_disabled(life: Life) -> None:
-    alarm = Alarm(life, ActionsEnabled=False)
-    ((_, params),) = alarm.goes_round(lambda: alarm.put(Threshold=5.0), "Threshold")
+def test_disabled_actions_stay_disabled(sandbox: Sandbox) -> None:
+    alarm = Alarm(sandbox, ActionsEnabled=False)
+    ((_, params),) = alarm.assert_round_trip(lambda: alarm.put(Threshold=5.0), "Threshold")
     assert params["ActionsEnabled"] is False
 
 
 def test_enabling_actions_warns(alarm: Alarm) -> None:
-    ((_, params),) = alarm.goes_round(lambda: alarm.put(ActionsEnabled=False), "ActionsEnabled")
+    ((_, params),) = alarm.assert_round_trip(lambda: alarm.put(ActionsEnabled=False), "ActionsEnabled")
     assert params["ActionsEnabled"] is True
     alarm.put(ActionsEnabled=False)
-    (step,) = alarm.life.plan().resources
+    (step,) = alarm.sandbox.plan().resources
     assert any("actions are enabled again" in text for text in step.warnings)
 
 
@@ -115,50 +115,61 @@ def test_enabling_actions_warns(alarm: Alarm) -> None:
     ids=["added", "changed", "removed"],
 )
 def test_sends_only_tag_difference(alarm: Alarm, edit: Callable[[Alarm], object], written: str) -> None:
-    assert [name for name, _ in alarm.goes_round(lambda: edit(alarm), "Tags")] == [written]
+    assert [name for name, _ in alarm.assert_round_trip(lambda: edit(alarm), "Tags")] == [written]
 
 
-RECORD = a_record("AWS::CloudWatch::Alarm", "errors")
+RECORD = make_resource_state("AWS::CloudWatch::Alarm", "errors")
 ARN = f"arn:aws:cloudwatch:{REGION}:{ACCOUNT}:alarm:errors"
 
 
-def described(**members: Any) -> dict[str, Any]:
-    return {"DescribeAlarms": {"MetricAlarms": [{"AlarmArn": ARN, **members}]}}
+def build_alarm_responses(**fields: Any) -> dict[str, Any]:
+    return {"DescribeAlarms": {"MetricAlarms": [{"AlarmArn": ARN, **fields}]}}
 
 
 def test_an_expression_excludes_a_metric() -> None:
-    wanted = {"Metrics": METRICS, **dict.fromkeys(ONE_METRIC, "")}
-    ((_, params),) = sent(RECORD, described(**MEMBERS), wanted)
-    assert params == {**REST, "Metrics": METRICS}
+    desired = {"Metrics": METRICS, **dict.fromkeys(ONE_METRIC, "")}
+    ((_, params),) = capture_writes(RECORD, build_alarm_responses(**ALARM_FIELDS), desired)
+    assert params == {**COMMON_FIELDS, "Metrics": METRICS}
 
 
 def test_baseline_metric_replaces_live_expression() -> None:
-    now = described(**REST, Metrics=METRICS, ThresholdMetricId="m1")
-    ((_, params),) = sent(RECORD, now, ONE_METRIC)
-    assert params == MEMBERS
+    live_responses = build_alarm_responses(**COMMON_FIELDS, Metrics=METRICS, ThresholdMetricId="m1")
+    ((_, params),) = capture_writes(RECORD, live_responses, ONE_METRIC)
+    assert params == ALARM_FIELDS
 
 
 def test_baseline_statistic_replaces_live_percentile() -> None:
-    now = described(**{**MEMBERS, "Statistic": None, "ExtendedStatistic": "p99"})
-    ((_, params),) = sent(RECORD, now, {"Statistic": "Sum"})
-    assert params == MEMBERS
+    live_responses = build_alarm_responses(**{**ALARM_FIELDS, "Statistic": None, "ExtendedStatistic": "p99"})
+    ((_, params),) = capture_writes(RECORD, live_responses, {"Statistic": "Sum"})
+    assert params == ALARM_FIELDS
 
 
 def test_a_recorded_percentile_excludes_a_statistic() -> None:
-    ((_, params),) = sent(RECORD, described(**MEMBERS), {"ExtendedStatistic": "p99", "Statistic": ""})
-    assert params == {**{k: v for k, v in MEMBERS.items() if k != "Statistic"}, "ExtendedStatistic": "p99"}
+    ((_, params),) = capture_writes(
+        RECORD, build_alarm_responses(**ALARM_FIELDS), {"ExtendedStatistic": "p99", "Statistic": ""}
+    )
+    assert params == {
+        **{k: v for k, v in ALARM_FIELDS.items() if k != "Statistic"},
+        "ExtendedStatistic": "p99",
+    }
 
 
 def test_resends_every_readable_field() -> None:
-    put = operation_model("cloudwatch", "PutMetricAlarm").input_shape
-    read = operation_model("cloudwatch", "DescribeAlarms").output_shape.members["MetricAlarms"].member
-    written = written_by(ALARM, ALARM.writes[0])
+    put = get_operation_model("cloudwatch", "PutMetricAlarm").input_shape
+    read = get_operation_model("cloudwatch", "DescribeAlarms").output_shape.members["MetricAlarms"].member
+    written = get_written_properties(ALARM, ALARM.writes[0])
     assert {*written, "AlarmName"} == put.members.keys() & read.members.keys()
-    ((_, params),) = sent(RECORD, described(**MEMBERS, EvaluationInterval=60), {"Threshold": 2})
-    assert params == {**MEMBERS, "Threshold": 2, "EvaluationInterval": 60}
+    ((_, params),) = capture_writes(
+        RECORD, build_alarm_responses(**ALARM_FIELDS, EvaluationInterval=60), {"Threshold": 2}
+    )
+    assert params == {**ALARM_FIELDS, "Threshold": 2, "EvaluationInterval": 60}
 
 
 def test_refuses_target_tracking_alarm() -> None:
     name = "TargetTracking-service/shop-AlarmHigh-1"
     with pytest.raises(UpdateFailed, match="target tracking"):
-        sent(a_record("AWS::CloudWatch::Alarm", name), described(**MEMBERS), {"Threshold": 2})
+        capture_writes(
+            make_resource_state("AWS::CloudWatch::Alarm", name),
+            build_alarm_responses(**ALARM_FIELDS),
+            {"Threshold": 2},
+        )

@@ -7,27 +7,29 @@ from typing import Any
 import pytest
 
 from driftwarden.model import ABSENT
-from driftwarden.remedy.writes import unwritable
-from driftwarden.resources.caution import Caution
+from driftwarden.remedy.writes import find_unwritable_reason
+from driftwarden.resources.caution import RevertWarning
 from driftwarden.resources.codebuild import PROJECT
-from tests.lifecycle.requests import Requests, a_record, member, sent
+from tests.lifecycle.requests import Requests, capture_writes, get_request_field, make_resource_state
 
 ARN = "arn:aws:codebuild:us-east-1:123456789012:project/shop"
 CONNECTION = {"type": "CODECONNECTIONS", "resource": "arn:aws:codeconnections:us-east-1:123456789012:c/1"}
 TAGS = [{"key": "team", "value": "shop"}]
-MACHINE = {"Type": "ARM_CONTAINER", "Image": "ours", "ComputeType": "BUILD_GENERAL1_SMALL"}
+ENVIRONMENT = {"Type": "ARM_CONTAINER", "Image": "ours", "ComputeType": "BUILD_GENERAL1_SMALL"}
 WEBHOOK = {"buildType": "BUILD_BATCH", "filterGroups": [[{"type": "EVENT", "pattern": "PUSH"}]]}
-HOOKED = {"Webhook": True, "FilterGroups": [[{"Type": "EVENT", "Pattern": "PULL_REQUEST_CREATED"}]]}
+TRIGGERS = {"Webhook": True, "FilterGroups": [[{"Type": "EVENT", "Pattern": "PULL_REQUEST_CREATED"}]]}
 
 
-def pushed(wanted: dict[str, Any], declared: dict[str, Any] | None = None, **live: Any) -> Requests:
+def capture_project_requests(
+    desired: dict[str, Any], declared: dict[str, Any] | None = None, **live: Any
+) -> Requests:
     project = {"name": "shop", "arn": ARN, "tags": [*TAGS, {"key": "aws:x", "value": "y"}], **live}
-    record = a_record("AWS::CodeBuild::Project", "shop", **(declared or {}))
-    return sent(record, {"BatchGetProjects": {"projects": [project]}}, wanted)
+    record = make_resource_state("AWS::CodeBuild::Project", "shop", **(declared or {}))
+    return capture_writes(record, {"BatchGetProjects": {"projects": [project]}}, desired)
 
 
 @pytest.mark.parametrize(
-    ("wanted", "members"),
+    ("desired", "fields"),
     [
         ({"Description": "the shop"}, {"description": "the shop"}),
         ({"Description": ABSENT}, {"description": ""}),
@@ -43,7 +45,7 @@ def pushed(wanted: dict[str, Any], declared: dict[str, Any] | None = None, **liv
             {"logsConfig": {"cloudWatchLogs": {"status": "ENABLED", "groupName": "shop"}}},
         ),
         (
-            {"Environment": {**MACHINE, "EnvironmentVariables": [{"Name": "STAGE", "Value": "prod"}]}},
+            {"Environment": {**ENVIRONMENT, "EnvironmentVariables": [{"Name": "STAGE", "Value": "prod"}]}},
             {
                 "environment": {
                     "type": "ARM_CONTAINER",
@@ -55,18 +57,18 @@ def pushed(wanted: dict[str, Any], declared: dict[str, Any] | None = None, **liv
         ),
     ],
 )
-def test_sends_drifted_fields_and_live_tags(wanted: dict[str, Any], members: dict[str, Any]) -> None:
-    assert pushed(wanted) == [("UpdateProject", {"name": "shop", "tags": TAGS, **members})]
+def test_sends_drifted_fields_and_live_tags(desired: dict[str, Any], fields: dict[str, Any]) -> None:
+    assert capture_project_requests(desired) == [("UpdateProject", {"name": "shop", "tags": TAGS, **fields})]
 
 
 def test_removes_undeclared_tags() -> None:
-    assert pushed({"Tags": []}) == [("UpdateProject", {"name": "shop", "tags": []})]
+    assert capture_project_requests({"Tags": []}) == [("UpdateProject", {"name": "shop", "tags": []})]
 
 
 def test_source_revert_keeps_auth() -> None:
     live = {"type": "GITHUB", "location": "https://github.com/else/where", "auth": CONNECTION}
-    wanted = {"Source": {"Type": "GITHUB", "Location": "https://github.com/our/shop"}}
-    assert member(pushed(wanted, source=live), "UpdateProject", "source") == {
+    desired = {"Source": {"Type": "GITHUB", "Location": "https://github.com/our/shop"}}
+    assert get_request_field(capture_project_requests(desired, source=live), "UpdateProject", "source") == {
         "type": "GITHUB",
         "location": "https://github.com/our/shop",
         "auth": CONNECTION,
@@ -75,21 +77,23 @@ def test_source_revert_keeps_auth() -> None:
 
 def test_source_type_change_drops_live_auth() -> None:
     live = {"type": "GITHUB", "location": "https://github.com/else/where", "auth": CONNECTION}
-    wanted = {"Source": {"Type": "S3", "Location": "code/shop.zip"}}
-    found = member(pushed(wanted, source=live), "UpdateProject", "source")
-    assert found == {"type": "S3", "location": "code/shop.zip"}
+    desired = {"Source": {"Type": "S3", "Location": "code/shop.zip"}}
+    result = get_request_field(capture_project_requests(desired, source=live), "UpdateProject", "source")
+    assert result == {"type": "S3", "location": "code/shop.zip"}
 
 
 def test_secondary_source_auth_comes_from_template() -> None:
     auth = {"Type": "SECRETS_MANAGER", "Resource": "arn:aws:secretsmanager:us-east-1:123456789012:secret:s"}
     first = {"Type": "GITHUB", "SourceIdentifier": "first"}
     second = {"Type": "GITHUB", "SourceIdentifier": "second"}
-    found = member(
-        pushed({"SecondarySources": [first, second]}, {"SecondarySources": [{**second, "Auth": auth}]}),
+    result = get_request_field(
+        capture_project_requests(
+            {"SecondarySources": [first, second]}, {"SecondarySources": [{**second, "Auth": auth}]}
+        ),
         "UpdateProject",
         "secondarySources",
     )
-    assert found == [
+    assert result == [
         {"type": "GITHUB", "sourceIdentifier": "first"},
         {
             "type": "GITHUB",
@@ -100,35 +104,41 @@ def test_secondary_source_auth_comes_from_template() -> None:
 
 
 def test_sends_source_and_artifacts_together() -> None:
-    ((_, request),) = pushed({"Source": {"Type": "CODEPIPELINE"}, "Artifacts": {"Type": "CODEPIPELINE"}})
+    ((_, request),) = capture_project_requests(
+        {"Source": {"Type": "CODEPIPELINE"}, "Artifacts": {"Type": "CODEPIPELINE"}}
+    )
     assert (request["source"], request["artifacts"]) == ({"type": "CODEPIPELINE"}, {"type": "CODEPIPELINE"})
 
 
 @pytest.mark.parametrize("name", ["Artifacts", "EncryptionKey", "Environment", "ServiceRole", "Source"])
 def test_required_properties_cannot_be_unset(name: str) -> None:
-    assert "no way to unset it" in unwritable(PROJECT, name, {})
+    assert "no way to unset it" in find_unwritable_reason(PROJECT, name, {})
 
 
 def test_visibility_uses_separate_request() -> None:
-    found = pushed({"Visibility": "PRIVATE"}, projectVisibility="PUBLIC_READ", resourceAccessRole="reads")
+    result = capture_project_requests(
+        {"Visibility": "PRIVATE"}, projectVisibility="PUBLIC_READ", resourceAccessRole="reads"
+    )
     request = {"projectArn": ARN, "projectVisibility": "PRIVATE", "resourceAccessRole": "reads"}
-    assert found == [("UpdateProjectVisibility", request)]
+    assert result == [("UpdateProjectVisibility", request)]
 
 
 def test_creates_updates_or_deletes_webhook() -> None:
-    named = {"projectName": "shop"}
+    id_params = {"projectName": "shop"}
     groups = [[{"type": "EVENT", "pattern": "PULL_REQUEST_CREATED"}]]
-    assert pushed({"Triggers": HOOKED}) == [("CreateWebhook", {**named, "filterGroups": groups})]
-    assert pushed({"Triggers": HOOKED}, webhook=WEBHOOK) == [
-        ("UpdateWebhook", {**named, "filterGroups": groups, "buildType": "BUILD"})
+    assert capture_project_requests({"Triggers": TRIGGERS}) == [
+        ("CreateWebhook", {**id_params, "filterGroups": groups})
     ]
-    assert pushed({"Triggers": ABSENT}, webhook=WEBHOOK) == [("DeleteWebhook", named)]
+    assert capture_project_requests({"Triggers": TRIGGERS}, webhook=WEBHOOK) == [
+        ("UpdateWebhook", {**id_params, "filterGroups": groups, "buildType": "BUILD"})
+    ]
+    assert capture_project_requests({"Triggers": ABSENT}, webhook=WEBHOOK) == [("DeleteWebhook", id_params)]
 
 
 def test_refuses_webhook_scope_change_but_allows_removal() -> None:
     refuse = PROJECT.properties["Triggers"].refuse
-    ours, theirs = ({"Webhook": True, "ScopeConfiguration": {"Name": name}} for name in ("ours", "theirs"))
-    assert isinstance(refuse, Caution)
-    assert refuse.when(ours, theirs)
-    assert not refuse.when({"Webhook": False}, theirs)
-    assert not refuse.when(ours, ABSENT)
+    baseline, live = ({"Webhook": True, "ScopeConfiguration": {"Name": name}} for name in ("ours", "theirs"))
+    assert isinstance(refuse, RevertWarning)
+    assert refuse.when(baseline, live)
+    assert not refuse.when({"Webhook": False}, live)
+    assert not refuse.when(baseline, ABSENT)

@@ -8,17 +8,17 @@ from typing import Any
 import pytest
 from moto.backends import get_backend
 
-from driftwarden.remedy.steps import Refusal
-from driftwarden.remedy.writes import written_by
-from driftwarden.resources.cognito import _KEPT, _POOL, USER_POOL
+from driftwarden.remedy.steps import RefusalKind
+from driftwarden.remedy.writes import get_written_properties
+from driftwarden.resources.cognito import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.gaps import fill
-from tests.lifecycle.requests import a_record, sent, stopped
-from tests.registry.service_models import operation_model
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
+from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
+from tests.registry.service_models import get_operation_model
 
 TRIGGER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:welcome"
-MEMBERS: dict[str, Any] = {
+POOL_FIELDS: dict[str, Any] = {
     "PoolName": "shoppers",
     "LambdaConfig": {"PostConfirmation": TRIGGER},
     "EmailConfiguration": {
@@ -32,9 +32,9 @@ MEMBERS: dict[str, Any] = {
 }
 
 
-def _with_days(params: dict[str, Any], answer: dict[str, Any]) -> dict[str, Any]:
+def _add_legacy_validity(params: dict[str, Any], response: dict[str, Any]) -> dict[str, Any]:
     """Repeat the temporary password validity in its legacy field, as Cognito does."""
-    pool = answer["UserPool"]
+    pool = response["UserPool"]
     days = pool["Policies"]["PasswordPolicy"]["TemporaryPasswordValidityDays"]
     users = {**pool["AdminCreateUserConfig"], "UnusedAccountValidityDays": days}
     return {"UserPool": {**pool, "AdminCreateUserConfig": users}}
@@ -43,38 +43,38 @@ def _with_days(params: dict[str, Any], answer: dict[str, Any]) -> dict[str, Any]
 class Pool:
     """The user pool under test."""
 
-    def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.life = life
-        fill(
-            life,
+    def __init__(self, sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sandbox = sandbox
+        stub_operations(
+            sandbox,
             monkeypatch,
             {
                 "TagResource": lambda p: self.tags.update(p["Tags"]),
                 "UntagResource": lambda p: [self.tags.pop(key) for key in p["TagKeys"]] and None,
             },
-            amended={"DescribeUserPool": _with_days},
+            amended={"DescribeUserPool": _add_legacy_validity},
         )
-        self.cognito = life.client("cognito-idp")
-        self.id = str(self.cognito.create_user_pool(**MEMBERS)["UserPool"]["Id"])
-        life.record("Pool", "AWS::Cognito::UserPool", self.id, {"UserPoolName": "shoppers"})
+        self.cognito = sandbox.client("cognito-idp")
+        self.id = str(self.cognito.create_user_pool(**POOL_FIELDS)["UserPool"]["Id"])
+        sandbox.record("Pool", "AWS::Cognito::UserPool", self.id, {"UserPoolName": "shoppers"})
 
     @property
     def tags(self) -> dict[str, str]:
         pool = get_backend("cognito-idp")[ACCOUNT][REGION].user_pools[self.id]
         return pool.extended_config["UserPoolTags"]  # type: ignore[no-any-return]
 
-    def update(self, **members: Any) -> None:
-        now = {name: value for name, value in MEMBERS.items() if name != "PoolName"}
-        self.cognito.update_user_pool(UserPoolId=self.id, **{**now, **members})
+    def update(self, **fields: Any) -> None:
+        current = {name: value for name, value in POOL_FIELDS.items() if name != "PoolName"}
+        self.cognito.update_user_pool(UserPoolId=self.id, **{**current, **fields})
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Pool", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Pool", edit, expect=expect)
 
 
 @pytest.fixture
-def pool(life: Life, monkeypatch: pytest.MonkeyPatch) -> Pool:
-    life.settings = ScanSettings(undeclared="drift")
-    return Pool(life, monkeypatch)
+def pool(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Pool:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return Pool(sandbox, monkeypatch)
 
 
 @pytest.mark.parametrize(
@@ -92,12 +92,12 @@ def pool(life: Life, monkeypatch: pytest.MonkeyPatch) -> Pool:
     ],
 )
 def test_revert_resets_nothing_else(pool: Pool, edited: dict[str, Any], expect: str) -> None:
-    ((operation, params),) = pool.goes_round(lambda: pool.update(**edited), expect)
+    ((operation, params),) = pool.assert_round_trip(lambda: pool.update(**edited), expect)
     assert operation == "UpdateUserPool"
-    assert params["LambdaConfig"] == MEMBERS["LambdaConfig"]
-    assert params["EmailConfiguration"] == MEMBERS["EmailConfiguration"]
+    assert params["LambdaConfig"] == POOL_FIELDS["LambdaConfig"]
+    assert params["EmailConfiguration"] == POOL_FIELDS["EmailConfiguration"]
     assert params["DeletionProtection"] == "ACTIVE"
-    assert params["UserPoolTags"] == MEMBERS["UserPoolTags"]
+    assert params["UserPoolTags"] == POOL_FIELDS["UserPoolTags"]
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_revert_resets_nothing_else(pool: Pool, edited: dict[str, Any], expect: 
 def test_tag_drift_sends_only_tag_calls(
     pool: Pool, edit: Callable[[dict[str, str]], object], drifted: str, written: str
 ) -> None:
-    assert [name for name, _ in pool.goes_round(lambda: edit(pool.tags), drifted)] == [written]
+    assert [name for name, _ in pool.assert_round_trip(lambda: edit(pool.tags), drifted)] == [written]
 
 
 def test_refuses_schema_drift_and_reverts_the_rest(pool: Pool) -> None:
@@ -120,25 +120,25 @@ def test_refuses_schema_drift_and_reverts_the_rest(pool: Pool) -> None:
         UserPoolId=pool.id, CustomAttributes=[{"Name": "plan", "AttributeDataType": "String"}]
     )
     pool.update(DeletionProtection="INACTIVE")
-    assert [refusal.kind for refusal in pool.life.plan().refused] == [Refusal.REFUSED]
-    pool.life.forget_calls()
-    pool.life.revert()
-    assert pool.life.written() == ["UpdateUserPool"]
-    assert pool.life.drift() == {"Pool": ["Schema"]}
+    assert [refusal.kind for refusal in pool.sandbox.plan().refused] == [RefusalKind.REFUSED]
+    pool.sandbox.clear_calls()
+    pool.sandbox.revert()
+    assert pool.sandbox.list_writes() == ["UpdateUserPool"]
+    assert pool.sandbox.find_drift() == {"Pool": ["Schema"]}
 
 
 def test_disabling_deletion_protection_warns(pool: Pool) -> None:
-    observed = {**pool.life.read("Pool"), "DeletionProtection": "INACTIVE"}
-    pool.life.record("Pool", "AWS::Cognito::UserPool", pool.id, observedProperties=observed)
-    (step,) = pool.life.plan().resources
+    observed = {**pool.sandbox.read("Pool"), "DeletionProtection": "INACTIVE"}
+    pool.sandbox.record("Pool", "AWS::Cognito::UserPool", pool.id, observedProperties=observed)
+    (step,) = pool.sandbox.plan().resources
     assert any("deletion protection is disabled" in text for text in step.warnings)
 
 
-RECORD = a_record("AWS::Cognito::UserPool", "us-east-1_1")
+RECORD = make_resource_state("AWS::Cognito::UserPool", "us-east-1_1")
 
 
-def described(mfa: dict[str, Any] | None = None, **members: Any) -> dict[str, Any]:
-    pool = {"Id": "us-east-1_1", "Name": "shoppers", "MfaConfiguration": "OPTIONAL", **members}
+def build_pool_responses(mfa: dict[str, Any] | None = None, **fields: Any) -> dict[str, Any]:
+    pool = {"Id": "us-east-1_1", "Name": "shoppers", "MfaConfiguration": "OPTIONAL", **fields}
     return {
         "DescribeUserPool": {"UserPool": pool},
         "GetUserPoolMfaConfig": mfa or {"MfaConfiguration": pool["MfaConfiguration"]},
@@ -146,38 +146,42 @@ def described(mfa: dict[str, Any] | None = None, **members: Any) -> dict[str, An
 
 
 def test_resends_every_update_field() -> None:
-    known = set(operation_model("cognito-idp", "UpdateUserPool").input_shape.members)
-    apart = {"UserPoolId", "PoolName", "UserPoolTags"}
-    assert {*written_by(USER_POOL, _POOL), *_KEPT} - {"UserPoolName"} == known - apart
+    known = set(get_operation_model("cognito-idp", "UpdateUserPool").input_shape.members)
+    excluded = {"UserPoolId", "PoolName", "UserPoolTags"}
+    assert {*get_written_properties(USER_POOL, _POOL), *_PRESERVED_FIELDS} - {
+        "UserPoolName"
+    } == known - excluded
 
 
 def test_unrelated_change_keeps_mfa() -> None:
-    ((_, params),) = sent(RECORD, described(), {"DeletionProtection": "ACTIVE"})
+    ((_, params),) = capture_writes(RECORD, build_pool_responses(), {"DeletionProtection": "ACTIVE"})
     assert params["MfaConfiguration"] == "OPTIONAL"
 
 
 def test_validity_days_are_sent_once() -> None:
-    now = described(
+    live_responses = build_pool_responses(
         Policies={"PasswordPolicy": {"TemporaryPasswordValidityDays": 7}},
         AdminCreateUserConfig={"AllowAdminCreateUserOnly": True, "UnusedAccountValidityDays": 7},
     )
-    ((_, params),) = sent(RECORD, now, {"DeletionProtection": "ACTIVE"})
+    ((_, params),) = capture_writes(RECORD, live_responses, {"DeletionProtection": "ACTIVE"})
     assert params["AdminCreateUserConfig"] == {"AllowAdminCreateUserOnly": True}
     assert params["Policies"] == {"PasswordPolicy": {"TemporaryPasswordValidityDays": 7}}
-    ((_, params),) = sent(RECORD, now, {"AdminCreateUserConfig": {"UnusedAccountValidityDays": 3}})
+    ((_, params),) = capture_writes(
+        RECORD, live_responses, {"AdminCreateUserConfig": {"UnusedAccountValidityDays": 3}}
+    )
     assert params["Policies"] == {"PasswordPolicy": {"TemporaryPasswordValidityDays": 3}}
 
 
 def test_keeps_custom_sender_key() -> None:
     sender = {"LambdaVersion": "V1_0", "LambdaArn": TRIGGER}
     key = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/k1"
-    now = described(LambdaConfig={"CustomSMSSender": sender, "KMSKeyID": key})
-    ((_, params),) = sent(RECORD, now, {"LambdaConfig": {"CustomEmailSender": sender}})
+    live_responses = build_pool_responses(LambdaConfig={"CustomSMSSender": sender, "KMSKeyID": key})
+    ((_, params),) = capture_writes(RECORD, live_responses, {"LambdaConfig": {"CustomEmailSender": sender}})
     assert params["LambdaConfig"] == {"CustomEmailSender": sender, "KMSKeyID": key}
 
 
 def test_verification_message_copies_stay_in_sync() -> None:
-    now = described(
+    live_responses = build_pool_responses(
         EmailVerificationMessage="by hand {####}",
         VerificationMessageTemplate={
             "EmailMessage": "by hand {####}",
@@ -185,9 +189,11 @@ def test_verification_message_copies_stay_in_sync() -> None:
         },
     )
     template = {"EmailMessage": "as recorded {####}", "DefaultEmailOption": "CONFIRM_WITH_CODE"}
-    ((_, by_template),) = sent(RECORD, now, {"VerificationMessageTemplate": template})
+    ((_, by_template),) = capture_writes(RECORD, live_responses, {"VerificationMessageTemplate": template})
     assert by_template["EmailVerificationMessage"] == "as recorded {####}"
-    ((_, by_text),) = sent(RECORD, now, {"EmailVerificationMessage": "as recorded {####}"})
+    ((_, by_text),) = capture_writes(
+        RECORD, live_responses, {"EmailVerificationMessage": "as recorded {####}"}
+    )
     assert by_text["VerificationMessageTemplate"] == template
 
 
@@ -196,8 +202,10 @@ SMS = {"SmsConfiguration": {"SnsCallerArn": f"arn:aws:iam::{ACCOUNT}:role/sms"}}
 
 def test_mfa_revert_preserves_other_mfa_settings() -> None:
     web = {"RelyingPartyId": "shop.example", "UserVerification": "preferred"}
-    now = described({"SmsMfaConfiguration": SMS, "WebAuthnConfiguration": web}, MfaConfiguration="OPTIONAL")
-    requests = sent(RECORD, now, {"EnabledMfas": ["SMS_MFA", "SOFTWARE_TOKEN_MFA"]})
+    live_responses = build_pool_responses(
+        {"SmsMfaConfiguration": SMS, "WebAuthnConfiguration": web}, MfaConfiguration="OPTIONAL"
+    )
+    requests = capture_writes(RECORD, live_responses, {"EnabledMfas": ["SMS_MFA", "SOFTWARE_TOKEN_MFA"]})
     assert requests == [
         (
             "SetUserPoolMfaConfig",
@@ -213,8 +221,10 @@ def test_mfa_revert_preserves_other_mfa_settings() -> None:
 
 
 def test_mfa_is_enforced_last() -> None:
-    now = described({"SoftwareTokenMfaConfiguration": {"Enabled": True}})
-    requests = sent(RECORD, now, {"MfaConfiguration": "ON", "DeletionProtection": "ACTIVE"})
+    live_responses = build_pool_responses({"SoftwareTokenMfaConfiguration": {"Enabled": True}})
+    requests = capture_writes(
+        RECORD, live_responses, {"MfaConfiguration": "ON", "DeletionProtection": "ACTIVE"}
+    )
     assert [(name, params["MfaConfiguration"]) for name, params in requests] == [
         ("UpdateUserPool", "OPTIONAL"),
         ("SetUserPoolMfaConfig", "ON"),
@@ -222,7 +232,7 @@ def test_mfa_is_enforced_last() -> None:
 
 
 def test_disabling_mfa_removes_undeclared_factors() -> None:
-    now = described(
+    live_responses = build_pool_responses(
         {
             "MfaConfiguration": "OPTIONAL",
             "SoftwareTokenMfaConfiguration": {"Enabled": True},
@@ -230,7 +240,7 @@ def test_disabling_mfa_removes_undeclared_factors() -> None:
         },
         MfaConfiguration="OPTIONAL",
     )
-    ((name, params),) = sent(RECORD, now, {"MfaConfiguration": "OFF"})
+    ((name, params),) = capture_writes(RECORD, live_responses, {"MfaConfiguration": "OFF"})
     assert (name, params) == (
         "SetUserPoolMfaConfig",
         {
@@ -242,7 +252,7 @@ def test_disabling_mfa_removes_undeclared_factors() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "because"),
+    ("desired", "because"),
     [
         (
             {"MfaConfiguration": "ON", "DeletionProtection": "ACTIVE"},
@@ -251,9 +261,9 @@ def test_disabling_mfa_removes_undeclared_factors() -> None:
         ({"MfaConfiguration": "OFF", "EnabledMfas": ["SMS_MFA"]}, "second factors cannot be set"),
     ],
 )
-def test_conflicting_factors_send_nothing(wanted: dict[str, Any], because: str) -> None:
-    now = described(
+def test_conflicting_factors_send_nothing(desired: dict[str, Any], because: str) -> None:
+    live_responses = build_pool_responses(
         {"SoftwareTokenMfaConfiguration": {"Enabled": True}},
         Policies={"SignInPolicy": {"AllowedFirstAuthFactors": ["PASSWORD", "EMAIL_OTP"]}},
     )
-    assert stopped(RECORD, now, wanted, because=because) == []
+    assert capture_failed_update(RECORD, live_responses, desired, because=because) == []

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.steps import Refusal
+from driftwarden.remedy.steps import RefusalKind
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.gaps import fill
-from tests.lifecycle.requests import a_record, sent, stopped
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
+from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -38,13 +38,13 @@ RESOURCE_POLICY = {
 class Table:
     """The table under test, with stubs for the operations that moto lacks."""
 
-    def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.life = life
-        self.dynamodb = life.client("dynamodb")
+    def __init__(self, sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sandbox = sandbox
+        self.dynamodb = sandbox.client("dynamodb")
         self.insights = "DISABLED"
         self.destinations: list[dict[str, str]] = []
-        fill(
-            life,
+        stub_operations(
+            sandbox,
             monkeypatch,
             {
                 "DescribeContributorInsights": lambda p: {"ContributorInsightsStatus": self.insights},
@@ -62,39 +62,39 @@ class Table:
     def _set_insights(self, params: dict[str, Any]) -> None:
         self.insights = f"{params['ContributorInsightsAction']}D"
 
-    def made(self, **members: Any) -> Table:
+    def create(self, **fields: Any) -> Table:
         basis = {"BillingMode": "PROVISIONED", "ProvisionedThroughput": UNITS}
         self.dynamodb.create_table(
             TableName="orders",
             **{
                 "KeySchema": KEY,
-                "AttributeDefinitions": DEFINITIONS[: 2 if "GlobalSecondaryIndexes" in members else 1],
+                "AttributeDefinitions": DEFINITIONS[: 2 if "GlobalSecondaryIndexes" in fields else 1],
                 "Tags": TAGS,
-                **(members if "BillingMode" in members else {**basis, **members}),
+                **(fields if "BillingMode" in fields else {**basis, **fields}),
             },
         )
         return self
 
-    def recorded(self, **template: Any) -> Table:
-        self.life.record("Orders", "AWS::DynamoDB::Table", "orders", {"TableName": "orders", **template})
+    def record(self, **template: Any) -> Table:
+        self.sandbox.record("Orders", "AWS::DynamoDB::Table", "orders", {"TableName": "orders", **template})
         return self
 
-    def update(self, **members: Any) -> None:
-        self.dynamodb.update_table(TableName="orders", **members)
+    def update(self, **fields: Any) -> None:
+        self.dynamodb.update_table(TableName="orders", **fields)
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> Calls:
-        return self.life.goes_round("Orders", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> Calls:
+        return self.sandbox.assert_round_trip("Orders", edit, expect=expect)
 
 
 @pytest.fixture
-def table(life: Life, monkeypatch: pytest.MonkeyPatch) -> Table:
-    life.settings = ScanSettings(undeclared="drift")
-    return Table(life, monkeypatch)
+def table(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Table:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return Table(sandbox, monkeypatch)
 
 
 def test_reverts_capacity(table: Table) -> None:
-    table.made().recorded(ProvisionedThroughput=UNITS)
-    calls = table.goes_round(
+    table.create().record(ProvisionedThroughput=UNITS)
+    calls = table.assert_round_trip(
         lambda: table.update(ProvisionedThroughput=MORE_UNITS),
         "ProvisionedThroughput.ReadCapacityUnits",
         "ProvisionedThroughput.WriteCapacityUnits",
@@ -103,28 +103,28 @@ def test_reverts_capacity(table: Table) -> None:
 
 
 def test_disabling_deletion_protection_warns(table: Table) -> None:
-    table.made().recorded()
-    calls = table.goes_round(
+    table.create().record()
+    calls = table.assert_round_trip(
         lambda: table.update(DeletionProtectionEnabled=True), "DeletionProtectionEnabled"
     )
     assert calls == [("UpdateTable", {"TableName": "orders", "DeletionProtectionEnabled": False})]
     table.update(DeletionProtectionEnabled=True)
-    (step,) = table.life.plan().resources
+    (step,) = table.sandbox.plan().resources
     assert any("deletion protection is disabled" in text for text in step.warnings)
 
 
 def test_disables_added_stream(table: Table) -> None:
-    table.made().recorded()
-    observed = {**table.life.read("Orders"), "StreamSpecification": {}}
-    table.life.record("Orders", "AWS::DynamoDB::Table", "orders", observedProperties=observed)
+    table.create().record()
+    observed = {**table.sandbox.read("Orders"), "StreamSpecification": {}}
+    table.sandbox.record("Orders", "AWS::DynamoDB::Table", "orders", observedProperties=observed)
     view = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
-    calls = table.goes_round(lambda: table.update(StreamSpecification=view), "StreamSpecification")
+    calls = table.assert_round_trip(lambda: table.update(StreamSpecification=view), "StreamSpecification")
     assert [params["StreamSpecification"] for _, params in calls] == [{"StreamEnabled": False}]
-    assert table.life.read("Orders").get("StreamSpecification") is None
+    assert table.sandbox.read("Orders").get("StreamSpecification") is None
 
 
 def test_reverts_point_in_time_recovery(table: Table) -> None:
-    table.made().recorded()
+    table.create().record()
 
     def recover(enabled: bool) -> None:
         table.dynamodb.update_continuous_backups(
@@ -132,66 +132,66 @@ def test_reverts_point_in_time_recovery(table: Table) -> None:
         )
 
     path = "PointInTimeRecoverySpecification"
-    ((operation, params),) = table.goes_round(
+    ((operation, params),) = table.assert_round_trip(
         lambda: recover(True), f"{path}.PointInTimeRecoveryEnabled", f"{path}.RecoveryPeriodInDays"
     )
     assert (operation, params[path]) == ("UpdateContinuousBackups", {"PointInTimeRecoveryEnabled": False})
 
 
-def expires(table: Table, attribute: str, *, enabled: bool = True) -> None:
+def set_ttl(table: Table, attribute: str, *, enabled: bool = True) -> None:
     table.dynamodb.update_time_to_live(
         TableName="orders", TimeToLiveSpecification={"Enabled": enabled, "AttributeName": attribute}
     )
 
 
 def test_enabling_ttl_warns(table: Table) -> None:
-    table.made()
-    expires(table, "until")
-    table.recorded()
-    calls = table.goes_round(lambda: expires(table, "until", enabled=False), "TimeToLiveSpecification")
+    table.create()
+    set_ttl(table, "until")
+    table.record()
+    calls = table.assert_round_trip(lambda: set_ttl(table, "until", enabled=False), "TimeToLiveSpecification")
     assert [params["TimeToLiveSpecification"] for _, params in calls] == [
         {"Enabled": True, "AttributeName": "until"}
     ]
-    expires(table, "until", enabled=False)
-    (step,) = table.life.plan().resources
+    set_ttl(table, "until", enabled=False)
+    (step,) = table.sandbox.plan().resources
     assert any("are deleted" in text for text in step.warnings)
 
 
 def test_refuses_ttl_attribute_change(table: Table) -> None:
-    table.made()
-    expires(table, "until")
-    table.recorded()
-    expires(table, "until", enabled=False)
-    expires(table, "created")
-    assert [refusal.kind for refusal in table.life.plan().refused] == [Refusal.REFUSED]
-    table.life.forget_calls()
-    table.life.revert()
-    assert table.life.calls == []
+    table.create()
+    set_ttl(table, "until")
+    table.record()
+    set_ttl(table, "until", enabled=False)
+    set_ttl(table, "created")
+    assert [refusal.kind for refusal in table.sandbox.plan().refused] == [RefusalKind.REFUSED]
+    table.sandbox.clear_calls()
+    table.sandbox.revert()
+    assert table.sandbox.calls == []
 
 
 def test_reverts_contributor_insights(table: Table) -> None:
-    table.made().recorded()
+    table.create().record()
 
     def edit() -> None:
         table.insights = "ENABLED"
 
-    ((operation, params),) = table.goes_round(edit, "ContributorInsightsSpecification.Enabled")
+    ((operation, params),) = table.assert_round_trip(edit, "ContributorInsightsSpecification.Enabled")
     assert (operation, params["ContributorInsightsAction"]) == ("UpdateContributorInsights", "DISABLE")
 
 
 def test_restores_kinesis_destination(table: Table) -> None:
-    table.made()
+    table.create()
     table.destinations.append({"StreamArn": STREAM, "DestinationStatus": "ACTIVE"})
-    table.recorded()
-    calls = table.goes_round(table.destinations.clear, "KinesisStreamSpecification")
+    table.record()
+    calls = table.assert_round_trip(table.destinations.clear, "KinesisStreamSpecification")
     assert calls == [("EnableKinesisStreamingDestination", {"TableName": "orders", "StreamArn": STREAM})]
 
 
 def test_restores_resource_policy(table: Table) -> None:
-    table.made()
+    table.create()
     table.dynamodb.put_resource_policy(ResourceArn=ARN, Policy=json.dumps(RESOURCE_POLICY))
-    table.recorded()
-    ((operation, params),) = table.goes_round(
+    table.record()
+    ((operation, params),) = table.assert_round_trip(
         lambda: table.dynamodb.delete_resource_policy(ResourceArn=ARN), "ResourcePolicy"
     )
     assert (operation, json.loads(params["Policy"])) == ("PutResourcePolicy", RESOURCE_POLICY)
@@ -208,14 +208,14 @@ def test_restores_resource_policy(table: Table) -> None:
     ids=["added", "both-removed", "removed"],
 )
 def test_sends_only_tag_difference(table: Table, edit: Callable[[Any], object], written: list[str]) -> None:
-    table.made().recorded()
-    assert [name for name, _ in table.goes_round(lambda: edit(table.dynamodb), "Tags")] == written
+    table.create().record()
+    assert [name for name, _ in table.assert_round_trip(lambda: edit(table.dynamodb), "Tags")] == written
 
 
 def test_recreates_deleted_index(table: Table) -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    table.made(GlobalSecondaryIndexes=[index]).recorded(GlobalSecondaryIndexes=[index])
-    calls = table.goes_round(
+    table.create(GlobalSecondaryIndexes=[index]).record(GlobalSecondaryIndexes=[index])
+    calls = table.assert_round_trip(
         lambda: table.update(GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "byShop"}}]),
         "GlobalSecondaryIndexes",
     )
@@ -233,9 +233,9 @@ def test_recreates_deleted_index(table: Table) -> None:
 
 def test_reverts_index_capacity(table: Table) -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    table.made(GlobalSecondaryIndexes=[index]).recorded(GlobalSecondaryIndexes=[index])
+    table.create(GlobalSecondaryIndexes=[index]).record(GlobalSecondaryIndexes=[index])
     sized = {"IndexName": "byShop", "ProvisionedThroughput": MORE_UNITS}
-    calls = table.goes_round(
+    calls = table.assert_round_trip(
         lambda: table.update(GlobalSecondaryIndexUpdates=[{"Update": sized}]),
         "GlobalSecondaryIndexes",
     )
@@ -244,11 +244,11 @@ def test_reverts_index_capacity(table: Table) -> None:
     ]
 
 
-RECORD = a_record("AWS::DynamoDB::Table", "orders", ProvisionedThroughput=UNITS)
+RECORD = make_resource_state("AWS::DynamoDB::Table", "orders", ProvisionedThroughput=UNITS)
 LIMITS = {"MaxReadRequestUnits": 10, "MaxWriteRequestUnits": 20}
 
 
-def described(**members: Any) -> dict[str, Any]:
+def build_table_responses(**fields: Any) -> dict[str, Any]:
     table = {
         "TableName": "orders",
         "TableArn": ARN,
@@ -256,7 +256,7 @@ def described(**members: Any) -> dict[str, Any]:
         "KeySchema": KEY,
         "AttributeDefinitions": DEFINITIONS,
         "ProvisionedThroughput": UNITS,
-        **members,
+        **fields,
     }
     return {"DescribeTable": {"Table": table}}
 
@@ -267,22 +267,22 @@ ON_DEMAND = {
 }
 
 
-def updates(answers: dict[str, Any], wanted: dict[str, Any]) -> list[dict[str, Any]]:
+def capture_table_updates(responses: dict[str, Any], desired: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the UpdateTable requests without `TableName`."""
-    requests = sent(RECORD, answers, wanted)
+    requests = capture_writes(RECORD, responses, desired)
     assert {name for name, _ in requests} <= {"UpdateTable"}
     return [{k: v for k, v in params.items() if k != "TableName"} for _, params in requests]
 
 
 def test_sends_one_kind_of_change_per_call() -> None:
-    wanted = {
+    desired = {
         "DeletionProtectionEnabled": True,
         "TableClass": "STANDARD_INFREQUENT_ACCESS",
         "SSESpecification": {"SSEEnabled": True, "SSEType": "KMS", "KMSMasterKeyId": "k1"},
         "StreamSpecification": {"StreamViewType": "KEYS_ONLY"},
         "ProvisionedThroughput": MORE_UNITS,
     }
-    assert updates(described(), wanted) == [
+    assert capture_table_updates(build_table_responses(), desired) == [
         {"DeletionProtectionEnabled": True},
         {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "k1"}},
         {"TableClass": "STANDARD_INFREQUENT_ACCESS"},
@@ -300,42 +300,49 @@ def test_sends_one_kind_of_change_per_call() -> None:
     ],
 )
 def test_waits_for_active_table_between_changes(unsettled: dict[str, Any]) -> None:
-    now, busy = described()["DescribeTable"], described(**unsettled)["DescribeTable"]
-    wanted = {"DeletionProtectionEnabled": True, "TableClass": "STANDARD_INFREQUENT_ACCESS"}
-    assert len(updates({"DescribeTable": [now, busy, now]}, wanted)) == 2
+    live_responses, busy = (
+        build_table_responses()["DescribeTable"],
+        build_table_responses(**unsettled)["DescribeTable"],
+    )
+    desired = {"DeletionProtectionEnabled": True, "TableClass": "STANDARD_INFREQUENT_ACCESS"}
+    assert len(capture_table_updates({"DescribeTable": [live_responses, busy, live_responses]}, desired)) == 2
     with pytest.raises(UpdateFailed, match="still being updated"):
-        updates({"DescribeTable": [now, busy, busy, busy]}, wanted)
+        capture_table_updates({"DescribeTable": [live_responses, busy, busy, busy]}, desired)
 
 
 def test_unrelated_change_keeps_billing_mode() -> None:
-    (request,) = updates(described(**ON_DEMAND), {"DeletionProtectionEnabled": True})
+    (request,) = capture_table_updates(
+        build_table_responses(**ON_DEMAND), {"DeletionProtectionEnabled": True}
+    )
     assert "BillingMode" not in request
 
 
-@pytest.mark.parametrize("nothing", [{}, {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}])
-def test_missing_capacity_does_not_switch_billing_mode(nothing: dict[str, Any]) -> None:
-    requests = stopped(
+@pytest.mark.parametrize("empty", [{}, {"ReadCapacityUnits": 0, "WriteCapacityUnits": 0}])
+def test_missing_capacity_does_not_switch_billing_mode(empty: dict[str, Any]) -> None:
+    requests = capture_failed_update(
         RECORD,
-        described(),
-        {"ProvisionedThroughput": nothing},
+        build_table_responses(),
+        {"ProvisionedThroughput": empty},
         because="no provisioned capacity for the table",
     )
     assert requests == []
 
 
 def test_a_table_without_recorded_capacity_is_left_on_demand() -> None:
-    answers = described(**ON_DEMAND)
-    requests = stopped(
-        RECORD, answers, {"BillingMode": "PROVISIONED"}, because="no provisioned capacity for the table"
+    responses = build_table_responses(**ON_DEMAND)
+    requests = capture_failed_update(
+        RECORD, responses, {"BillingMode": "PROVISIONED"}, because="no provisioned capacity for the table"
     )
     assert requests == []
 
 
 def test_switch_to_provisioned_includes_indexes() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
-    answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
-    requests = sent(record, answers, {"ProvisionedThroughput": UNITS, "GlobalSecondaryIndexes": [index]})
+    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    responses = build_table_responses(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
+    requests = capture_writes(
+        record, responses, {"ProvisionedThroughput": UNITS, "GlobalSecondaryIndexes": [index]}
+    )
     assert [params for _, params in requests] == [
         {
             "TableName": "orders",
@@ -350,10 +357,10 @@ def test_switch_to_provisioned_includes_indexes() -> None:
 
 def test_reverts_only_index_insights() -> None:
     index = {**BY_SHOP, "ContributorInsightsSpecification": {"Enabled": True, "Mode": "THROTTLED_KEYS"}}
-    record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
     disabled = {"DescribeContributorInsights": {"ContributorInsightsStatus": "DISABLED"}}
-    answers = {**described(GlobalSecondaryIndexes=[BY_SHOP]), **disabled}
-    assert sent(record, answers, {"GlobalSecondaryIndexes": [index]}) == [
+    responses = {**build_table_responses(GlobalSecondaryIndexes=[BY_SHOP]), **disabled}
+    assert capture_writes(record, responses, {"GlobalSecondaryIndexes": [index]}) == [
         (
             "UpdateContributorInsights",
             {
@@ -367,32 +374,38 @@ def test_reverts_only_index_insights() -> None:
 
 
 def test_an_index_without_recorded_capacity_keeps_the_table_on_demand() -> None:
-    answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
-    requests = stopped(
-        RECORD, answers, {"ProvisionedThroughput": UNITS}, because="no provisioned capacity for an index"
+    responses = build_table_responses(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
+    requests = capture_failed_update(
+        RECORD, responses, {"ProvisionedThroughput": UNITS}, because="no provisioned capacity for an index"
     )
     assert requests == []
 
 
 def test_switch_to_on_demand_sends_only_mode() -> None:
-    assert updates(described(), {"BillingMode": "PAY_PER_REQUEST"}) == [{"BillingMode": "PAY_PER_REQUEST"}]
+    assert capture_table_updates(build_table_responses(), {"BillingMode": "PAY_PER_REQUEST"}) == [
+        {"BillingMode": "PAY_PER_REQUEST"}
+    ]
 
 
 def test_keeps_scaled_capacity_and_reverts_the_rest() -> None:
     targets = {"DescribeScalableTargets": {"ScalableTargets": [{"ResourceId": "table/orders"}]}}
-    wanted = {"ProvisionedThroughput": MORE_UNITS, "DeletionProtectionEnabled": True}
-    requests = stopped(RECORD, {**described(), **targets}, wanted, because="Application Auto Scaling manages")
+    desired = {"ProvisionedThroughput": MORE_UNITS, "DeletionProtectionEnabled": True}
+    requests = capture_failed_update(
+        RECORD, {**build_table_responses(), **targets}, desired, because="Application Auto Scaling manages"
+    )
     assert [params for _, params in requests] == [{"TableName": "orders", "DeletionProtectionEnabled": True}]
 
 
 def test_keeps_scaled_index_capacity() -> None:
     index = {**BY_SHOP, "ProvisionedThroughput": UNITS}
-    record = a_record("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
+    record = make_resource_state("AWS::DynamoDB::Table", "orders", GlobalSecondaryIndexes=[index])
     targets = {"DescribeScalableTargets": {"ScalableTargets": [{"ResourceId": "table/orders/index/byShop"}]}}
-    now = described(GlobalSecondaryIndexes=[{**index, "ProvisionedThroughput": MORE_UNITS}])
-    requests = stopped(
+    live_responses = build_table_responses(
+        GlobalSecondaryIndexes=[{**index, "ProvisionedThroughput": MORE_UNITS}]
+    )
+    requests = capture_failed_update(
         record,
-        {**now, **targets},
+        {**live_responses, **targets},
         {"GlobalSecondaryIndexes": [index]},
         because="manages the capacity of table/orders/index/byShop",
     )
@@ -400,9 +413,11 @@ def test_keeps_scaled_index_capacity() -> None:
 
 
 def test_view_type_change_recreates_stream() -> None:
-    now = described(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
-    wanted = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
-    assert updates(now, wanted) == [
+    live_responses = build_table_responses(
+        StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
+    )
+    desired = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+    assert capture_table_updates(live_responses, desired) == [
         {"StreamSpecification": {"StreamEnabled": False}},
         {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}},
     ]
@@ -410,28 +425,28 @@ def test_view_type_change_recreates_stream() -> None:
 
 def test_creates_index_before_deleting_another() -> None:
     other = {**BY_SHOP, "IndexName": "byHand"}
-    now = described(**ON_DEMAND, GlobalSecondaryIndexes=[other])
-    assert updates(now, {"GlobalSecondaryIndexes": [BY_SHOP]}) == [
+    live_responses = build_table_responses(**ON_DEMAND, GlobalSecondaryIndexes=[other])
+    assert capture_table_updates(live_responses, {"GlobalSecondaryIndexes": [BY_SHOP]}) == [
         {"AttributeDefinitions": DEFINITIONS, "GlobalSecondaryIndexUpdates": [{"Create": BY_SHOP}]},
         {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "byHand"}}]},
     ]
 
 
 @pytest.mark.parametrize(
-    "wanted",
+    "desired",
     [
         {"GlobalSecondaryIndexes": [{**BY_SHOP, "Projection": {"ProjectionType": "KEYS_ONLY"}}]},
         {"AttributeDefinitions": DEFINITIONS[:1]},
     ],
 )
-def test_immutable_index_change_sends_nothing(wanted: dict[str, Any]) -> None:
-    answers = described(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
-    requests = stopped(RECORD, answers, wanted, because="index")
+def test_immutable_index_change_sends_nothing(desired: dict[str, Any]) -> None:
+    responses = build_table_responses(**ON_DEMAND, GlobalSecondaryIndexes=[BY_SHOP])
+    requests = capture_failed_update(RECORD, responses, desired, because="index")
     assert requests == []
 
 
 @pytest.mark.parametrize(
-    ("wanted", "expected"),
+    ("desired", "expected"),
     [
         ({"OnDemandThroughput": {}}, {"MaxReadRequestUnits": -1, "MaxWriteRequestUnits": -1}),
         (
@@ -440,31 +455,33 @@ def test_immutable_index_change_sends_nothing(wanted: dict[str, Any]) -> None:
         ),
     ],
 )
-def test_removes_undeclared_limits(wanted: dict[str, Any], expected: dict[str, int]) -> None:
-    now = described(**ON_DEMAND, OnDemandThroughput=LIMITS)
-    assert updates(now, wanted) == [{"OnDemandThroughput": expected}]
+def test_removes_undeclared_limits(desired: dict[str, Any], expected: dict[str, int]) -> None:
+    live_responses = build_table_responses(**ON_DEMAND, OnDemandThroughput=LIMITS)
+    assert capture_table_updates(live_responses, desired) == [{"OnDemandThroughput": expected}]
 
 
 @pytest.mark.parametrize(
-    ("wanted", "expected"),
+    ("desired", "expected"),
     [
         ({"SSESpecification": {}}, {"SSESpecification": {"Enabled": False}}),
         ({"TableClass": ""}, {"TableClass": "STANDARD"}),
         ({"StreamSpecification": {}}, {"StreamSpecification": {"StreamEnabled": False}}),
     ],
 )
-def test_unset_properties_send_reset_values(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
-    now = described(
+def test_unset_properties_send_reset_values(desired: dict[str, Any], expected: dict[str, Any]) -> None:
+    live_responses = build_table_responses(
         SSEDescription={"Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": "k1"},
         TableClassSummary={"TableClass": "STANDARD_INFREQUENT_ACCESS"},
         StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
     )
-    assert updates(now, wanted) == [expected]
+    assert capture_table_updates(live_responses, desired) == [expected]
 
 
 def test_disables_ttl_using_live_attribute() -> None:
     expiry = {"TimeToLiveDescription": {"TimeToLiveStatus": "ENABLED", "AttributeName": "until"}}
-    requests = sent(RECORD, {**described(), "DescribeTimeToLive": expiry}, {"TimeToLiveSpecification": {}})
+    requests = capture_writes(
+        RECORD, {**build_table_responses(), "DescribeTimeToLive": expiry}, {"TimeToLiveSpecification": {}}
+    )
     specification = {"Enabled": False, "AttributeName": "until"}
     assert requests == [
         ("UpdateTimeToLive", {"TableName": "orders", "TimeToLiveSpecification": specification})
@@ -475,8 +492,8 @@ def test_enables_new_kinesis_destination_before_disabling_old() -> None:
     streams = {
         "KinesisDataStreamDestinations": [{"StreamArn": f"{STREAM}-old", "DestinationStatus": "ACTIVE"}]
     }
-    now = {**described(), "DescribeKinesisStreamingDestination": streams}
-    requests = sent(RECORD, now, {"KinesisStreamSpecification": {"StreamArn": STREAM}})
+    live_responses = {**build_table_responses(), "DescribeKinesisStreamingDestination": streams}
+    requests = capture_writes(RECORD, live_responses, {"KinesisStreamSpecification": {"StreamArn": STREAM}})
     assert [(name, params["StreamArn"]) for name, params in requests] == [
         ("EnableKinesisStreamingDestination", STREAM),
         ("DisableKinesisStreamingDestination", f"{STREAM}-old"),
@@ -485,9 +502,11 @@ def test_enables_new_kinesis_destination_before_disabling_old() -> None:
 
 def test_a_changed_precision_keeps_the_kinesis_destination() -> None:
     streams = {"KinesisDataStreamDestinations": [{"StreamArn": STREAM, "DestinationStatus": "ACTIVE"}]}
-    now = {**described(), "DescribeKinesisStreamingDestination": streams}
+    live_responses = {**build_table_responses(), "DescribeKinesisStreamingDestination": streams}
     precise = {"ApproximateCreationDateTimePrecision": "MICROSECOND"}
-    requests = sent(RECORD, now, {"KinesisStreamSpecification": {"StreamArn": STREAM, **precise}})
+    requests = capture_writes(
+        RECORD, live_responses, {"KinesisStreamSpecification": {"StreamArn": STREAM, **precise}}
+    )
     assert requests == [
         (
             "UpdateKinesisStreamingDestination",
@@ -497,5 +516,7 @@ def test_a_changed_precision_keeps_the_kinesis_destination() -> None:
 
 
 def test_empty_baseline_deletes_resource_policy() -> None:
-    now = {**described(), "GetResourcePolicy": {"Policy": json.dumps(RESOURCE_POLICY)}}
-    assert sent(RECORD, now, {"ResourcePolicy": {}}) == [("DeleteResourcePolicy", {"ResourceArn": ARN})]
+    live_responses = {**build_table_responses(), "GetResourcePolicy": {"Policy": json.dumps(RESOURCE_POLICY)}}
+    assert capture_writes(RECORD, live_responses, {"ResourcePolicy": {}}) == [
+        ("DeleteResourcePolicy", {"ResourceArn": ARN})
+    ]

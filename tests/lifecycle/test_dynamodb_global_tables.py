@@ -7,20 +7,20 @@ from unittest import mock
 
 import pytest
 
-from driftwarden.remedy.steps import Refusal
-from driftwarden.remedy.update import Update
+from driftwarden.remedy.steps import RefusalKind
+from driftwarden.remedy.update import UpdateContext
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.gaps import fill
-from tests.lifecycle.requests import a_record, sent, stopped
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
+from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 
 ARN = f"arn:aws:dynamodb:{REGION}:{ACCOUNT}:table/orders"
-FAR = "eu-west-1"
+REMOTE_REGION = "eu-west-1"
 KEY = [{"AttributeName": "id", "KeyType": "HASH"}]
-RECORD = a_record("AWS::DynamoDB::GlobalTable", "orders")
+RECORD = make_resource_state("AWS::DynamoDB::GlobalTable", "orders")
 
 
-def described(*regions: str, **members: Any) -> dict[str, Any]:
+def build_table_responses(*regions: str, **fields: Any) -> dict[str, Any]:
     table = {
         "TableName": "orders",
         "TableArn": ARN,
@@ -28,7 +28,7 @@ def described(*regions: str, **members: Any) -> dict[str, Any]:
         "KeySchema": KEY,
         "BillingModeSummary": {"BillingMode": "PAY_PER_REQUEST"},
         "Replicas": [{"RegionName": region, "ReplicaStatus": "ACTIVE"} for region in regions],
-        **members,
+        **fields,
     }
     off = {
         "ContinuousBackupsDescription": {
@@ -43,7 +43,7 @@ def described(*regions: str, **members: Any) -> dict[str, Any]:
     }
 
 
-def replica(region: str, **settings: Any) -> dict[str, Any]:
+def build_replica(region: str, **settings: Any) -> dict[str, Any]:
     return {
         "Region": region,
         "ContributorInsightsSpecification": {"Enabled": False},
@@ -54,64 +54,79 @@ def replica(region: str, **settings: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(
-    "recorded", [[replica(REGION)], [], [replica(REGION), replica(FAR), replica("eu-west-2")]]
+    "recorded",
+    [
+        [build_replica(REGION)],
+        [],
+        [build_replica(REGION), build_replica(REMOTE_REGION), build_replica("eu-west-2")],
+    ],
 )
 def test_never_creates_or_deletes_replicas(recorded: list[Any]) -> None:
-    requests = stopped(
+    requests = capture_failed_update(
         RECORD,
-        described(REGION, FAR),
+        build_table_responses(REGION, REMOTE_REGION),
         {"Replicas": recorded},
         because="creating or deleting replicas requires a deploy",
     )
     assert requests == []
 
 
-def regions_of(answers: dict[str, Any], wanted: dict[str, Any]) -> list[tuple[str, str, dict[str, Any]]]:
+def capture_regional_writes(
+    responses: dict[str, Any], desired: dict[str, Any]
+) -> list[tuple[str, str, dict[str, Any]]]:
     """Return (operation, region, parameters) for every write."""
-    made: list[tuple[str, str, dict[str, Any]]] = []
-    below = Update.call
+    writes: list[tuple[str, str, dict[str, Any]]] = []
+    original_call = UpdateContext.call
 
-    def call(update: Update, operation: str, params: Any, *, region: str = "", **options: Any) -> Any:
-        made.append((operation, region or update.region, params))
-        return below(update, operation, params, region=region, **options)
+    def call(update: UpdateContext, operation: str, params: Any, *, region: str = "", **options: Any) -> Any:
+        writes.append((operation, region or update.region, params))
+        return original_call(update, operation, params, region=region, **options)
 
-    with mock.patch.object(Update, "call", call):
-        sent(RECORD, answers, wanted)
-    return made
+    with mock.patch.object(UpdateContext, "call", call):
+        capture_writes(RECORD, responses, desired)
+    return writes
 
 
 def test_each_replica_is_changed_in_its_own_region() -> None:
-    far = replica(
-        FAR,
+    remote = build_replica(
+        REMOTE_REGION,
         Tags=[{"Key": "cost", "Value": "7"}],
         PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True},
         ContributorInsightsSpecification={"Enabled": True},
     )
-    requests = regions_of(described(REGION, FAR), {"Replicas": [replica(REGION), far]})
-    far_arn = ARN.replace(REGION, FAR)
+    requests = capture_regional_writes(
+        build_table_responses(REGION, REMOTE_REGION), {"Replicas": [build_replica(REGION), remote]}
+    )
+    remote_arn = ARN.replace(REGION, REMOTE_REGION)
     assert requests == [
-        ("UntagResource", FAR, {"ResourceArn": far_arn, "TagKeys": ["team"]}),
-        ("TagResource", FAR, {"ResourceArn": far_arn, "Tags": [{"Key": "cost", "Value": "7"}]}),
+        ("UntagResource", REMOTE_REGION, {"ResourceArn": remote_arn, "TagKeys": ["team"]}),
+        ("TagResource", REMOTE_REGION, {"ResourceArn": remote_arn, "Tags": [{"Key": "cost", "Value": "7"}]}),
         (
             "UpdateContinuousBackups",
-            FAR,
+            REMOTE_REGION,
             {
                 "TableName": "orders",
                 "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True},
             },
         ),
-        ("UpdateContributorInsights", FAR, {"TableName": "orders", "ContributorInsightsAction": "ENABLE"}),
+        (
+            "UpdateContributorInsights",
+            REMOTE_REGION,
+            {"TableName": "orders", "ContributorInsightsAction": "ENABLE"},
+        ),
     ]
 
 
 def test_immutable_replica_change_blocks_all_replicas() -> None:
-    wanted = [replica(REGION, Tags=[]), replica(FAR, KMSMasterKeyId="k1")]
-    requests = stopped(RECORD, described(REGION, FAR), {"Replicas": wanted}, because="KMSMasterKeyId")
+    desired = [build_replica(REGION, Tags=[]), build_replica(REMOTE_REGION, KMSMasterKeyId="k1")]
+    requests = capture_failed_update(
+        RECORD, build_table_responses(REGION, REMOTE_REGION), {"Replicas": desired}, because="KMSMasterKeyId"
+    )
     assert requests == []
 
 
 @pytest.mark.parametrize(
-    ("wanted", "expected"),
+    ("desired", "expected"),
     [
         ({"DeletionProtectionEnabled": False}, {"DeletionProtectionEnabled": False}),
         ({"TableClass": ""}, {"TableClass": "STANDARD"}),
@@ -126,41 +141,43 @@ def test_immutable_replica_change_blocks_all_replicas() -> None:
         ),
     ],
 )
-def test_reverts_table_level_setting(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
-    assert sent(RECORD, described(REGION), wanted) == [("UpdateTable", {"TableName": "orders", **expected})]
+def test_reverts_table_level_setting(desired: dict[str, Any], expected: dict[str, Any]) -> None:
+    assert capture_writes(RECORD, build_table_responses(REGION), desired) == [
+        ("UpdateTable", {"TableName": "orders", **expected})
+    ]
 
 
 @pytest.fixture
-def recorded(life: Life, monkeypatch: pytest.MonkeyPatch) -> Life:
-    life.settings = ScanSettings(undeclared="drift")
-    fill(
-        life,
+def recorded(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Sandbox:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    stub_operations(
+        sandbox,
         monkeypatch,
         {
             "DescribeContributorInsights": lambda p: {"ContributorInsightsStatus": "DISABLED"},
             "DescribeKinesisStreamingDestination": lambda p: {},
         },
     )
-    life.client("dynamodb").create_table(
+    sandbox.client("dynamodb").create_table(
         TableName="orders",
         KeySchema=KEY,
         AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
         BillingMode="PAY_PER_REQUEST",
         Tags=[{"Key": "team", "Value": "shop"}],
     )
-    life.record("Orders", "AWS::DynamoDB::GlobalTable", "orders", {"TableName": "orders"})
-    return life
+    sandbox.record("Orders", "AWS::DynamoDB::GlobalTable", "orders", {"TableName": "orders"})
+    return sandbox
 
 
-def test_reverts_deletion_protection_and_local_tags(recorded: Life) -> None:
+def test_reverts_deletion_protection_and_local_tags(recorded: Sandbox) -> None:
     dynamodb = recorded.client("dynamodb")
-    calls = recorded.goes_round(
+    calls = recorded.assert_round_trip(
         "Orders",
         lambda: dynamodb.update_table(TableName="orders", DeletionProtectionEnabled=True),
         expect=["DeletionProtectionEnabled"],
     )
     assert [name for name, _ in calls] == ["UpdateTable"]
-    calls = recorded.goes_round(
+    calls = recorded.assert_round_trip(
         "Orders",
         lambda: dynamodb.tag_resource(ResourceArn=ARN, Tags=[{"Key": "x", "Value": "1"}]),
         expect=["Replicas"],
@@ -169,15 +186,15 @@ def test_reverts_deletion_protection_and_local_tags(recorded: Life) -> None:
 
 
 @pytest.mark.parametrize(
-    ("member", "value"),
-    [("BillingMode", "PROVISIONED"), ("Replicas", [replica(REGION), replica(FAR)])],
+    ("field", "value"),
+    [("BillingMode", "PROVISIONED"), ("Replicas", [build_replica(REGION), build_replica(REMOTE_REGION)])],
 )
-def test_plan_refuses_harmful_changes(recorded: Life, member: str, value: Any) -> None:
-    observed = {**recorded.read("Orders"), member: value}
+def test_plan_refuses_harmful_changes(recorded: Sandbox, field: str, value: Any) -> None:
+    observed = {**recorded.read("Orders"), field: value}
     recorded.record(
         "Orders", "AWS::DynamoDB::GlobalTable", "orders", {"TableName": "orders"}, observedProperties=observed
     )
-    assert [refusal.kind for refusal in recorded.plan().refused] == [Refusal.REFUSED]
-    recorded.forget_calls()
+    assert [refusal.kind for refusal in recorded.plan().refused] == [RefusalKind.REFUSED]
+    recorded.clear_calls()
     recorded.revert()
     assert recorded.calls == []

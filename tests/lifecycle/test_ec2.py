@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record
-from driftwarden.remedy.steps import Refusal, Status
+from driftwarden.model import ResourceState
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import ACCOUNT, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 Calls = list[tuple[str, dict[str, Any]]]
 
@@ -21,30 +21,30 @@ TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 class Network:
     """A VPC that hosts the resources under test."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.ec2 = life.client("ec2")
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.ec2 = sandbox.client("ec2")
         self.vpc = self.ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
 
-    def subnet(self, block: str = "10.0.1.0/24") -> str:
+    def create_subnet(self, block: str = "10.0.1.0/24") -> str:
         return str(self.ec2.create_subnet(VpcId=self.vpc, CidrBlock=block)["Subnet"]["SubnetId"])
 
-    def internet_gateway(self) -> str:
+    def create_internet_gateway(self) -> str:
         return str(self.ec2.create_internet_gateway()["InternetGateway"]["InternetGatewayId"])
 
-    def route_table(self) -> str:
+    def create_route_table(self) -> str:
         return str(self.ec2.create_route_table(VpcId=self.vpc)["RouteTable"]["RouteTableId"])
 
-    def nat_gateway(self, block: str = "10.0.9.0/24") -> str:
-        made = self.ec2.create_nat_gateway(SubnetId=self.subnet(block), ConnectivityType="private")
-        return str(made["NatGateway"]["NatGatewayId"])
+    def create_nat_gateway(self, block: str = "10.0.9.0/24") -> str:
+        created = self.ec2.create_nat_gateway(SubnetId=self.create_subnet(block), ConnectivityType="private")
+        return str(created["NatGateway"]["NatGatewayId"])
 
-    def peering(self) -> str:
+    def create_peering(self) -> str:
         other = self.ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
-        made = self.ec2.create_vpc_peering_connection(VpcId=self.vpc, PeerVpcId=other)
-        return str(made["VpcPeeringConnection"]["VpcPeeringConnectionId"])
+        created = self.ec2.create_vpc_peering_connection(VpcId=self.vpc, PeerVpcId=other)
+        return str(created["VpcPeeringConnection"]["VpcPeeringConnectionId"])
 
-    def group(self, name: str = "web") -> str:
+    def create_group(self, name: str = "web") -> str:
         return str(self.ec2.create_security_group(GroupName=name, Description="x", VpcId=self.vpc)["GroupId"])
 
     def tag(self, resource: str, **tags: str) -> None:
@@ -56,117 +56,119 @@ class Network:
 
 
 @pytest.fixture
-def network(life: Life) -> Network:
-    return Network(life)
+def network(sandbox: Sandbox) -> Network:
+    return Network(sandbox)
 
 
 def test_reverts_vpc_attributes_individually(network: Network) -> None:
-    life, ec2, vpc = network.life, network.ec2, network.vpc
-    life.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
+    sandbox, ec2, vpc = network.sandbox, network.ec2, network.vpc
+    sandbox.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
 
     def on() -> None:
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": True})
 
-    calls = life.goes_round("Vpc", on, expect=["EnableDnsHostnames"])
+    calls = sandbox.assert_round_trip("Vpc", on, expect=["EnableDnsHostnames"])
     assert calls == [("ModifyVpcAttribute", {"VpcId": vpc, "EnableDnsHostnames": {"Value": False}})]
 
     def off() -> None:
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsSupport={"Value": False})
 
-    life.goes_round("Vpc", off, expect=["EnableDnsSupport"])
+    sandbox.assert_round_trip("Vpc", off, expect=["EnableDnsSupport"])
 
 
 def test_enables_dns_support_before_hostnames(network: Network) -> None:
-    life, ec2, vpc = network.life, network.ec2, network.vpc
+    sandbox, ec2, vpc = network.sandbox, network.ec2, network.vpc
     ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": True})
-    life.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
+    sandbox.record("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.0.0.0/16"})
 
     def off() -> None:
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": False})
         ec2.modify_vpc_attribute(VpcId=vpc, EnableDnsSupport={"Value": False})
 
-    calls = life.goes_round("Vpc", off, expect=["EnableDnsHostnames", "EnableDnsSupport"])
+    calls = sandbox.assert_round_trip("Vpc", off, expect=["EnableDnsHostnames", "EnableDnsSupport"])
     assert [sorted(params)[0] for _, params in calls] == ["EnableDnsSupport", "EnableDnsHostnames"]
 
 
 def test_reverts_map_public_ip_on_launch(network: Network) -> None:
-    subnet = network.subnet()
-    network.life.record("Subnet", "AWS::EC2::Subnet", subnet, {"VpcId": network.vpc})
+    subnet = network.create_subnet()
+    network.sandbox.record("Subnet", "AWS::EC2::Subnet", subnet, {"VpcId": network.vpc})
 
     def edit() -> None:
         network.ec2.modify_subnet_attribute(SubnetId=subnet, MapPublicIpOnLaunch={"Value": True})
 
-    calls = network.life.goes_round("Subnet", edit, expect=["MapPublicIpOnLaunch"])
+    calls = network.sandbox.assert_round_trip("Subnet", edit, expect=["MapPublicIpOnLaunch"])
     assert calls == [("ModifySubnetAttribute", {"SubnetId": subnet, "MapPublicIpOnLaunch": {"Value": False}})]
 
 
-MAKE: dict[str, Callable[[Network], str]] = {
-    "AWS::EC2::InternetGateway": Network.internet_gateway,
-    "AWS::EC2::NatGateway": Network.nat_gateway,
-    "AWS::EC2::RouteTable": Network.route_table,
-    "AWS::EC2::SecurityGroup": Network.group,
-    "AWS::EC2::Subnet": Network.subnet,
+FACTORIES: dict[str, Callable[[Network], str]] = {
+    "AWS::EC2::InternetGateway": Network.create_internet_gateway,
+    "AWS::EC2::NatGateway": Network.create_nat_gateway,
+    "AWS::EC2::RouteTable": Network.create_route_table,
+    "AWS::EC2::SecurityGroup": Network.create_group,
+    "AWS::EC2::Subnet": Network.create_subnet,
     "AWS::EC2::VPC": lambda network: network.vpc,
 }
 
 
-@pytest.mark.parametrize("resource_type", MAKE)
+@pytest.mark.parametrize("resource_type", FACTORIES)
 def test_sends_only_tag_difference(network: Network, resource_type: str) -> None:
-    made = MAKE[resource_type](network)
-    network.ec2.create_tags(Resources=[made], Tags=TAGS)
-    network.life.record("Made", resource_type, made, {"Tags": TAGS})
+    created = FACTORIES[resource_type](network)
+    network.ec2.create_tags(Resources=[created], Tags=TAGS)
+    network.sandbox.record("Made", resource_type, created, {"Tags": TAGS})
 
     def edit() -> None:
-        network.tag(made, Stage="test", Owner="me")
-        network.untag(made, "Team")
+        network.tag(created, Stage="test", Owner="me")
+        network.untag(created, "Team")
 
-    calls = network.life.goes_round("Made", edit, expect=["Tags"])
+    calls = network.sandbox.assert_round_trip("Made", edit, expect=["Tags"])
     assert calls == [
-        ("DeleteTags", {"Resources": [made], "Tags": [{"Key": "Owner"}]}),
-        ("CreateTags", {"Resources": [made], "Tags": TAGS}),
+        ("DeleteTags", {"Resources": [created], "Tags": [{"Key": "Owner"}]}),
+        ("CreateTags", {"Resources": [created], "Tags": TAGS}),
     ]
 
 
-@pytest.mark.parametrize("resource_type", MAKE)
+@pytest.mark.parametrize("resource_type", FACTORIES)
 def test_removes_undeclared_tags(network: Network, resource_type: str) -> None:
-    made = MAKE[resource_type](network)
-    network.life.record("Made", resource_type, made, {"Tags": []})
-    before = network.life.read("Made")
+    created = FACTORIES[resource_type](network)
+    network.sandbox.record("Made", resource_type, created, {"Tags": []})
+    before = network.sandbox.read("Made")
     if "Tags" in before:
-        network.life.goes_round("Made", lambda: network.tag(made, Owner="me"), expect=["Tags"])
+        network.sandbox.assert_round_trip("Made", lambda: network.tag(created, Owner="me"), expect=["Tags"])
 
 
-def route(network: Network, *, target: dict[str, str]) -> str:
-    table = network.route_table()
+def create_route(network: Network, *, target: dict[str, str]) -> str:
+    table = network.create_route_table()
     network.ec2.create_route(RouteTableId=table, DestinationCidrBlock="10.7.0.0/16", **target)
     template = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16", **target}
-    network.life.record("Route", "AWS::EC2::Route", f"{table}|10.7.0.0/16", template)
+    network.sandbox.record("Route", "AWS::EC2::Route", f"{table}|10.7.0.0/16", template)
     return table
 
 
 def test_a_route_is_replaced_in_place(network: Network) -> None:
-    gateway = network.nat_gateway()
-    other = network.nat_gateway("10.0.10.0/24")
-    table = route(network, target={"NatGatewayId": gateway})
-    place = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16"}
+    gateway = network.create_nat_gateway()
+    other = network.create_nat_gateway("10.0.10.0/24")
+    table = create_route(network, target={"NatGatewayId": gateway})
+    route_params = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16"}
 
-    calls = network.life.goes_round(
-        "Route", lambda: network.ec2.replace_route(**place, NatGatewayId=other), expect=["NatGatewayId"]
+    calls = network.sandbox.assert_round_trip(
+        "Route",
+        lambda: network.ec2.replace_route(**route_params, NatGatewayId=other),
+        expect=["NatGatewayId"],
     )
-    assert calls == [("ReplaceRoute", {**place, "NatGatewayId": gateway})]
+    assert calls == [("ReplaceRoute", {**route_params, "NatGatewayId": gateway})]
 
 
 def test_restores_route_target_of_different_type(network: Network) -> None:
-    gateway, peering = network.nat_gateway(), network.peering()
-    table = route(network, target={"NatGatewayId": gateway})
-    place = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16"}
-    network.ec2.delete_route(**place)
-    network.ec2.create_route(**place, VpcPeeringConnectionId=peering)
-    network.life.forget_calls()
+    gateway, peering = network.create_nat_gateway(), network.create_peering()
+    table = create_route(network, target={"NatGatewayId": gateway})
+    route_params = {"RouteTableId": table, "DestinationCidrBlock": "10.7.0.0/16"}
+    network.ec2.delete_route(**route_params)
+    network.ec2.create_route(**route_params, VpcPeeringConnectionId=peering)
+    network.sandbox.clear_calls()
 
-    network.life.revert()
+    network.sandbox.revert()
 
-    assert network.life.calls == [("ReplaceRoute", {**place, "NatGatewayId": gateway})]
+    assert network.sandbox.calls == [("ReplaceRoute", {**route_params, "NatGatewayId": gateway})]
 
 
 HTTPS = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443}
@@ -175,133 +177,135 @@ WORLD = {"CidrIp": "0.0.0.0/0"}
 OFFICE = {"CidrIp": "198.51.100.0/24", "Description": "office"}
 
 
-def permission(ports: dict[str, Any], *ranges: dict[str, str]) -> dict[str, Any]:
+def build_permission(ports: dict[str, Any], *ranges: dict[str, str]) -> dict[str, Any]:
     return {**ports, "IpRanges": list(ranges)}
 
 
 @pytest.fixture
 def group(network: Network) -> str:
     """A group that lets in HTTPS from everywhere and SSH from the office."""
-    made = network.group()
-    for rule in (permission(HTTPS, WORLD), permission(SSH, OFFICE)):
-        network.ec2.authorize_security_group_ingress(GroupId=made, IpPermissions=[rule])
+    created = network.create_group()
+    for rule in (build_permission(HTTPS, WORLD), build_permission(SSH, OFFICE)):
+        network.ec2.authorize_security_group_ingress(GroupId=created, IpPermissions=[rule])
     template = {"SecurityGroupIngress": [{**HTTPS, **WORLD}, {**SSH, **OFFICE}], "VpcId": network.vpc}
-    network.life.record("Group", "AWS::EC2::SecurityGroup", made, template)
-    return made
+    network.sandbox.record("Group", "AWS::EC2::SecurityGroup", created, template)
+    return created
 
 
-def operations(calls: Calls) -> list[str]:
+def list_operations(calls: Calls) -> list[str]:
     return [operation for operation, _ in calls]
 
 
 def test_an_added_rule_is_revoked_and_nothing_else(network: Network, group: str) -> None:
-    rule = permission({"IpProtocol": "tcp", "FromPort": 3389, "ToPort": 3389}, WORLD)
+    rule = build_permission({"IpProtocol": "tcp", "FromPort": 3389, "ToPort": 3389}, WORLD)
 
     def edit() -> None:
         network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
     assert calls == [("RevokeSecurityGroupIngress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
 def test_a_removed_rule_is_authorised_and_nothing_else(network: Network, group: str) -> None:
-    rule = permission(SSH, OFFICE)
+    rule = build_permission(SSH, OFFICE)
 
     def edit() -> None:
         network.ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=[rule])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
     assert calls == [("AuthorizeSecurityGroupIngress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
 def test_authorizes_before_revoking(network: Network, group: str) -> None:
     def edit() -> None:
-        narrow = permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
-        network.ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=[permission(HTTPS, WORLD)])
+        narrow = build_permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
+        network.ec2.revoke_security_group_ingress(
+            GroupId=group, IpPermissions=[build_permission(HTTPS, WORLD)]
+        )
         network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[narrow])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
-    assert operations(calls) == ["AuthorizeSecurityGroupIngress", "RevokeSecurityGroupIngress"]
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
+    assert list_operations(calls) == ["AuthorizeSecurityGroupIngress", "RevokeSecurityGroupIngress"]
 
 
 def test_a_description_is_changed_without_touching_access(network: Network, group: str) -> None:
     def edit() -> None:
-        other = permission(SSH, {"CidrIp": OFFICE["CidrIp"], "Description": "nobody knows"})
+        other = build_permission(SSH, {"CidrIp": OFFICE["CidrIp"], "Description": "nobody knows"})
         network.ec2.update_security_group_rule_descriptions_ingress(GroupId=group, IpPermissions=[other])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
-    assert operations(calls) == ["UpdateSecurityGroupRuleDescriptionsIngress"]
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
+    assert list_operations(calls) == ["UpdateSecurityGroupRuleDescriptionsIngress"]
 
 
 def test_revokes_added_egress_and_keeps_default_rule(network: Network, group: str) -> None:
-    network.life.settings = ScanSettings(undeclared="drift")
-    rule = permission(SSH, OFFICE)
+    network.sandbox.settings = ScanSettings(undeclared="drift")
+    rule = build_permission(SSH, OFFICE)
 
     def edit() -> None:
         network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[rule])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupEgress"])
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupEgress"])
     assert calls == [("RevokeSecurityGroupEgress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
 def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Network, group: str) -> None:
-    network.life.settings = ScanSettings(undeclared="drift")
+    network.sandbox.settings = ScanSettings(undeclared="drift")
     everything = {"IpProtocol": "-1", "IpRanges": [WORLD]}
-    network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[permission(HTTPS, WORLD)])
+    network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[build_permission(HTTPS, WORLD)])
     network.ec2.revoke_security_group_egress(GroupId=group, IpPermissions=[everything])
-    network.life.forget_calls()
+    network.sandbox.clear_calls()
 
-    (result,) = network.life.revert()
+    (result,) = network.sandbox.revert()
 
-    assert result.status is Status.FAILED
+    assert result.status is RevertStatus.FAILED
     assert "no egress at all" in result.reason
-    assert network.life.calls == []
+    assert network.sandbox.calls == []
 
 
 def test_keeps_sibling_owned_rules(network: Network, group: str) -> None:
-    ec2, life = network.ec2, network.life
+    ec2, sandbox = network.ec2, network.sandbox
     metrics = {"IpProtocol": "tcp", "FromPort": 9100, "ToPort": 9100, "CidrIp": "10.0.0.0/16"}
-    owned = permission(
+    owned = build_permission(
         {k: metrics[k] for k in ("IpProtocol", "FromPort", "ToPort")}, {"CidrIp": "10.0.0.0/16"}
     )
     ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[owned])
-    life.record(
+    sandbox.record(
         "Rule", "AWS::EC2::SecurityGroupIngress", f"{group}|tcp|9100|9100", {"GroupId": group, **metrics}
     )
 
     def edit() -> None:
-        ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=[permission(SSH, OFFICE)])
+        ec2.revoke_security_group_ingress(GroupId=group, IpPermissions=[build_permission(SSH, OFFICE)])
 
-    calls = life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
-    assert operations(calls) == ["AuthorizeSecurityGroupIngress"]
+    calls = sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
+    assert list_operations(calls) == ["AuthorizeSecurityGroupIngress"]
 
 
 def test_a_rule_from_another_group_keeps_its_owner(network: Network) -> None:
-    ec2, group, other = network.ec2, network.group(), network.group("other")
+    ec2, group, other = network.ec2, network.create_group(), network.create_group("other")
     rule = {**HTTPS, "UserIdGroupPairs": [{"GroupId": other, "UserId": ACCOUNT}]}
-    network.life.record("Group", "AWS::EC2::SecurityGroup", group, {"SecurityGroupIngress": []})
+    network.sandbox.record("Group", "AWS::EC2::SecurityGroup", group, {"SecurityGroupIngress": []})
 
     def edit() -> None:
         ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
 
-    calls = network.life.goes_round("Group", edit, expect=["SecurityGroupIngress"])
+    calls = network.sandbox.assert_round_trip("Group", edit, expect=["SecurityGroupIngress"])
     assert calls == [("RevokeSecurityGroupIngress", {"GroupId": group, "IpPermissions": [rule]})]
 
 
 def test_revoking_rules_warns(network: Network, group: str) -> None:
-    rule = permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
+    rule = build_permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
     network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
-    (step,) = network.life.plan().resources
+    (step,) = network.sandbox.plan().resources
     assert "all rules not in the baseline are revoked" in " ".join(step.warnings)
 
 
 @pytest.fixture
 def ingress(network: Network) -> str:
     """Create a standalone ingress rule and return its group id."""
-    group = network.group()
-    network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[permission(SSH, OFFICE)])
+    group = network.create_group()
+    network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[build_permission(SSH, OFFICE)])
     template = {"GroupId": group, **SSH, **OFFICE}
-    network.life.record("Rule", "AWS::EC2::SecurityGroupIngress", f"{group}|tcp|22|22", template)
+    network.sandbox.record("Rule", "AWS::EC2::SecurityGroupIngress", f"{group}|tcp|22|22", template)
     return group
 
 
@@ -310,27 +314,29 @@ def test_updates_standalone_rule_description_in_place(
     network: Network, ingress: str, description: str | None
 ) -> None:
     def edit() -> None:
-        said = {"Description": description} if description else {}
-        other = permission(SSH, {"CidrIp": OFFICE["CidrIp"], **said})
-        network.ec2.revoke_security_group_ingress(GroupId=ingress, IpPermissions=[permission(SSH, OFFICE)])
+        description_field = {"Description": description} if description else {}
+        other = build_permission(SSH, {"CidrIp": OFFICE["CidrIp"], **description_field})
+        network.ec2.revoke_security_group_ingress(
+            GroupId=ingress, IpPermissions=[build_permission(SSH, OFFICE)]
+        )
         network.ec2.authorize_security_group_ingress(GroupId=ingress, IpPermissions=[other])
 
-    calls = network.life.goes_round("Rule", edit, expect=["Description"])
+    calls = network.sandbox.assert_round_trip("Rule", edit, expect=["Description"])
     assert calls == [
         (
             "UpdateSecurityGroupRuleDescriptionsIngress",
-            {"GroupId": ingress, "IpPermissions": [permission(SSH, OFFICE)]},
+            {"GroupId": ingress, "IpPermissions": [build_permission(SSH, OFFICE)]},
         )
     ]
 
 
 def test_refuses_nat_gateway_subnet_change(network: Network) -> None:
-    gateway = network.nat_gateway()
-    network.life.record(
-        "Nat", "AWS::EC2::NatGateway", gateway, {"SubnetId": network.subnet()}, observed=False
+    gateway = network.create_nat_gateway()
+    network.sandbox.record(
+        "Nat", "AWS::EC2::NatGateway", gateway, {"SubnetId": network.create_subnet()}, observed=False
     )
-    (refused,) = network.life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    (refused,) = network.sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED
     assert "SubnetId" in refused.reason
 
 
@@ -338,27 +344,27 @@ def test_refuses_nat_gateway_subnet_change(network: Network) -> None:
 def instance(network: Network) -> str:
     """A recorded instance in a group."""
     image = network.ec2.register_image(Name="ours")["ImageId"]
-    made = network.ec2.run_instances(
+    created = network.ec2.run_instances(
         ImageId=image,
         MinCount=1,
         MaxCount=1,
         InstanceType="t3.micro",
-        SubnetId=network.subnet(),
-        SecurityGroupIds=[network.group()],
+        SubnetId=network.create_subnet(),
+        SecurityGroupIds=[network.create_group()],
         TagSpecifications=[{"ResourceType": "instance", "Tags": TAGS}],
     )["Instances"][0]["InstanceId"]
-    network.life.record(
+    network.sandbox.record(
         "Server",
         "AWS::EC2::Instance",
-        made,
+        created,
         {"Tags": TAGS},
         uncaptured=("NetworkInterfaces", "SecurityGroups"),
     )
-    return str(made)
+    return str(created)
 
 
 @pytest.mark.parametrize(
-    ("edit", "path", "back"),
+    ("edit", "path", "expected"),
     [
         (
             {"DisableApiTermination": {"Value": True}},
@@ -369,53 +375,57 @@ def instance(network: Network) -> str:
     ],
 )
 def test_reverts_instance_attributes_individually(
-    network: Network, instance: str, edit: dict[str, Any], path: str, back: dict[str, Any]
+    network: Network, instance: str, edit: dict[str, Any], path: str, expected: dict[str, Any]
 ) -> None:
-    calls = network.life.goes_round(
+    calls = network.sandbox.assert_round_trip(
         "Server",
         lambda: network.ec2.modify_instance_attribute(InstanceId=instance, **edit),
         expect=[path],
     )
-    assert calls == [("ModifyInstanceAttribute", {"InstanceId": instance, **back})]
+    assert calls == [("ModifyInstanceAttribute", {"InstanceId": instance, **expected})]
 
 
 def test_reverts_instance_security_groups(network: Network, instance: str) -> None:
-    before, other = network.life.read("Server")["SecurityGroupIds"], network.group("other")
+    before, other = network.sandbox.read("Server")["SecurityGroupIds"], network.create_group("other")
 
     def edit() -> None:
         network.ec2.modify_instance_attribute(InstanceId=instance, Groups=[other])
 
-    calls = network.life.goes_round(
+    calls = network.sandbox.assert_round_trip(
         "Server", edit, expect=["SecurityGroupIds"], side_effects="NetworkInterfaces, SecurityGroups"
     )
     assert calls == [("ModifyInstanceAttribute", {"InstanceId": instance, "Groups": before})]
 
 
 def test_sends_only_instance_tag_difference(network: Network, instance: str) -> None:
-    network.life.goes_round("Server", lambda: network.tag(instance, Owner="me"), expect=["Tags"])
-    calls = network.life.goes_round("Server", lambda: network.untag(instance, "Team"), expect=["Tags"])
+    network.sandbox.assert_round_trip("Server", lambda: network.tag(instance, Owner="me"), expect=["Tags"])
+    calls = network.sandbox.assert_round_trip(
+        "Server", lambda: network.untag(instance, "Team"), expect=["Tags"]
+    )
     assert calls == [("CreateTags", {"Resources": [instance], "Tags": TAGS[1:]})]
 
 
-def server(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {"InstanceId": "i-1", "State": {"Name": "running"}, **members}
-    record = a_record("AWS::EC2::Instance", "i-1")
-    return record, {"DescribeInstances": {"Reservations": [{"Instances": [found]}]}}
+def stub_instance(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {"InstanceId": "i-1", "State": {"Name": "running"}, **fields}
+    record = make_resource_state("AWS::EC2::Instance", "i-1")
+    return record, {"DescribeInstances": {"Reservations": [{"Instances": [result]}]}}
 
 
 def test_only_the_drifted_metadata_option_is_sent() -> None:
-    record, answers = server(MetadataOptions={"HttpTokens": "optional", "HttpPutResponseHopLimit": 1})
-    wanted = {"MetadataOptions": {"HttpTokens": "required", "HttpPutResponseHopLimit": 1}}
-    assert sent(record, answers, wanted) == [
+    record, responses = stub_instance(
+        MetadataOptions={"HttpTokens": "optional", "HttpPutResponseHopLimit": 1}
+    )
+    desired = {"MetadataOptions": {"HttpTokens": "required", "HttpPutResponseHopLimit": 1}}
+    assert capture_writes(record, responses, desired) == [
         ("ModifyInstanceMetadataOptions", {"InstanceId": "i-1", "HttpTokens": "required"})
     ]
 
 
 def test_reverts_monitoring_and_credits() -> None:
-    record, answers = server(Monitoring={"State": "enabled"})
-    wanted = {"Monitoring": False, "CreditSpecification": {"CPUCredits": "standard"}}
+    record, responses = stub_instance(Monitoring={"State": "enabled"})
+    desired = {"Monitoring": False, "CreditSpecification": {"CPUCredits": "standard"}}
     credits = {"InstanceId": "i-1", "CpuCredits": "standard"}
-    assert sent(record, answers, wanted) == [
+    assert capture_writes(record, responses, desired) == [
         ("ModifyInstanceCreditSpecification", {"InstanceCreditSpecifications": [credits]}),
         ("UnmonitorInstances", {"InstanceIds": ["i-1"]}),
     ]
@@ -425,5 +435,5 @@ def test_refuses_instance_type_change(network: Network, instance: str) -> None:
     """It would need the instance to be stopped."""
     network.ec2.stop_instances(InstanceIds=[instance])
     network.ec2.modify_instance_attribute(InstanceId=instance, InstanceType={"Value": "t3.large"})
-    (refused,) = network.life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    (refused,) = network.sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED

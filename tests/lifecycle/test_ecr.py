@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from tests.lifecycle.conftest import ACCOUNT, Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import ACCOUNT, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 ARN = f"arn:aws:ecr:us-east-1:{ACCOUNT}:repository/shop"
-NAMED = {"repositoryName": "shop"}
+ID_PARAMS = {"repositoryName": "shop"}
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 
 
-def expiry(days: int) -> str:
+def build_lifecycle_policy(days: int) -> str:
     rule = {
         "rulePriority": 1,
         "selection": {
@@ -32,96 +32,102 @@ def expiry(days: int) -> str:
 class Repository:
     """A recorded repository with a lifecycle policy and tags."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.ecr = life.client("ecr")
-        self.ecr.create_repository(**NAMED, tags=TAGS)
-        self.ecr.put_lifecycle_policy(**NAMED, lifecyclePolicyText=expiry(30))
-        policy = {"LifecyclePolicyText": expiry(30)}
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.ecr = sandbox.client("ecr")
+        self.ecr.create_repository(**ID_PARAMS, tags=TAGS)
+        self.ecr.put_lifecycle_policy(**ID_PARAMS, lifecyclePolicyText=build_lifecycle_policy(30))
+        policy = {"LifecyclePolicyText": build_lifecycle_policy(30)}
         template = {"RepositoryName": "shop", "LifecyclePolicy": policy, "Tags": TAGS}
-        life.record("Images", "AWS::ECR::Repository", "shop", template)
+        sandbox.record("Images", "AWS::ECR::Repository", "shop", template)
 
 
 @pytest.fixture
-def repository(life: Life) -> Repository:
-    return Repository(life)
+def repository(sandbox: Sandbox) -> Repository:
+    return Repository(sandbox)
 
 
 def test_reverts_scan_on_push(repository: Repository) -> None:
     def edit() -> None:
         repository.ecr.put_image_scanning_configuration(
-            **NAMED, imageScanningConfiguration={"scanOnPush": True}
+            **ID_PARAMS, imageScanningConfiguration={"scanOnPush": True}
         )
 
-    calls = repository.life.goes_round("Images", edit, expect=["ImageScanningConfiguration.ScanOnPush"])
-    request = {**NAMED, "imageScanningConfiguration": {"scanOnPush": False}}
+    calls = repository.sandbox.assert_round_trip(
+        "Images", edit, expect=["ImageScanningConfiguration.ScanOnPush"]
+    )
+    request = {**ID_PARAMS, "imageScanningConfiguration": {"scanOnPush": False}}
     assert calls == [("PutImageScanningConfiguration", request)]
 
 
 def test_reverts_tag_mutability(repository: Repository) -> None:
     def edit() -> None:
-        repository.ecr.put_image_tag_mutability(**NAMED, imageTagMutability="IMMUTABLE")
+        repository.ecr.put_image_tag_mutability(**ID_PARAMS, imageTagMutability="IMMUTABLE")
 
-    calls = repository.life.goes_round("Images", edit, expect=["ImageTagMutability"])
-    assert calls == [("PutImageTagMutability", {**NAMED, "imageTagMutability": "MUTABLE"})]
+    calls = repository.sandbox.assert_round_trip("Images", edit, expect=["ImageTagMutability"])
+    assert calls == [("PutImageTagMutability", {**ID_PARAMS, "imageTagMutability": "MUTABLE"})]
 
 
 def test_sends_filters_only_with_exclusion_mutability() -> None:
-    record = a_record("AWS::ECR::Repository", "shop")
-    found = {
+    record = make_resource_state("AWS::ECR::Repository", "shop")
+    result = {
         "repositoryArn": ARN,
         "repositoryName": "shop",
         "imageTagMutability": "IMMUTABLE_WITH_EXCLUSION",
         "imageTagMutabilityExclusionFilters": [{"filterType": "WILDCARD", "filter": "dev-*"}],
     }
-    answers = {"DescribeRepositories": {"repositories": [found]}}
-    ours = [
+    responses = {"DescribeRepositories": {"repositories": [result]}}
+    baseline = [
         {
             "ImageTagMutabilityExclusionFilterType": "WILDCARD",
             "ImageTagMutabilityExclusionFilterValue": "test-*",
         }
     ]
-    assert sent(record, answers, {"ImageTagMutabilityExclusionFilters": ours}) == [
+    assert capture_writes(record, responses, {"ImageTagMutabilityExclusionFilters": baseline}) == [
         (
             "PutImageTagMutability",
             {
-                **NAMED,
+                **ID_PARAMS,
                 "imageTagMutability": "IMMUTABLE_WITH_EXCLUSION",
                 "imageTagMutabilityExclusionFilters": [{"filterType": "WILDCARD", "filter": "test-*"}],
             },
         )
     ]
-    assert sent(record, answers, {"ImageTagMutability": "IMMUTABLE"}) == [
-        ("PutImageTagMutability", {**NAMED, "imageTagMutability": "IMMUTABLE"})
+    assert capture_writes(record, responses, {"ImageTagMutability": "IMMUTABLE"}) == [
+        ("PutImageTagMutability", {**ID_PARAMS, "imageTagMutability": "IMMUTABLE"})
     ]
 
 
 def test_lifecycle_policy_revert_warns(repository: Repository) -> None:
     def edit() -> None:
-        repository.ecr.put_lifecycle_policy(**NAMED, lifecyclePolicyText=expiry(365))
+        repository.ecr.put_lifecycle_policy(**ID_PARAMS, lifecyclePolicyText=build_lifecycle_policy(365))
 
-    calls = repository.life.goes_round("Images", edit, expect=["LifecyclePolicy.LifecyclePolicyText"])
+    calls = repository.sandbox.assert_round_trip(
+        "Images", edit, expect=["LifecyclePolicy.LifecyclePolicyText"]
+    )
     assert [operation for operation, _ in calls] == ["PutLifecyclePolicy"]
-    repository.ecr.delete_lifecycle_policy(**NAMED)
-    (step,) = repository.life.plan().resources
+    repository.ecr.delete_lifecycle_policy(**ID_PARAMS)
+    (step,) = repository.sandbox.plan().resources
     assert "are deleted within a day" in " ".join(step.warnings)
 
 
 def test_restores_deleted_lifecycle_policy(repository: Repository) -> None:
     def edit() -> None:
-        repository.ecr.delete_lifecycle_policy(**NAMED)
+        repository.ecr.delete_lifecycle_policy(**ID_PARAMS)
 
-    calls = repository.life.goes_round("Images", edit, expect=["LifecyclePolicy"])
+    calls = repository.sandbox.assert_round_trip("Images", edit, expect=["LifecyclePolicy"])
     assert [operation for operation, _ in calls] == ["PutLifecyclePolicy"]
 
 
 def test_empty_baseline_deletes_lifecycle_policy() -> None:
-    record = a_record("AWS::ECR::Repository", "shop")
-    answers: dict[str, Any] = {
+    record = make_resource_state("AWS::ECR::Repository", "shop")
+    responses: dict[str, Any] = {
         "DescribeRepositories": {"repositories": [{"repositoryArn": ARN}]},
-        "GetLifecyclePolicy": {"lifecyclePolicyText": expiry(1)},
+        "GetLifecyclePolicy": {"lifecyclePolicyText": build_lifecycle_policy(1)},
     }
-    assert sent(record, answers, {"LifecyclePolicy": {}}) == [("DeleteLifecyclePolicy", NAMED)]
+    assert capture_writes(record, responses, {"LifecyclePolicy": {}}) == [
+        ("DeleteLifecyclePolicy", ID_PARAMS)
+    ]
 
 
 def test_sends_only_tag_difference(repository: Repository) -> None:
@@ -130,7 +136,7 @@ def test_sends_only_tag_difference(repository: Repository) -> None:
         repository.ecr.tag_resource(resourceArn=ARN, tags=tags)
         repository.ecr.untag_resource(resourceArn=ARN, tagKeys=["Team"])
 
-    calls = repository.life.goes_round("Images", edit, expect=["Tags"])
+    calls = repository.sandbox.assert_round_trip("Images", edit, expect=["Tags"])
     assert calls == [
         ("UntagResource", {"resourceArn": ARN, "tagKeys": ["Owner"]}),
         ("TagResource", {"resourceArn": ARN, "tags": TAGS}),

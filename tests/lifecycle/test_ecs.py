@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import Record
-from driftwarden.remedy.steps import Refusal, Status
-from tests.lifecycle.conftest import ACCOUNT, Life
-from tests.lifecycle.requests import a_record, sent
+from driftwarden.model import ResourceState
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
+from tests.lifecycle.conftest import ACCOUNT, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 PREFIX = f"arn:aws:ecs:us-east-1:{ACCOUNT}"
 CLUSTER = f"{PREFIX}:cluster/shop"
@@ -23,17 +23,17 @@ EDITED = [{"key": "Stage", "value": "test"}, {"key": "Owner", "value": "me"}]
 class Containers:
     """A cluster with a service in it."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.ecs = life.client("ecs")
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.ecs = sandbox.client("ecs")
         self.ecs.create_cluster(
             clusterName="shop",
             settings=[{"name": "containerInsights", "value": "enabled"}],
             capacityProviders=["FARGATE"],
             tags=ECS_TAGS,
         )
-        self.task("1")
-        made = self.ecs.create_service(
+        self.register_task("1")
+        result = self.ecs.create_service(
             cluster="shop",
             serviceName="web",
             taskDefinition="web:1",
@@ -41,34 +41,34 @@ class Containers:
             launchType="FARGATE",
             tags=ECS_TAGS,
         )
-        self.service = made["service"]["serviceArn"]
+        self.service = result["service"]["serviceArn"]
 
-    def task(self, image: str) -> str:
+    def register_task(self, image: str) -> str:
         container = {"name": "web", "image": image, "memory": 128}
-        made = self.ecs.register_task_definition(family="web", containerDefinitions=[container])
-        return str(made["taskDefinition"]["taskDefinitionArn"])
+        result = self.ecs.register_task_definition(family="web", containerDefinitions=[container])
+        return str(result["taskDefinition"]["taskDefinitionArn"])
 
-    def update(self, **members: Any) -> None:
-        self.ecs.update_service(cluster="shop", service="web", **members)
+    def update(self, **fields: Any) -> None:
+        self.ecs.update_service(cluster="shop", service="web", **fields)
 
     def record_service(self) -> None:
         template = {"Cluster": CLUSTER, "ServiceName": "web", "Tags": TAGS}
-        self.life.record("Web", "AWS::ECS::Service", self.service, template)
+        self.sandbox.record("Web", "AWS::ECS::Service", self.service, template)
 
 
 @pytest.fixture
-def containers(life: Life) -> Containers:
-    return Containers(life)
+def containers(sandbox: Sandbox) -> Containers:
+    return Containers(sandbox)
 
 
 def test_reverts_container_insights(containers: Containers) -> None:
-    containers.life.record("Cluster", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
+    containers.sandbox.record("Cluster", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
 
     def edit() -> None:
         settings = [{"name": "containerInsights", "value": "disabled"}]
         containers.ecs.update_cluster(cluster="shop", settings=settings)
 
-    calls = containers.life.goes_round("Cluster", edit, expect=["ClusterSettings"])
+    calls = containers.sandbox.assert_round_trip("Cluster", edit, expect=["ClusterSettings"])
     settings = [{"name": "containerInsights", "value": "enabled"}]
     assert calls == [("UpdateCluster", {"cluster": CLUSTER, "settings": settings})]
 
@@ -76,7 +76,7 @@ def test_reverts_container_insights(containers: Containers) -> None:
 @pytest.mark.parametrize("kind", ["cluster", "service"])
 def test_sends_only_tag_difference(containers: Containers, kind: str) -> None:
     if kind == "cluster":
-        containers.life.record("Web", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
+        containers.sandbox.record("Web", "AWS::ECS::Cluster", "shop", {"Tags": TAGS})
     else:
         containers.record_service()
     arn = CLUSTER if kind == "cluster" else containers.service
@@ -85,22 +85,22 @@ def test_sends_only_tag_difference(containers: Containers, kind: str) -> None:
         containers.ecs.tag_resource(resourceArn=arn, tags=EDITED)
         containers.ecs.untag_resource(resourceArn=arn, tagKeys=["Team"])
 
-    calls = containers.life.goes_round("Web", edit, expect=["Tags"])
+    calls = containers.sandbox.assert_round_trip("Web", edit, expect=["Tags"])
     assert calls == [
         ("UntagResource", {"resourceArn": arn, "tagKeys": ["Owner"]}),
         ("TagResource", {"resourceArn": arn, "tags": ECS_TAGS}),
     ]
 
 
-def cluster(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {"clusterArn": CLUSTER, "clusterName": "shop", "status": "ACTIVE", **members}
-    return a_record("AWS::ECS::Cluster", "shop"), {"DescribeClusters": {"clusters": [found]}}
+def stub_cluster(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {"clusterArn": CLUSTER, "clusterName": "shop", "status": "ACTIVE", **fields}
+    return make_resource_state("AWS::ECS::Cluster", "shop"), {"DescribeClusters": {"clusters": [result]}}
 
 
 def test_capacity_providers_and_strategy_are_put_together() -> None:
     strategy = [{"capacityProvider": "FARGATE", "weight": 1, "base": 0}]
-    record, answers = cluster(capacityProviders=["FARGATE"], defaultCapacityProviderStrategy=strategy)
-    assert sent(record, answers, {"CapacityProviders": ["FARGATE", "FARGATE_SPOT"]}) == [
+    record, responses = stub_cluster(capacityProviders=["FARGATE"], defaultCapacityProviderStrategy=strategy)
+    assert capture_writes(record, responses, {"CapacityProviders": ["FARGATE", "FARGATE_SPOT"]}) == [
         (
             "PutClusterCapacityProviders",
             {
@@ -113,13 +113,13 @@ def test_capacity_providers_and_strategy_are_put_together() -> None:
 
 
 def test_unsets_undeclared_cluster_settings() -> None:
-    record, answers = cluster(
+    record, responses = stub_cluster(
         settings=[{"name": "containerInsights", "value": "enhanced"}],
         serviceConnectDefaults={"namespace": "arn:of:a:namespace"},
         capacityProviders=["FARGATE"],
     )
-    wanted: dict[str, Any] = {"ClusterSettings": [], "ServiceConnectDefaults": {}, "CapacityProviders": []}
-    assert sent(record, answers, wanted) == [
+    desired: dict[str, Any] = {"ClusterSettings": [], "ServiceConnectDefaults": {}, "CapacityProviders": []}
+    assert capture_writes(record, responses, desired) == [
         (
             "PutClusterCapacityProviders",
             {"cluster": CLUSTER, "capacityProviders": [], "defaultCapacityProviderStrategy": []},
@@ -136,19 +136,19 @@ def test_unsets_undeclared_cluster_settings() -> None:
 
 
 def test_reverts_execute_command_configuration() -> None:
-    record, answers = cluster(configuration={"executeCommandConfiguration": {"logging": "NONE"}})
-    wanted = {"ExecuteCommandConfiguration": {"Logging": "DEFAULT"}}
+    record, responses = stub_cluster(configuration={"executeCommandConfiguration": {"logging": "NONE"}})
+    desired = {"ExecuteCommandConfiguration": {"Logging": "DEFAULT"}}
     configuration = {"executeCommandConfiguration": {"logging": "DEFAULT"}}
-    assert sent(record, answers, {"Configuration": wanted}) == [
+    assert capture_writes(record, responses, {"Configuration": desired}) == [
         ("UpdateCluster", {"cluster": CLUSTER, "configuration": configuration})
     ]
 
 
 def test_keeps_sibling_owned_capacity_providers(containers: Containers) -> None:
-    life = containers.life
-    life.record("Cluster", "AWS::ECS::Cluster", "shop")
+    sandbox = containers.sandbox
+    sandbox.record("Cluster", "AWS::ECS::Cluster", "shop")
     associated = {"Cluster": "shop", "CapacityProviders": ["FARGATE_SPOT"]}
-    life.record(
+    sandbox.record(
         "Association",
         "AWS::ECS::ClusterCapacityProviderAssociations",
         "shop",
@@ -158,18 +158,18 @@ def test_keeps_sibling_owned_capacity_providers(containers: Containers) -> None:
     )
     put = containers.ecs.put_cluster_capacity_providers
     put(cluster="shop", capacityProviders=["FARGATE", "FARGATE_SPOT"], defaultCapacityProviderStrategy=[])
-    assert "Cluster" not in life.drift()
+    assert "Cluster" not in sandbox.find_drift()
 
     put(cluster="shop", capacityProviders=["FARGATE_SPOT"], defaultCapacityProviderStrategy=[])
-    life.forget_calls()
-    life.revert()
-    ((_, request),) = life.calls
+    sandbox.clear_calls()
+    sandbox.revert()
+    ((_, request),) = sandbox.calls
     assert request["capacityProviders"] == ["FARGATE", "FARGATE_SPOT"]
 
 
 def test_reverts_unscaled_desired_count(containers: Containers) -> None:
     containers.record_service()
-    calls = containers.life.goes_round(
+    calls = containers.sandbox.assert_round_trip(
         "Web", lambda: containers.update(desiredCount=5), expect=["DesiredCount"]
     )
     request = {"cluster": CLUSTER, "service": containers.service, "desiredCount": 2}
@@ -178,7 +178,7 @@ def test_reverts_unscaled_desired_count(containers: Containers) -> None:
 
 def scale(containers: Containers) -> None:
     """Let Application Auto Scaling set the count of the service, from outside of the stack."""
-    containers.life.client("application-autoscaling").register_scalable_target(
+    containers.sandbox.client("application-autoscaling").register_scalable_target(
         ServiceNamespace="ecs",
         ResourceId="service/shop/web",
         ScalableDimension="ecs:service:DesiredCount",
@@ -191,53 +191,53 @@ def test_scaled_desired_count_is_never_sent(containers: Containers) -> None:
     containers.record_service()
     scale(containers)
     containers.update(desiredCount=5, enableExecuteCommand=True)
-    containers.life.forget_calls()
+    containers.sandbox.clear_calls()
 
-    (result,) = containers.life.revert()
+    (result,) = containers.sandbox.revert()
 
-    assert result.status is Status.FAILED
+    assert result.status is RevertStatus.FAILED
     assert "Application Auto Scaling" in result.reason
-    assert containers.life.calls == []
+    assert containers.sandbox.calls == []
 
 
 def test_tag_drift_sends_no_count(containers: Containers) -> None:
     containers.record_service()
     scale(containers)
     containers.ecs.untag_resource(resourceArn=containers.service, tagKeys=["Team"])
-    containers.life.forget_calls()
-    containers.life.revert()
-    assert containers.life.written() == ["TagResource"]
+    containers.sandbox.clear_calls()
+    containers.sandbox.revert()
+    assert containers.sandbox.list_writes() == ["TagResource"]
 
 
 def test_task_definition_rollback_warns(containers: Containers) -> None:
     containers.record_service()
-    newer = containers.task("2")
-    calls = containers.life.goes_round(
+    newer = containers.register_task("2")
+    calls = containers.sandbox.assert_round_trip(
         "Web", lambda: containers.update(taskDefinition=newer), expect=["TaskDefinition"]
     )
     assert [(operation, sorted(params)) for operation, params in calls] == [
         ("UpdateService", ["cluster", "service", "taskDefinition"])
     ]
     containers.update(taskDefinition=newer)
-    (step,) = containers.life.plan().resources
+    (step,) = containers.sandbox.plan().resources
     assert "by other pipelines are rolled back" in " ".join(step.warnings)
 
 
-def service(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {
+def stub_service(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {
         "serviceArn": SERVICE,
         "clusterArn": CLUSTER,
         "serviceName": "web",
         "status": "ACTIVE",
         "launchType": "FARGATE",
-        **members,
+        **fields,
     }
-    return a_record("AWS::ECS::Service", SERVICE), {"DescribeServices": {"services": [found]}}
+    return make_resource_state("AWS::ECS::Service", SERVICE), {"DescribeServices": {"services": [result]}}
 
 
 def test_reverts_service_in_one_request() -> None:
-    record, answers = service()
-    wanted = {
+    record, responses = stub_service()
+    desired = {
         "NetworkConfiguration": {
             "AwsvpcConfiguration": {"Subnets": ["subnet-1"], "AssignPublicIp": "DISABLED"}
         },
@@ -247,7 +247,7 @@ def test_reverts_service_in_one_request() -> None:
         },
         "EnableExecuteCommand": False,
     }
-    assert sent(record, answers, wanted) == [
+    assert capture_writes(record, responses, desired) == [
         (
             "UpdateService",
             {
@@ -267,7 +267,7 @@ def test_reverts_service_in_one_request() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "wanted", "member", "value"),
+    ("name", "desired", "field", "value"),
     [
         ("PlatformVersion", "", "platformVersion", "LATEST"),
         ("HealthCheckGracePeriodSeconds", "", "healthCheckGracePeriodSeconds", 0),
@@ -277,40 +277,42 @@ def test_reverts_service_in_one_request() -> None:
         ("PlacementStrategies", [], "placementStrategy", []),
     ],
 )
-def test_unset_properties_send_reset_values(name: str, wanted: Any, member: str, value: Any) -> None:
-    record, answers = service()
-    ((_, request),) = sent(record, answers, {name: wanted})
-    assert request[member] == value
+def test_unset_properties_send_reset_values(name: str, desired: Any, field: str, value: Any) -> None:
+    record, responses = stub_service()
+    ((_, request),) = capture_writes(record, responses, {name: desired})
+    assert request[field] == value
 
 
 def test_capacity_strategy_change_forces_deployment() -> None:
-    record, answers = service(launchType="")
-    ((_, request),) = sent(record, answers, {"CapacityProviderStrategy": [{"CapacityProvider": "FARGATE"}]})
+    record, responses = stub_service(launchType="")
+    ((_, request),) = capture_writes(
+        record, responses, {"CapacityProviderStrategy": [{"CapacityProvider": "FARGATE"}]}
+    )
     assert request["capacityProviderStrategy"] == [{"capacityProvider": "FARGATE"}]
     assert request["forceNewDeployment"] is True
 
 
 @pytest.mark.parametrize("controller", ["CODE_DEPLOY", "EXTERNAL"])
 def test_refuses_changes_owned_by_external_controller(controller: str) -> None:
-    record, answers = service(deploymentController={"type": controller})
+    record, responses = stub_service(deploymentController={"type": controller})
     with pytest.raises(UpdateFailed, match=controller):
-        sent(record, answers, {"TaskDefinition": "web:1", "EnableExecuteCommand": True})
+        capture_writes(record, responses, {"TaskDefinition": "web:1", "EnableExecuteCommand": True})
 
 
 def test_refuses_launch_type_change(containers: Containers) -> None:
     containers.record_service()
-    baseline = containers.life.read("Web") | {"LaunchType": "EC2"}
-    containers.life.record(
+    baseline = containers.sandbox.read("Web") | {"LaunchType": "EC2"}
+    containers.sandbox.record(
         "Web", "AWS::ECS::Service", containers.service, baseline, observedProperties=baseline
     )
-    (refused,) = containers.life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    (refused,) = containers.sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
 def test_a_task_definition_itself_is_never_updated(containers: Containers) -> None:
     arn = f"{PREFIX}:task-definition/web:1"
-    containers.life.record("Task", "AWS::ECS::TaskDefinition", arn)
-    baseline = containers.life.read("Task") | {"Cpu": "256"}
-    containers.life.record("Task", "AWS::ECS::TaskDefinition", arn, baseline, observedProperties=baseline)
-    (refused,) = containers.life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    containers.sandbox.record("Task", "AWS::ECS::TaskDefinition", arn)
+    baseline = containers.sandbox.read("Task") | {"Cpu": "256"}
+    containers.sandbox.record("Task", "AWS::ECS::TaskDefinition", arn, baseline, observedProperties=baseline)
+    (refused,) = containers.sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED

@@ -7,62 +7,63 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record
-from driftwarden.remedy.steps import Refusal
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from driftwarden.model import ResourceState
+from driftwarden.remedy.steps import RefusalKind
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 TYPE = "AWS::EFS::FileSystem"
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
-NAMED = {"FileSystemId": "fs-1"}
+ID_PARAMS = {"FileSystemId": "fs-1"}
 POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*"}]}
 
 
 @pytest.fixture
-def files(life: Life) -> str:
+def file_system_id(sandbox: Sandbox) -> str:
     """A recorded file system with a transition and tags."""
-    efs = life.client("efs")
-    made = str(efs.create_file_system(CreationToken="once", Tags=TAGS)["FileSystemId"])
+    efs = sandbox.client("efs")
+    created = str(efs.create_file_system(CreationToken="once", Tags=TAGS)["FileSystemId"])
     policies = [{"TransitionToIA": "AFTER_30_DAYS"}]
-    efs.put_lifecycle_configuration(FileSystemId=made, LifecyclePolicies=policies)
-    life.record("Files", TYPE, made, {"FileSystemTags": TAGS, "LifecyclePolicies": policies})
-    return made
+    efs.put_lifecycle_configuration(FileSystemId=created, LifecyclePolicies=policies)
+    sandbox.record("Files", TYPE, created, {"FileSystemTags": TAGS, "LifecyclePolicies": policies})
+    return created
 
 
-def test_only_changed_tags_are_sent(life: Life, files: str) -> None:
-    efs = life.client("efs")
+def test_only_changed_tags_are_sent(sandbox: Sandbox, file_system_id: str) -> None:
+    efs = sandbox.client("efs")
 
     def edit() -> None:
         efs.tag_resource(
-            ResourceId=files, Tags=[{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
+            ResourceId=file_system_id,
+            Tags=[{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}],
         )
-        efs.untag_resource(ResourceId=files, TagKeys=["Team"])
+        efs.untag_resource(ResourceId=file_system_id, TagKeys=["Team"])
 
-    calls = life.goes_round("Files", edit, expect=["FileSystemTags"])
+    calls = sandbox.assert_round_trip("Files", edit, expect=["FileSystemTags"])
     assert calls == [
-        ("UntagResource", {"ResourceId": files, "TagKeys": ["Owner"]}),
-        ("TagResource", {"ResourceId": files, "Tags": TAGS}),
+        ("UntagResource", {"ResourceId": file_system_id, "TagKeys": ["Owner"]}),
+        ("TagResource", {"ResourceId": file_system_id, "Tags": TAGS}),
     ]
 
 
-def test_lifecycle_transition_is_reverted(life: Life, files: str) -> None:
+def test_lifecycle_transition_is_reverted(sandbox: Sandbox, file_system_id: str) -> None:
     def edit() -> None:
-        life.client("efs").put_lifecycle_configuration(
-            FileSystemId=files, LifecyclePolicies=[{"TransitionToIA": "AFTER_7_DAYS"}]
+        sandbox.client("efs").put_lifecycle_configuration(
+            FileSystemId=file_system_id, LifecyclePolicies=[{"TransitionToIA": "AFTER_7_DAYS"}]
         )
 
-    calls = life.goes_round("Files", edit, expect=["LifecyclePolicies"])
-    request = {"FileSystemId": files, "LifecyclePolicies": [{"TransitionToIA": "AFTER_30_DAYS"}]}
+    calls = sandbox.assert_round_trip("Files", edit, expect=["LifecyclePolicies"])
+    request = {"FileSystemId": file_system_id, "LifecyclePolicies": [{"TransitionToIA": "AFTER_30_DAYS"}]}
     assert calls == [("PutLifecycleConfiguration", request)]
 
 
-def file_system(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {**NAMED, "LifeCycleState": "available", **members}
-    return a_record(TYPE, "fs-1"), {"DescribeFileSystems": {"FileSystems": [found]}}
+def stub_file_system(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {**ID_PARAMS, "LifeCycleState": "available", **fields}
+    return make_resource_state(TYPE, "fs-1"), {"DescribeFileSystems": {"FileSystems": [result]}}
 
 
 @pytest.mark.parametrize(
-    ("there", "wanted", "change"),
+    ("live", "desired", "change"),
     [
         (
             {"ThroughputMode": "provisioned", "ProvisionedThroughputInMibps": 100},
@@ -82,16 +83,16 @@ def file_system(**members: Any) -> tuple[Record, dict[str, Any]]:
     ],
 )
 def test_throughput_value_is_sent_only_in_provisioned_mode(
-    there: dict[str, Any], wanted: dict[str, Any], change: dict[str, Any]
+    live: dict[str, Any], desired: dict[str, Any], change: dict[str, Any]
 ) -> None:
-    record, answers = file_system(**there)
-    assert sent(record, answers, wanted) == [("UpdateFileSystem", {**NAMED, **change})]
+    record, responses = stub_file_system(**live)
+    assert capture_writes(record, responses, desired) == [("UpdateFileSystem", {**ID_PARAMS, **change})]
 
 
 def test_each_transition_gets_its_own_entry() -> None:
-    record, answers = file_system()
+    record, responses = stub_file_system()
     both = [{"TransitionToIA": "AFTER_7_DAYS", "TransitionToArchive": "AFTER_90_DAYS"}]
-    ((_, request),) = sent(record, answers, {"LifecyclePolicies": both})
+    ((_, request),) = capture_writes(record, responses, {"LifecyclePolicies": both})
     assert request["LifecyclePolicies"] == [
         {"TransitionToIA": "AFTER_7_DAYS"},
         {"TransitionToArchive": "AFTER_90_DAYS"},
@@ -99,42 +100,42 @@ def test_each_transition_gets_its_own_entry() -> None:
 
 
 def test_added_policies_are_removed() -> None:
-    record, answers = file_system()
-    answers |= {
+    record, responses = stub_file_system()
+    responses |= {
         "DescribeLifecycleConfiguration": {"LifecyclePolicies": [{"TransitionToIA": "AFTER_7_DAYS"}]},
         "DescribeFileSystemPolicy": {"Policy": json.dumps(POLICY)},
         "DescribeBackupPolicy": {"BackupPolicy": {"Status": "ENABLED"}},
     }
-    wanted: dict[str, Any] = {"LifecyclePolicies": [], "FileSystemPolicy": {}, "BackupPolicy": {}}
-    assert sent(record, answers, wanted) == [
-        ("PutLifecycleConfiguration", {**NAMED, "LifecyclePolicies": []}),
-        ("PutBackupPolicy", {**NAMED, "BackupPolicy": {"Status": "DISABLED"}}),
-        ("DeleteFileSystemPolicy", NAMED),
+    desired: dict[str, Any] = {"LifecyclePolicies": [], "FileSystemPolicy": {}, "BackupPolicy": {}}
+    assert capture_writes(record, responses, desired) == [
+        ("PutLifecycleConfiguration", {**ID_PARAMS, "LifecyclePolicies": []}),
+        ("PutBackupPolicy", {**ID_PARAMS, "BackupPolicy": {"Status": "DISABLED"}}),
+        ("DeleteFileSystemPolicy", ID_PARAMS),
     ]
 
 
 def test_backups_are_reenabled() -> None:
-    record, answers = file_system()
-    answers["DescribeBackupPolicy"] = {"BackupPolicy": {"Status": "DISABLED"}}
-    assert sent(record, answers, {"BackupPolicy": {"Status": "ENABLED"}}) == [
-        ("PutBackupPolicy", {**NAMED, "BackupPolicy": {"Status": "ENABLED"}})
+    record, responses = stub_file_system()
+    responses["DescribeBackupPolicy"] = {"BackupPolicy": {"Status": "DISABLED"}}
+    assert capture_writes(record, responses, {"BackupPolicy": {"Status": "ENABLED"}}) == [
+        ("PutBackupPolicy", {**ID_PARAMS, "BackupPolicy": {"Status": "ENABLED"}})
     ]
 
 
 def test_policy_and_protection_are_reverted() -> None:
-    record, answers = file_system(FileSystemProtection={"ReplicationOverwriteProtection": "DISABLED"})
-    wanted = {
+    record, responses = stub_file_system(FileSystemProtection={"ReplicationOverwriteProtection": "DISABLED"})
+    desired = {
         "FileSystemPolicy": POLICY,
         "FileSystemProtection": {"ReplicationOverwriteProtection": "ENABLED"},
     }
-    requests = sent(record, answers, wanted)
+    requests = capture_writes(record, responses, desired)
     assert [operation for operation, _ in requests] == ["PutFileSystemPolicy", "UpdateFileSystemProtection"]
     assert json.loads(requests[0][1]["Policy"]) == POLICY
-    assert requests[1][1] == {**NAMED, "ReplicationOverwriteProtection": "ENABLED"}
+    assert requests[1][1] == {**ID_PARAMS, "ReplicationOverwriteProtection": "ENABLED"}
 
 
-def test_mount_target_security_groups_are_reverted(life: Life) -> None:
-    efs, ec2 = life.client("efs"), life.client("ec2")
+def test_mount_target_security_groups_are_reverted(sandbox: Sandbox) -> None:
+    efs, ec2 = sandbox.client("efs"), sandbox.client("ec2")
     vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
     subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.0.1.0/24")["Subnet"]["SubnetId"]
     groups = [
@@ -143,24 +144,26 @@ def test_mount_target_security_groups_are_reverted(life: Life) -> None:
     ]
     system = efs.create_file_system(CreationToken="once")["FileSystemId"]
     target = efs.create_mount_target(FileSystemId=system, SubnetId=subnet, SecurityGroups=groups[:1])
-    named = {"MountTargetId": target["MountTargetId"]}
-    life.record("Mount", "AWS::EFS::MountTarget", named["MountTargetId"], {"SecurityGroups": groups[:1]})
-    calls = life.goes_round(
+    id_params = {"MountTargetId": target["MountTargetId"]}
+    sandbox.record(
+        "Mount", "AWS::EFS::MountTarget", id_params["MountTargetId"], {"SecurityGroups": groups[:1]}
+    )
+    calls = sandbox.assert_round_trip(
         "Mount",
-        lambda: efs.modify_mount_target_security_groups(**named, SecurityGroups=groups),
+        lambda: efs.modify_mount_target_security_groups(**id_params, SecurityGroups=groups),
         expect=["SecurityGroups"],
     )
-    assert calls == [("ModifyMountTargetSecurityGroups", {**named, "SecurityGroups": groups[:1]})]
+    assert calls == [("ModifyMountTargetSecurityGroups", {**id_params, "SecurityGroups": groups[:1]})]
 
 
-def test_access_point_is_never_updated(life: Life) -> None:
-    efs = life.client("efs")
+def test_access_point_is_never_updated(sandbox: Sandbox) -> None:
+    efs = sandbox.client("efs")
     system = efs.create_file_system(CreationToken="once")["FileSystemId"]
     user = {"Uid": 1000, "Gid": 1000}
     point = efs.create_access_point(ClientToken="once", FileSystemId=system, PosixUser=user)
     baseline = {"FileSystemId": system, "PosixUser": {"Uid": "7", "Gid": "7"}}
-    life.record(
+    sandbox.record(
         "Point", "AWS::EFS::AccessPoint", point["AccessPointId"], baseline, observedProperties=baseline
     )
-    (refused,) = life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    (refused,) = sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED

@@ -7,78 +7,78 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import Record
-from driftwarden.resources.caution import Caution
+from driftwarden.model import ResourceState
+from driftwarden.resources.caution import RevertWarning
 from driftwarden.resources.elasticache import CACHE_CLUSTER
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 EDITED = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
-NAMED = {"CacheClusterId": "sessions"}
+ID_PARAMS = {"CacheClusterId": "sessions"}
 
 
-def test_tag_drift_leads_to_tag_requests_only(life: Life) -> None:
-    client = life.client("elasticache")
-    made = client.create_cache_cluster(
-        **NAMED, Engine="redis", CacheNodeType="cache.t3.micro", NumCacheNodes=1, Tags=TAGS
+def test_tag_drift_leads_to_tag_requests_only(sandbox: Sandbox) -> None:
+    client = sandbox.client("elasticache")
+    created = client.create_cache_cluster(
+        **ID_PARAMS, Engine="redis", CacheNodeType="cache.t3.micro", NumCacheNodes=1, Tags=TAGS
     )
-    arn = made["CacheCluster"]["ARN"]
-    life.record("Sessions", "AWS::ElastiCache::CacheCluster", "sessions", {"Tags": TAGS})
+    arn = created["CacheCluster"]["ARN"]
+    sandbox.record("Sessions", "AWS::ElastiCache::CacheCluster", "sessions", {"Tags": TAGS})
 
     def edit() -> None:
         client.add_tags_to_resource(ResourceName=arn, Tags=EDITED)
         client.remove_tags_from_resource(ResourceName=arn, TagKeys=["Team"])
 
-    calls = life.goes_round("Sessions", edit, expect=["Tags"])
+    calls = sandbox.assert_round_trip("Sessions", edit, expect=["Tags"])
     assert calls == [
         ("RemoveTagsFromResource", {"ResourceName": arn, "TagKeys": ["Owner"]}),
         ("AddTagsToResource", {"ResourceName": arn, "Tags": TAGS}),
     ]
 
 
-def cluster(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {**NAMED, "ARN": "arn:of:it", "CacheClusterStatus": "available", "Engine": "redis", **members}
-    record = a_record("AWS::ElastiCache::CacheCluster", "sessions")
-    return record, {"DescribeCacheClusters": {"CacheClusters": [found]}}
+def stub_cluster(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {**ID_PARAMS, "ARN": "arn:of:it", "CacheClusterStatus": "available", "Engine": "redis", **fields}
+    record = make_resource_state("AWS::ElastiCache::CacheCluster", "sessions")
+    return record, {"DescribeCacheClusters": {"CacheClusters": [result]}}
 
 
 def test_only_drifted_fields_are_sent() -> None:
-    record, answers = cluster(SnapshotWindow="01:00-02:00", NumCacheNodes=1)
-    wanted = {"SnapshotWindow": "05:00-06:00", "VpcSecurityGroupIds": ["sg-1"]}
+    record, responses = stub_cluster(SnapshotWindow="01:00-02:00", NumCacheNodes=1)
+    desired = {"SnapshotWindow": "05:00-06:00", "VpcSecurityGroupIds": ["sg-1"]}
     request = {
-        **NAMED,
+        **ID_PARAMS,
         "ApplyImmediately": True,
         "SnapshotWindow": "05:00-06:00",
         "SecurityGroupIds": ["sg-1"],
     }
-    assert sent(record, answers, wanted) == [("ModifyCacheCluster", request)]
+    assert capture_writes(record, responses, desired) == [("ModifyCacheCluster", request)]
 
 
 def test_unset_settings_are_disabled() -> None:
     topic = {"TopicArn": "arn:of:a:topic", "TopicStatus": "active"}
-    record, answers = cluster(NotificationConfiguration=topic, SnapshotRetentionLimit=7)
-    wanted = {"NotificationTopicArn": "", "SnapshotRetentionLimit": ""}
+    record, responses = stub_cluster(NotificationConfiguration=topic, SnapshotRetentionLimit=7)
+    desired = {"NotificationTopicArn": "", "SnapshotRetentionLimit": ""}
     request = {
-        **NAMED,
+        **ID_PARAMS,
         "ApplyImmediately": True,
         "NotificationTopicStatus": "inactive",
         "SnapshotRetentionLimit": 0,
     }
-    assert sent(record, answers, wanted) == [("ModifyCacheCluster", request)]
+    assert capture_writes(record, responses, desired) == [("ModifyCacheCluster", request)]
 
 
 def test_topic_is_reactivated() -> None:
     topic = {"TopicArn": "arn:of:a:topic", "TopicStatus": "inactive"}
-    record, answers = cluster(NotificationConfiguration=topic)
-    ((_, request),) = sent(record, answers, {"NotificationTopicArn": "arn:of:a:topic"})
+    record, responses = stub_cluster(NotificationConfiguration=topic)
+    ((_, request),) = capture_writes(record, responses, {"NotificationTopicArn": "arn:of:a:topic"})
     assert request["NotificationTopicStatus"] == "active"
 
 
 def test_pending_changes_block_revert() -> None:
-    record, answers = cluster(PendingModifiedValues={"EngineVersion": "7.1"})
+    record, responses = stub_cluster(PendingModifiedValues={"EngineVersion": "7.1"})
     with pytest.raises(UpdateFailed, match="applied immediately: EngineVersion"):
-        sent(record, answers, {"SnapshotWindow": "05:00-06:00"})
+        capture_writes(record, responses, {"SnapshotWindow": "05:00-06:00"})
 
 
 @pytest.mark.parametrize(
@@ -87,19 +87,19 @@ def test_pending_changes_block_revert() -> None:
 )
 def test_data_loss_is_refused(name: str, harm: tuple[Any, Any], harmless: tuple[Any, Any]) -> None:
     caution = CACHE_CLUSTER.properties[name].refuse
-    assert isinstance(caution, Caution)
+    assert isinstance(caution, RevertWarning)
     assert caution.when(*harm)
     assert not caution.when(*harmless)
 
 
 def test_subnet_group_sends_only_drifted_fields() -> None:
-    record = a_record("AWS::ElastiCache::SubnetGroup", "caches")
-    found = {"CacheSubnetGroupName": "caches", "ARN": "arn:of:it", "CacheSubnetGroupDescription": "x"}
-    answers = {"DescribeCacheSubnetGroups": {"CacheSubnetGroups": [found]}}
-    named = {"CacheSubnetGroupName": "caches"}
-    assert sent(record, answers, {"SubnetIds": ["subnet-1"]}) == [
-        ("ModifyCacheSubnetGroup", {**named, "SubnetIds": ["subnet-1"]})
+    record = make_resource_state("AWS::ElastiCache::SubnetGroup", "caches")
+    result = {"CacheSubnetGroupName": "caches", "ARN": "arn:of:it", "CacheSubnetGroupDescription": "x"}
+    responses = {"DescribeCacheSubnetGroups": {"CacheSubnetGroups": [result]}}
+    id_params = {"CacheSubnetGroupName": "caches"}
+    assert capture_writes(record, responses, {"SubnetIds": ["subnet-1"]}) == [
+        ("ModifyCacheSubnetGroup", {**id_params, "SubnetIds": ["subnet-1"]})
     ]
-    assert sent(record, answers, {"Description": "caches"}) == [
-        ("ModifyCacheSubnetGroup", {**named, "CacheSubnetGroupDescription": "caches"})
+    assert capture_writes(record, responses, {"Description": "caches"}) == [
+        ("ModifyCacheSubnetGroup", {**id_params, "CacheSubnetGroupDescription": "caches"})
     ]

@@ -7,79 +7,83 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import Record
-from driftwarden.remedy.steps import Refusal, Status
-from tests.lifecycle.conftest import ACCOUNT, Life
-from tests.lifecycle.requests import a_record, sent
+from driftwarden.model import ResourceState
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
+from tests.lifecycle.conftest import ACCOUNT, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 BALANCER = "AWS::ElasticLoadBalancingV2::LoadBalancer"
 TARGET_GROUP = "AWS::ElasticLoadBalancingV2::TargetGroup"
 ARN = f"arn:aws:elasticloadbalancing:us-east-1:{ACCOUNT}"
 LISTENER = f"{ARN}:listener/app/shop/1/2"
 BLUE, GREEN = (f"{ARN}:targetgroup/{name}/1" for name in ("blue", "green"))
-OLD, NEW, FURTHER = (f"arn:aws:acm:us-east-1:{ACCOUNT}:certificate/{name}" for name in ("old", "new", "more"))
+OLD, NEW, ADDITIONAL = (
+    f"arn:aws:acm:us-east-1:{ACCOUNT}:certificate/{name}" for name in ("old", "new", "more")
+)
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 
 
-class Balancing:
+class LoadBalancerFixture:
     """A load balancer with its VPC, subnets and security groups."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.elb = life.client("elbv2")
-        self.ec2 = life.client("ec2")
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.elb = sandbox.client("elbv2")
+        self.ec2 = sandbox.client("ec2")
         self.vpc = self.ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
-        self.subnets = [self._subnet(zone) for zone in "abc"]
+        self.subnets = [self._create_subnet(zone) for zone in "abc"]
         self.groups = [
             self.ec2.create_security_group(GroupName=name, Description="x", VpcId=self.vpc)["GroupId"]
             for name in ("web", "other")
         ]
-        made = self.elb.create_load_balancer(
+        created = self.elb.create_load_balancer(
             Name="shop", Subnets=self.subnets[:2], SecurityGroups=self.groups[:1], Tags=TAGS
         )
-        self.arn = made["LoadBalancers"][0]["LoadBalancerArn"]
+        self.arn = created["LoadBalancers"][0]["LoadBalancerArn"]
 
-    def _subnet(self, zone: str) -> str:
+    def _create_subnet(self, zone: str) -> str:
         block = f"10.0.{ord(zone)}.0/24"
-        made = self.ec2.create_subnet(VpcId=self.vpc, CidrBlock=block, AvailabilityZone=f"us-east-1{zone}")
-        return str(made["Subnet"]["SubnetId"])
+        created = self.ec2.create_subnet(VpcId=self.vpc, CidrBlock=block, AvailabilityZone=f"us-east-1{zone}")
+        return str(created["Subnet"]["SubnetId"])
 
-    def attribute(self, key: str, value: str) -> None:
+    def set_attribute(self, key: str, value: str) -> None:
         self.elb.modify_load_balancer_attributes(
             LoadBalancerArn=self.arn, Attributes=[{"Key": key, "Value": value}]
         )
 
-    def target_group(self, name: str = "blue", **members: Any) -> str:
+    def create_target_group(self, name: str = "blue", **fields: Any) -> str:
         common = {"Protocol": "HTTP", "Port": 80, "VpcId": self.vpc, "TargetType": "ip"}
-        made = self.elb.create_target_group(Name=name, **{**common, **members})
-        return str(made["TargetGroups"][0]["TargetGroupArn"])
+        created = self.elb.create_target_group(Name=name, **{**common, **fields})
+        return str(created["TargetGroups"][0]["TargetGroupArn"])
 
-    def listener(self, target_group: str) -> str:
-        made = self.elb.create_listener(
+    def create_listener(self, target_group: str) -> str:
+        created = self.elb.create_listener(
             LoadBalancerArn=self.arn,
             Protocol="HTTP",
             Port=80,
             DefaultActions=[{"Type": "forward", "TargetGroupArn": target_group}],
         )
-        return str(made["Listeners"][0]["ListenerArn"])
+        return str(created["Listeners"][0]["ListenerArn"])
 
 
 @pytest.fixture
-def balancing(life: Life) -> Balancing:
-    return Balancing(life)
+def elb_setup(sandbox: Sandbox) -> LoadBalancerFixture:
+    return LoadBalancerFixture(sandbox)
 
 
 @pytest.fixture
-def balancer(balancing: Balancing) -> Balancing:
+def balancer(elb_setup: LoadBalancerFixture) -> LoadBalancerFixture:
     """A load balancer whose baseline is in the state."""
-    balancing.life.record("Balancer", BALANCER, balancing.arn, {"Tags": TAGS}, uncaptured=("SubnetMappings",))
-    return balancing
+    elb_setup.sandbox.record(
+        "Balancer", BALANCER, elb_setup.arn, {"Tags": TAGS}, uncaptured=("SubnetMappings",)
+    )
+    return elb_setup
 
 
-def test_only_drifted_attribute_is_sent(balancer: Balancing) -> None:
-    calls = balancer.life.goes_round(
+def test_only_drifted_attribute_is_sent(balancer: LoadBalancerFixture) -> None:
+    calls = balancer.sandbox.assert_round_trip(
         "Balancer",
-        lambda: balancer.attribute("load_balancing.cross_zone.enabled", "true"),
+        lambda: balancer.set_attribute("load_balancing.cross_zone.enabled", "true"),
         expect=["LoadBalancerAttributes"],
     )
     attribute = {"Key": "load_balancing.cross_zone.enabled", "Value": "false"}
@@ -87,12 +91,12 @@ def test_only_drifted_attribute_is_sent(balancer: Balancing) -> None:
     assert calls == [("ModifyLoadBalancerAttributes", request)]
 
 
-def test_attribute_missing_from_baseline_is_untouched(balancing: Balancing) -> None:
+def test_attribute_missing_from_baseline_is_untouched(elb_setup: LoadBalancerFixture) -> None:
     """AWS introduces new attributes over time, and the baseline has no value for them."""
-    record = a_record(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
     known = {"Key": "idle_timeout.timeout_seconds", "Value": "60"}
     live = [{"Key": "idle_timeout.timeout_seconds", "Value": "5"}, {"Key": "brand.new", "Value": "true"}]
-    requests = sent(
+    requests = capture_writes(
         record,
         {
             "DescribeLoadBalancers": {"LoadBalancers": [{"LoadBalancerArn": record.physical_id}]},
@@ -103,15 +107,15 @@ def test_attribute_missing_from_baseline_is_untouched(balancing: Balancing) -> N
     assert [params["Attributes"] for _, params in requests] == [[known]]
 
 
-def test_disabling_deletion_protection_warns(balancer: Balancing) -> None:
-    balancer.attribute("deletion_protection.enabled", "true")
-    (step,) = balancer.life.plan().resources
+def test_disabling_deletion_protection_warns(balancer: LoadBalancerFixture) -> None:
+    balancer.set_attribute("deletion_protection.enabled", "true")
+    (step,) = balancer.sandbox.plan().resources
     assert "deletion protection" in " ".join(step.warnings)
 
 
-def test_subnets_and_security_groups_are_replaced(balancer: Balancing) -> None:
+def test_subnets_and_security_groups_are_replaced(balancer: LoadBalancerFixture) -> None:
     elb, arn = balancer.elb, balancer.arn
-    subnets = balancer.life.goes_round(
+    subnets = balancer.sandbox.assert_round_trip(
         "Balancer",
         lambda: elb.set_subnets(LoadBalancerArn=arn, Subnets=balancer.subnets),
         expect=["Subnets"],
@@ -119,7 +123,7 @@ def test_subnets_and_security_groups_are_replaced(balancer: Balancing) -> None:
     )
     assert [operation for operation, _ in subnets] == ["SetSubnets"]
     assert sorted(subnets[0][1]["Subnets"]) == sorted(balancer.subnets[:2])
-    groups = balancer.life.goes_round(
+    groups = balancer.sandbox.assert_round_trip(
         "Balancer",
         lambda: elb.set_security_groups(LoadBalancerArn=arn, SecurityGroups=balancer.groups),
         expect=["SecurityGroups"],
@@ -129,116 +133,125 @@ def test_subnets_and_security_groups_are_replaced(balancer: Balancing) -> None:
 
 
 def test_static_addresses_are_never_replaced() -> None:
-    record = a_record(BALANCER, f"{ARN}:loadbalancer/net/shop/1")
+    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/net/shop/1")
     fixed = {"SubnetId": "subnet-1", "LoadBalancerAddresses": [{"AllocationId": "eipalloc-1"}]}
     balancers = [{"LoadBalancerArn": record.physical_id, "AvailabilityZones": [fixed]}]
     with pytest.raises(UpdateFailed, match="static IP addresses"):
-        sent(record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Subnets": ["subnet-2"]})
+        capture_writes(
+            record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Subnets": ["subnet-2"]}
+        )
 
 
-def test_address_type_is_reverted(balancer: Balancing) -> None:
+def test_address_type_is_reverted(balancer: LoadBalancerFixture) -> None:
     def edit() -> None:
         balancer.elb.set_ip_address_type(LoadBalancerArn=balancer.arn, IpAddressType="dualstack")
 
-    calls = balancer.life.goes_round("Balancer", edit, expect=["IpAddressType"])
+    calls = balancer.sandbox.assert_round_trip("Balancer", edit, expect=["IpAddressType"])
     assert calls == [("SetIpAddressType", {"LoadBalancerArn": balancer.arn, "IpAddressType": "ipv4"})]
 
 
-def test_only_changed_tags_are_sent(balancer: Balancing) -> None:
+def test_only_changed_tags_are_sent(balancer: LoadBalancerFixture) -> None:
     def edit() -> None:
         tags = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
         balancer.elb.add_tags(ResourceArns=[balancer.arn], Tags=tags)
         balancer.elb.remove_tags(ResourceArns=[balancer.arn], TagKeys=["Team"])
 
-    calls = balancer.life.goes_round("Balancer", edit, expect=["Tags"])
-    named = {"ResourceArns": [balancer.arn]}
-    assert calls == [("RemoveTags", {**named, "TagKeys": ["Owner"]}), ("AddTags", {**named, "Tags": TAGS})]
+    calls = balancer.sandbox.assert_round_trip("Balancer", edit, expect=["Tags"])
+    id_params = {"ResourceArns": [balancer.arn]}
+    assert calls == [
+        ("RemoveTags", {**id_params, "TagKeys": ["Owner"]}),
+        ("AddTags", {**id_params, "Tags": TAGS}),
+    ]
 
 
 POOL = "ipam-pool-1"
 
 
 @pytest.mark.parametrize(
-    ("live", "wanted", "change"),
+    ("live", "desired", "change"),
     [
         ({}, POOL, {"IpamPools": {"Ipv4IpamPoolId": POOL}}),
         ({"IpamPools": {"Ipv4IpamPoolId": POOL}}, "", {"RemoveIpamPools": ["ipv4"]}),
     ],
 )
-def test_address_pool_is_set_and_removed(live: dict[str, Any], wanted: str, change: dict[str, Any]) -> None:
-    record = a_record(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+def test_address_pool_is_set_and_removed(live: dict[str, Any], desired: str, change: dict[str, Any]) -> None:
+    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
     balancers = [{"LoadBalancerArn": record.physical_id, **live}]
-    requests = sent(
-        record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Ipv4IpamPoolId": wanted}
+    requests = capture_writes(
+        record, {"DescribeLoadBalancers": {"LoadBalancers": balancers}}, {"Ipv4IpamPoolId": desired}
     )
     assert requests == [("ModifyIpPools", {"LoadBalancerArn": record.physical_id, **change})]
 
 
 def test_reserved_capacity_is_set_and_reset() -> None:
-    record = a_record(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
-    answers = {"DescribeLoadBalancers": {"LoadBalancers": [{"LoadBalancerArn": record.physical_id}]}}
+    record = make_resource_state(BALANCER, f"{ARN}:loadbalancer/app/shop/1")
+    responses = {"DescribeLoadBalancers": {"LoadBalancers": [{"LoadBalancerArn": record.physical_id}]}}
     capacity = {"CapacityUnits": 100}
-    named = {"LoadBalancerArn": record.physical_id}
-    assert sent(record, answers, {"MinimumLoadBalancerCapacity": capacity}) == [
-        ("ModifyCapacityReservation", {**named, "MinimumLoadBalancerCapacity": capacity})
+    id_params = {"LoadBalancerArn": record.physical_id}
+    assert capture_writes(record, responses, {"MinimumLoadBalancerCapacity": capacity}) == [
+        ("ModifyCapacityReservation", {**id_params, "MinimumLoadBalancerCapacity": capacity})
     ]
-    reserved = {**answers, "DescribeCapacityReservation": {"MinimumLoadBalancerCapacity": capacity}}
-    assert sent(record, reserved, {"MinimumLoadBalancerCapacity": {}}) == [
-        ("ModifyCapacityReservation", {**named, "ResetCapacityReservation": True})
+    reserved = {**responses, "DescribeCapacityReservation": {"MinimumLoadBalancerCapacity": capacity}}
+    assert capture_writes(record, reserved, {"MinimumLoadBalancerCapacity": {}}) == [
+        ("ModifyCapacityReservation", {**id_params, "ResetCapacityReservation": True})
     ]
 
 
-def test_only_drifted_part_of_health_check_is_sent(balancing: Balancing) -> None:
-    arn = balancing.target_group(HealthCheckPath="/alive")
-    balancing.life.record("Targets", TARGET_GROUP, arn)
+def test_only_drifted_part_of_health_check_is_sent(elb_setup: LoadBalancerFixture) -> None:
+    arn = elb_setup.create_target_group(HealthCheckPath="/alive")
+    elb_setup.sandbox.record("Targets", TARGET_GROUP, arn)
 
     def edit() -> None:
-        balancing.elb.modify_target_group(TargetGroupArn=arn, HealthCheckPath="/", HealthyThresholdCount=9)
+        elb_setup.elb.modify_target_group(TargetGroupArn=arn, HealthCheckPath="/", HealthyThresholdCount=9)
 
-    calls = balancing.life.goes_round("Targets", edit, expect=["HealthCheckPath", "HealthyThresholdCount"])
+    calls = elb_setup.sandbox.assert_round_trip(
+        "Targets", edit, expect=["HealthCheckPath", "HealthyThresholdCount"]
+    )
     request = {"TargetGroupArn": arn, "HealthCheckPath": "/alive", "HealthyThresholdCount": 5}
     assert calls == [("ModifyTargetGroup", request)]
 
 
-def test_only_drifted_target_group_attribute_is_sent(balancing: Balancing) -> None:
-    arn = balancing.target_group()
-    balancing.life.record("Targets", TARGET_GROUP, arn)
+def test_only_drifted_target_group_attribute_is_sent(elb_setup: LoadBalancerFixture) -> None:
+    arn = elb_setup.create_target_group()
+    elb_setup.sandbox.record("Targets", TARGET_GROUP, arn)
     key = "deregistration_delay.timeout_seconds"
 
     def edit() -> None:
         attributes = [{"Key": key, "Value": "1"}]
-        balancing.elb.modify_target_group_attributes(TargetGroupArn=arn, Attributes=attributes)
+        elb_setup.elb.modify_target_group_attributes(TargetGroupArn=arn, Attributes=attributes)
 
-    calls = balancing.life.goes_round("Targets", edit, expect=["TargetGroupAttributes"])
+    calls = elb_setup.sandbox.assert_round_trip("Targets", edit, expect=["TargetGroupAttributes"])
     request = {"TargetGroupArn": arn, "Attributes": [{"Key": key, "Value": "300"}]}
     assert calls == [("ModifyTargetGroupAttributes", request)]
 
 
-def test_declared_targets_are_registered_before_others_are_deregistered(balancing: Balancing) -> None:
-    elb, arn = balancing.elb, balancing.target_group()
-    mine, other = {"Id": "10.0.97.5", "Port": 80}, {"Id": "10.0.97.6", "Port": 80}
-    elb.register_targets(TargetGroupArn=arn, Targets=[mine])
-    balancing.life.record("Targets", TARGET_GROUP, arn, {"Targets": [mine]})
-    before = balancing.life.read("Targets")
+def test_declared_targets_are_registered_before_others_are_deregistered(
+    elb_setup: LoadBalancerFixture,
+) -> None:
+    elb, arn = elb_setup.elb, elb_setup.create_target_group()
+    declared, other = {"Id": "10.0.97.5", "Port": 80}, {"Id": "10.0.97.6", "Port": 80}
+    elb.register_targets(TargetGroupArn=arn, Targets=[declared])
+    elb_setup.sandbox.record("Targets", TARGET_GROUP, arn, {"Targets": [declared]})
+    before = elb_setup.sandbox.read("Targets")
 
     elb.register_targets(TargetGroupArn=arn, Targets=[other])
-    elb.deregister_targets(TargetGroupArn=arn, Targets=[mine])
-    balancing.life.forget_calls()
-    (result,) = balancing.life.revert()
+    elb.deregister_targets(TargetGroupArn=arn, Targets=[declared])
+    elb_setup.sandbox.clear_calls()
+    (result,) = elb_setup.sandbox.revert()
 
-    assert result.status is Status.REVERTED, result
-    assert balancing.life.written() == ["RegisterTargets", "DeregisterTargets"]
-    assert balancing.life.read("Targets") == before
+    assert result.status is RevertStatus.REVERTED, result
+    assert elb_setup.sandbox.list_writes() == ["RegisterTargets", "DeregisterTargets"]
+    assert elb_setup.sandbox.read("Targets") == before
 
 
-def test_autoscaling_targets_are_not_drift(balancing: Balancing) -> None:
-    elb, arn = balancing.elb, balancing.target_group()
-    balancing.life.record("Targets", TARGET_GROUP, arn)
+def test_autoscaling_targets_are_not_drift(elb_setup: LoadBalancerFixture) -> None:
+    elb, arn = elb_setup.elb, elb_setup.create_target_group()
+    elb_setup.sandbox.record("Targets", TARGET_GROUP, arn)
     group = "AWS::AutoScaling::AutoScalingGroup"
-    balancing.life.client("autoscaling").create_launch_configuration(
+    elb_setup.sandbox.client("autoscaling").create_launch_configuration(
         LaunchConfigurationName="one", ImageId="ami-1", InstanceType="t3.micro"
     )
-    balancing.life.client("autoscaling").create_auto_scaling_group(
+    elb_setup.sandbox.client("autoscaling").create_auto_scaling_group(
         AutoScalingGroupName="web",
         LaunchConfigurationName="one",
         MinSize=0,
@@ -246,61 +259,61 @@ def test_autoscaling_targets_are_not_drift(balancing: Balancing) -> None:
         AvailabilityZones=["us-east-1a"],
         TargetGroupARNs=[arn],
     )
-    balancing.life.record("Group", group, "web", {"TargetGroupARNs": [arn]})
+    elb_setup.sandbox.record("Group", group, "web", {"TargetGroupARNs": [arn]})
     elb.register_targets(TargetGroupArn=arn, Targets=[{"Id": "10.0.97.5", "Port": 80}])
-    assert balancing.life.drift() == {}
+    assert elb_setup.sandbox.find_drift() == {}
 
 
 def test_undeclared_targets_are_never_deregistered() -> None:
-    record = a_record(TARGET_GROUP, BLUE)
+    record = make_resource_state(TARGET_GROUP, BLUE)
     target = {"Target": {"Id": "i-1", "Port": 80}, "TargetHealth": {"State": "healthy"}}
-    answers = {
+    responses = {
         "DescribeTargetGroups": {"TargetGroups": [{"TargetGroupArn": BLUE, "Port": 80}]},
         "DescribeTargetHealth": {"TargetHealthDescriptions": [target]},
     }
     with pytest.raises(UpdateFailed, match="managed outside the stack"):
-        sent(record, answers, {"Targets": [{"Id": "i-2"}]})
+        capture_writes(record, responses, {"Targets": [{"Id": "i-2"}]})
 
 
-def test_target_group_cannot_change_its_port(balancing: Balancing) -> None:
-    arn = balancing.target_group()
+def test_target_group_cannot_change_its_port(elb_setup: LoadBalancerFixture) -> None:
+    arn = elb_setup.create_target_group()
     template = {"Port": 8080}
-    balancing.life.record("Targets", TARGET_GROUP, arn, template, observedProperties=template)
-    (refused,) = balancing.life.plan().refused
-    assert refused.kind is Refusal.UPDATE_NOT_SUPPORTED
+    elb_setup.sandbox.record("Targets", TARGET_GROUP, arn, template, observedProperties=template)
+    (refused,) = elb_setup.sandbox.plan().refused
+    assert refused.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
-def test_listener_action_is_reverted_with_warning(balancing: Balancing) -> None:
-    blue, green = balancing.target_group(), balancing.target_group("green")
-    arn = balancing.listener(blue)
-    balancing.life.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
+def test_listener_action_is_reverted_with_warning(elb_setup: LoadBalancerFixture) -> None:
+    blue, green = elb_setup.create_target_group(), elb_setup.create_target_group("green")
+    arn = elb_setup.create_listener(blue)
+    elb_setup.sandbox.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
 
     def edit() -> None:
         action = {"Type": "forward", "TargetGroupArn": green}
-        balancing.elb.modify_listener(ListenerArn=arn, DefaultActions=[action])
+        elb_setup.elb.modify_listener(ListenerArn=arn, DefaultActions=[action])
 
-    calls = balancing.life.goes_round("Listener", edit, expect=["DefaultActions"])
+    calls = elb_setup.sandbox.assert_round_trip("Listener", edit, expect=["DefaultActions"])
     assert [(operation, sorted(params)) for operation, params in calls] == [
         ("ModifyListener", ["DefaultActions", "ListenerArn"])
     ]
     edit()
-    (step,) = balancing.life.plan().resources
+    (step,) = elb_setup.sandbox.plan().resources
     assert "intentional traffic shift" in " ".join(step.warnings)
 
 
-def test_listener_port_is_reverted(balancing: Balancing) -> None:
-    arn = balancing.listener(balancing.target_group())
-    balancing.life.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
-    calls = balancing.life.goes_round(
-        "Listener", lambda: balancing.elb.modify_listener(ListenerArn=arn, Port=8080), expect=["Port"]
+def test_listener_port_is_reverted(elb_setup: LoadBalancerFixture) -> None:
+    arn = elb_setup.create_listener(elb_setup.create_target_group())
+    elb_setup.sandbox.record("Listener", "AWS::ElasticLoadBalancingV2::Listener", arn)
+    calls = elb_setup.sandbox.assert_round_trip(
+        "Listener", lambda: elb_setup.elb.modify_listener(ListenerArn=arn, Port=8080), expect=["Port"]
     )
     assert calls == [("ModifyListener", {"ListenerArn": arn, "Port": 80})]
 
 
-def listener(**members: Any) -> tuple[Record, dict[str, Any]]:
-    found = {"ListenerArn": LISTENER, "Protocol": "HTTPS", "Port": 443, **members}
-    record = a_record("AWS::ElasticLoadBalancingV2::Listener", LISTENER)
-    return record, {"DescribeListeners": {"Listeners": [found]}}
+def stub_listener(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    result = {"ListenerArn": LISTENER, "Protocol": "HTTPS", "Port": 443, **fields}
+    record = make_resource_state("AWS::ElasticLoadBalancingV2::Listener", LISTENER)
+    return record, {"DescribeListeners": {"Listeners": [result]}}
 
 
 OIDC = {
@@ -312,14 +325,14 @@ OIDC = {
 }
 
 
-def authenticate(**members: Any) -> dict[str, Any]:
-    return {"Type": "authenticate-oidc", "Order": 1, "AuthenticateOidcConfig": {**OIDC, **members}}
+def build_oidc_action(**fields: Any) -> dict[str, Any]:
+    return {"Type": "authenticate-oidc", "Order": 1, "AuthenticateOidcConfig": {**OIDC, **fields}}
 
 
 def test_existing_client_secret_is_reused() -> None:
-    record, answers = listener(DefaultActions=[authenticate(Scope="openid")])
-    wanted = authenticate(Scope="openid email", ClientSecret="", SessionTimeout="3600")
-    ((_, request),) = sent(record, answers, {"DefaultActions": [wanted]})
+    record, responses = stub_listener(DefaultActions=[build_oidc_action(Scope="openid")])
+    desired = build_oidc_action(Scope="openid email", ClientSecret="", SessionTimeout="3600")
+    ((_, request),) = capture_writes(record, responses, {"DefaultActions": [desired]})
     (action,) = request["DefaultActions"]
     assert action["AuthenticateOidcConfig"] == {
         **OIDC,
@@ -330,55 +343,59 @@ def test_existing_client_secret_is_reused() -> None:
 
 
 def test_oidc_action_without_existing_secret_is_refused() -> None:
-    record, answers = listener(DefaultActions=[{"Type": "forward", "TargetGroupArn": BLUE}])
+    record, responses = stub_listener(DefaultActions=[{"Type": "forward", "TargetGroupArn": BLUE}])
     with pytest.raises(UpdateFailed, match="client secret"):
-        sent(record, answers, {"DefaultActions": [authenticate()], "Port": 8443})
+        capture_writes(record, responses, {"DefaultActions": [build_oidc_action()], "Port": 8443})
 
 
-def certificates(*arns: str) -> list[dict[str, Any]]:
+def build_certificates(*arns: str) -> list[dict[str, Any]]:
     return [{"CertificateArn": arn, "IsDefault": index == 0} for index, arn in enumerate(arns)]
 
 
 def test_one_default_certificate_is_sent_and_without_its_flag() -> None:
-    record, answers = listener(Certificates=certificates(NEW))
-    assert sent(record, answers, {"Certificates": certificates(OLD)}) == [
+    record, responses = stub_listener(Certificates=build_certificates(NEW))
+    assert capture_writes(record, responses, {"Certificates": build_certificates(OLD)}) == [
         ("ModifyListener", {"ListenerArn": LISTENER, "Certificates": [{"CertificateArn": OLD}]})
     ]
 
 
 def test_additional_certificates_are_added_and_removed() -> None:
-    record, answers = listener(Certificates=list(reversed(certificates(OLD, FURTHER))))
-    assert sent(record, answers, {"Certificates": certificates(OLD, NEW)}) == [
+    record, responses = stub_listener(Certificates=list(reversed(build_certificates(OLD, ADDITIONAL))))
+    assert capture_writes(record, responses, {"Certificates": build_certificates(OLD, NEW)}) == [
         ("AddListenerCertificates", {"ListenerArn": LISTENER, "Certificates": [{"CertificateArn": NEW}]}),
         (
             "RemoveListenerCertificates",
-            {"ListenerArn": LISTENER, "Certificates": [{"CertificateArn": FURTHER}]},
+            {"ListenerArn": LISTENER, "Certificates": [{"CertificateArn": ADDITIONAL}]},
         ),
     ]
 
 
 def test_listener_becomes_secure_in_one_request() -> None:
-    record, answers = listener(Protocol="HTTP", Port=80)
-    wanted = {
+    record, responses = stub_listener(Protocol="HTTP", Port=80)
+    desired = {
         "Protocol": "HTTPS",
         "Port": 443,
         "SslPolicy": "ELBSecurityPolicy-TLS13-1-2-2021-06",
         "Certificates": [{"CertificateArn": OLD}],
     }
-    assert sent(record, answers, wanted) == [("ModifyListener", {"ListenerArn": LISTENER, **wanted})]
+    assert capture_writes(record, responses, desired) == [
+        ("ModifyListener", {"ListenerArn": LISTENER, **desired})
+    ]
 
 
 def test_tls_fields_are_omitted_for_http() -> None:
-    record, answers = listener(Certificates=certificates(OLD), SslPolicy="ELBSecurityPolicy-2016-08")
-    wanted = {"Protocol": "HTTP", "Port": 80, "SslPolicy": "", "Certificates": []}
-    assert sent(record, answers, wanted) == [
+    record, responses = stub_listener(
+        Certificates=build_certificates(OLD), SslPolicy="ELBSecurityPolicy-2016-08"
+    )
+    desired = {"Protocol": "HTTP", "Port": 80, "SslPolicy": "", "Certificates": []}
+    assert capture_writes(record, responses, desired) == [
         ("ModifyListener", {"ListenerArn": LISTENER, "Protocol": "HTTP", "Port": 80})
     ]
 
 
 def test_tls_options_are_reset_explicitly() -> None:
-    record, answers = listener(AlpnPolicy=["HTTP2Only"], MutualAuthentication={"Mode": "passthrough"})
-    assert sent(record, answers, {"AlpnPolicy": [], "MutualAuthentication": {}}) == [
+    record, responses = stub_listener(AlpnPolicy=["HTTP2Only"], MutualAuthentication={"Mode": "passthrough"})
+    assert capture_writes(record, responses, {"AlpnPolicy": [], "MutualAuthentication": {}}) == [
         (
             "ModifyListener",
             {"ListenerArn": LISTENER, "AlpnPolicy": ["None"], "MutualAuthentication": {"Mode": "off"}},

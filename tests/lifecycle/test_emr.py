@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from driftwarden.model import ABSENT
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import Requests, a_record, sent, stopped
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import Requests, capture_failed_update, capture_writes, make_resource_state
 
-CLUSTER = a_record("AWS::EMR::Cluster", "j-1")
+CLUSTER = make_resource_state("AWS::EMR::Cluster", "j-1")
 GROUPS = [
     {"Id": "ig-1", "InstanceGroupType": "MASTER", "InstanceType": "m5.xlarge", "RequestedInstanceCount": 1},
     {"Id": "ig-2", "InstanceGroupType": "CORE", "InstanceType": "m5.xlarge", "RequestedInstanceCount": 4},
@@ -20,17 +20,17 @@ FLEET = {"Id": "if-1", "InstanceFleetType": "TASK", "Name": "t", "TargetSpotCapa
 MANAGED = {"ManagedScalingPolicy": {"ComputeLimits": {"UnitType": "VCPU"}}}
 
 
-def answers(kind: str = "INSTANCE_GROUP", **more: Any) -> dict[str, Any]:
+def build_responses(kind: str = "INSTANCE_GROUP", **extra: Any) -> dict[str, Any]:
     cluster = {"Id": "j-1", "InstanceCollectionType": kind, "TerminationProtected": False}
     return {
         "DescribeCluster": {"Cluster": cluster},
         "ListInstanceGroups": {"InstanceGroups": GROUPS},
         "ListInstanceFleets": {"InstanceFleets": [FLEET]},
-        **more,
+        **extra,
     }
 
 
-def machines(**changes: Any) -> dict[str, Any]:
+def build_instances(**changes: Any) -> dict[str, Any]:
     """Return the live Instances property with `changes` applied."""
     known = {
         "MasterInstanceGroup": {"InstanceType": "m5.xlarge", "InstanceCount": 1},
@@ -42,7 +42,7 @@ def machines(**changes: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "request_"),
+    ("desired", "request_"),
     [
         ({"StepConcurrencyLevel": 4}, ("ModifyCluster", {"ClusterId": "j-1", "StepConcurrencyLevel": 4})),
         (
@@ -54,11 +54,11 @@ def machines(**changes: Any) -> dict[str, Any]:
             ("SetVisibleToAllUsers", {"JobFlowIds": ["j-1"], "VisibleToAllUsers": True}),
         ),
         (
-            machines(TerminationProtected=True),
+            build_instances(TerminationProtected=True),
             ("SetTerminationProtection", {"JobFlowIds": ["j-1"], "TerminationProtected": True}),
         ),
         (
-            machines(UnhealthyNodeReplacement=True),
+            build_instances(UnhealthyNodeReplacement=True),
             ("SetUnhealthyNodeReplacement", {"JobFlowIds": ["j-1"], "UnhealthyNodeReplacement": True}),
         ),
         (
@@ -76,52 +76,52 @@ def machines(**changes: Any) -> dict[str, Any]:
         ),
     ],
 )
-def test_only_drifted_fields_are_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
-    assert sent(CLUSTER, answers(), wanted) == [request_]
+def test_only_drifted_fields_are_sent(desired: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
+    assert capture_writes(CLUSTER, build_responses(), desired) == [request_]
 
 
 def test_only_drifted_groups_are_resized() -> None:
-    wanted = machines(
+    desired = build_instances(
         CoreInstanceGroup={"InstanceType": "m5.xlarge", "InstanceCount": 6},
     )
     groups = [{"InstanceGroupId": "ig-2", "InstanceCount": 6}]
-    assert sent(CLUSTER, answers(), wanted) == [
+    assert capture_writes(CLUSTER, build_responses(), desired) == [
         ("ModifyInstanceGroups", {"ClusterId": "j-1", "InstanceGroups": groups})
     ]
 
 
 def test_fleet_capacity_is_reverted() -> None:
-    wanted = {"Instances": {"TaskInstanceFleets": [{"Name": "t", "TargetSpotCapacity": 2}]}}
+    desired = {"Instances": {"TaskInstanceFleets": [{"Name": "t", "TargetSpotCapacity": 2}]}}
     fleet = {"InstanceFleetId": "if-1", "TargetSpotCapacity": 2}
-    assert sent(CLUSTER, answers("INSTANCE_FLEET"), wanted) == [
+    assert capture_writes(CLUSTER, build_responses("INSTANCE_FLEET"), desired) == [
         ("ModifyInstanceFleet", {"ClusterId": "j-1", "InstanceFleet": fleet})
     ]
 
 
 def test_managed_scaling_blocks_resize() -> None:
-    wanted = machines(TaskInstanceGroups=[{"InstanceType": "m5.large", "InstanceCount": 1}])
-    requests: Requests = stopped(
-        CLUSTER, answers(GetManagedScalingPolicy=MANAGED), wanted, because="controls the node count"
+    desired = build_instances(TaskInstanceGroups=[{"InstanceType": "m5.large", "InstanceCount": 1}])
+    requests: Requests = capture_failed_update(
+        CLUSTER, build_responses(GetManagedScalingPolicy=MANAGED), desired, because="controls the node count"
     )
     assert requests == []
 
 
-def _started(life: Life) -> str:
+def _start_cluster(sandbox: Sandbox) -> str:
     instances = {
         "MasterInstanceType": "m5.xlarge",
         "SlaveInstanceType": "m5.xlarge",
         "InstanceCount": 3,
         "KeepJobFlowAliveWhenNoSteps": True,
     }
-    started = life.client("emr").run_job_flow(
+    started = sandbox.client("emr").run_job_flow(
         Name="spark", ReleaseLabel="emr-7.1.0", Instances=instances, Tags=[{"Key": "team", "Value": "data"}]
     )
     return str(started["JobFlowId"])
 
 
-def test_cluster_settings_round_trip(life: Life) -> None:
-    emr, cluster = life.client("emr"), _started(life)
-    life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
+def test_cluster_settings_round_trip(sandbox: Sandbox) -> None:
+    emr, cluster = sandbox.client("emr"), _start_cluster(sandbox)
+    sandbox.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
 
     def edit() -> None:
         emr.set_termination_protection(JobFlowIds=[cluster], TerminationProtected=True)
@@ -129,30 +129,32 @@ def test_cluster_settings_round_trip(life: Life) -> None:
         emr.add_tags(ResourceId=cluster, Tags=[{"Key": "team", "Value": "other"}])
 
     expected = ["Instances.TerminationProtected", "StepConcurrencyLevel", "Tags"]
-    calls = life.goes_round("Spark", edit, expect=expected)
+    calls = sandbox.assert_round_trip("Spark", edit, expect=expected)
     assert [operation for operation, _ in calls] == ["SetTerminationProtection", "ModifyCluster", "AddTags"]
 
 
-def test_instance_type_change_is_refused(life: Life) -> None:
-    cluster = _started(life)
-    life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
-    recorded = life.read("Spark")
+def test_instance_type_change_is_refused(sandbox: Sandbox) -> None:
+    cluster = _start_cluster(sandbox)
+    sandbox.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"})
+    recorded = sandbox.read("Spark")
     recorded["Instances"]["CoreInstanceGroup"]["InstanceType"] = "r5.xlarge"
-    life.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"}, observedProperties=recorded)
+    sandbox.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"}, observedProperties=recorded)
 
-    assert life.withheld() == ["Instances: the instances of a running cluster can change only in number"]
+    assert sandbox.list_refusal_reasons() == [
+        "Instances: the instances of a running cluster can change only in number"
+    ]
 
 
-def test_protection_is_reverted_without_observed_properties(life: Life) -> None:
-    cluster = _started(life)
-    one = {"InstanceType": "m5.xlarge", "InstanceCount": 1}
-    instances = {"MasterInstanceGroup": one, "HadoopVersion": "3.3.6", "TerminationProtected": True}
-    life.record(
+def test_protection_is_reverted_without_observed_properties(sandbox: Sandbox) -> None:
+    cluster = _start_cluster(sandbox)
+    group = {"InstanceType": "m5.xlarge", "InstanceCount": 1}
+    instances = {"MasterInstanceGroup": group, "HadoopVersion": "3.3.6", "TerminationProtected": True}
+    sandbox.record(
         "Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark", "Instances": instances}, observed=False
     )
 
-    assert life.withheld() == []
-    life.forget_calls()
-    life.revert()
+    assert sandbox.list_refusal_reasons() == []
+    sandbox.clear_calls()
+    sandbox.revert()
     protected = {"JobFlowIds": [cluster], "TerminationProtected": True}
-    assert life.calls == [("SetTerminationProtection", protected)]
+    assert sandbox.calls == [("SetTerminationProtection", protected)]

@@ -10,8 +10,8 @@ import pytest
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 PATTERN = {"source": ["shop.orders"]}
 QUEUE = f"arn:aws:sqs:{REGION}:{ACCOUNT}:orders"
@@ -19,43 +19,43 @@ ROLE = f"arn:aws:iam::{ACCOUNT}:role/events"
 TAGS = [{"Key": "team", "Value": "shop"}, {"Key": "cost", "Value": "7"}]
 
 
-class Rule:
+class RuleFixture:
     """The rule under test, on a bus of its own."""
 
-    def __init__(self, life: Life, *, state: str = "ENABLED") -> None:
-        self.life = life
-        self.events = life.client("events")
+    def __init__(self, sandbox: Sandbox, *, state: str = "ENABLED") -> None:
+        self.sandbox = sandbox
+        self.events = sandbox.client("events")
         self.events.create_event_bus(Name="shop")
-        self.members: dict[str, Any] = {
+        self.fields: dict[str, Any] = {
             "Name": "orders",
             "EventBusName": "shop",
             "EventPattern": json.dumps(PATTERN),
             "State": state,
             "Description": "new orders",
         }
-        self.arn = str(self.events.put_rule(**self.members, Tags=TAGS)["RuleArn"])
-        self.target(Id="queue", Arn=QUEUE)
+        self.arn = str(self.events.put_rule(**self.fields, Tags=TAGS)["RuleArn"])
+        self.put_target(Id="queue", Arn=QUEUE)
         template = {"Name": "orders", "EventBusName": "shop", "EventPattern": PATTERN}
-        life.record("Rule", "AWS::Events::Rule", self.arn, template)
+        sandbox.record("Rule", "AWS::Events::Rule", self.arn, template)
 
-    def put(self, **members: Any) -> None:
-        stated = {**self.members, **members}
-        self.events.put_rule(**{name: value for name, value in stated.items() if value})
+    def put(self, **fields: Any) -> None:
+        params = {**self.fields, **fields}
+        self.events.put_rule(**{name: value for name, value in params.items() if value})
 
-    def target(self, **target: Any) -> None:
+    def put_target(self, **target: Any) -> None:
         self.events.put_targets(Rule="orders", EventBusName="shop", Targets=[target])
 
-    def untarget(self, name: str) -> None:
+    def remove_target(self, name: str) -> None:
         self.events.remove_targets(Rule="orders", EventBusName="shop", Ids=[name])
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Rule", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Rule", edit, expect=expect)
 
 
 @pytest.fixture
-def rule(life: Life) -> Rule:
-    life.settings = ScanSettings(undeclared="drift")
-    return Rule(life)
+def rule(sandbox: Sandbox) -> RuleFixture:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return RuleFixture(sandbox)
 
 
 @pytest.mark.parametrize(
@@ -66,50 +66,52 @@ def rule(life: Life) -> Rule:
         ({"EventPattern": json.dumps({"source": ["x"]})}, "EventPattern.source"),
     ],
 )
-def test_revert_sends_whole_rule(rule: Rule, edited: dict[str, Any], expect: str) -> None:
-    ((operation, params),) = rule.goes_round(lambda: rule.put(**edited), expect)
+def test_revert_sends_whole_rule(rule: RuleFixture, edited: dict[str, Any], expect: str) -> None:
+    ((operation, params),) = rule.assert_round_trip(lambda: rule.put(**edited), expect)
     assert operation == "PutRule"
     assert {**params, "EventPattern": json.loads(params["EventPattern"])} == {
-        **rule.members,
+        **rule.fields,
         "EventPattern": PATTERN,
     }
 
 
-def test_disabled_rule_stays_disabled(rule: Rule) -> None:
-    rule.life.settings = ScanSettings()
+def test_disabled_rule_stays_disabled(rule: RuleFixture) -> None:
+    rule.sandbox.settings = ScanSettings()
     rule.events.disable_rule(Name="orders", EventBusName="shop")
-    rule.life.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
-    ((_, params),) = rule.goes_round(lambda: rule.put(Description="x", State="DISABLED"), "Description")
+    rule.sandbox.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
+    ((_, params),) = rule.assert_round_trip(
+        lambda: rule.put(Description="x", State="DISABLED"), "Description"
+    )
     assert params["State"] == "DISABLED"
 
 
-def test_reenabling_rule_warns(rule: Rule) -> None:
-    ((_, params),) = rule.goes_round(
+def test_reenabling_rule_warns(rule: RuleFixture) -> None:
+    ((_, params),) = rule.assert_round_trip(
         lambda: rule.events.disable_rule(Name="orders", EventBusName="shop"), "State"
     )
     assert params["State"] == "ENABLED"
     rule.events.disable_rule(Name="orders", EventBusName="shop")
-    (step,) = rule.life.plan().resources
+    (step,) = rule.sandbox.plan().resources
     assert any("fires again" in text for text in step.warnings)
 
 
-def test_only_added_target_is_removed(rule: Rule) -> None:
-    sent = rule.goes_round(lambda: rule.target(Id="extra", Arn=f"{QUEUE}-x"), "Targets")
+def test_only_added_target_is_removed(rule: RuleFixture) -> None:
+    sent = rule.assert_round_trip(lambda: rule.put_target(Id="extra", Arn=f"{QUEUE}-x"), "Targets")
     assert sent == [("RemoveTargets", {"Rule": "orders", "EventBusName": "shop", "Ids": ["extra"]})]
 
 
-def test_only_drifted_target_is_put(rule: Rule) -> None:
-    rule.target(Id="other", Arn=f"{QUEUE}-x")
-    rule.life.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
+def test_only_drifted_target_is_put(rule: RuleFixture) -> None:
+    rule.put_target(Id="other", Arn=f"{QUEUE}-x")
+    rule.sandbox.record("Rule", "AWS::Events::Rule", rule.arn, {"Name": "orders"})
     put = {"Rule": "orders", "EventBusName": "shop", "Targets": [{"Id": "other", "Arn": f"{QUEUE}-x"}]}
-    drifted = rule.goes_round(lambda: rule.target(Id="other", Arn=f"{QUEUE}-y"), "Targets")
+    drifted = rule.assert_round_trip(lambda: rule.put_target(Id="other", Arn=f"{QUEUE}-y"), "Targets")
     assert drifted == [("PutTargets", put)]
-    assert rule.goes_round(lambda: rule.untarget("other"), "Targets") == [("PutTargets", put)]
+    assert rule.assert_round_trip(lambda: rule.remove_target("other"), "Targets") == [("PutTargets", put)]
 
 
-def test_removing_target_warns(rule: Rule) -> None:
-    rule.target(Id="extra", Arn=f"{QUEUE}-x")
-    (step,) = rule.life.plan().resources
+def test_removing_target_warns(rule: RuleFixture) -> None:
+    rule.put_target(Id="extra", Arn=f"{QUEUE}-x")
+    (step,) = rule.sandbox.plan().resources
     assert any("stop receiving events" in text for text in step.warnings)
 
 
@@ -128,15 +130,17 @@ def test_removing_target_warns(rule: Rule) -> None:
     ],
     ids=["added", "changed", "removed"],
 )
-def test_only_changed_tags_are_sent(rule: Rule, edit: Callable[[Rule], object], written: list[str]) -> None:
-    assert [name for name, _ in rule.goes_round(lambda: edit(rule), "Tags")] == written
+def test_only_changed_tags_are_sent(
+    rule: RuleFixture, edit: Callable[[RuleFixture], object], written: list[str]
+) -> None:
+    assert [name for name, _ in rule.assert_round_trip(lambda: edit(rule), "Tags")] == written
 
 
-RULE = a_record("AWS::Events::Rule", f"arn:aws:events:{REGION}:{ACCOUNT}:rule/shop/orders")
+RULE = make_resource_state("AWS::Events::Rule", f"arn:aws:events:{REGION}:{ACCOUNT}:rule/shop/orders")
 
 
-def described(*targets: dict[str, Any], **members: Any) -> dict[str, Any]:
-    rule = {"Name": "orders", "Arn": RULE.physical_id, "EventBusName": "shop", "State": "ENABLED", **members}
+def build_responses(*targets: dict[str, Any], **fields: Any) -> dict[str, Any]:
+    rule = {"Name": "orders", "Arn": RULE.physical_id, "EventBusName": "shop", "State": "ENABLED", **fields}
     return {"DescribeRule": rule, "ListTargetsByRule": {"Targets": list(targets)}}
 
 
@@ -144,41 +148,41 @@ SCHEDULED = {"ScheduleExpression": "rate(1 day)"}
 
 
 def test_empty_placeholders_are_omitted() -> None:
-    now = described(**SCHEDULED, Description="x", RoleArn=ROLE)
-    ((_, params),) = sent(RULE, now, {"Description": "", "RoleArn": ""})
+    live_responses = build_responses(**SCHEDULED, Description="x", RoleArn=ROLE)
+    ((_, params),) = capture_writes(RULE, live_responses, {"Description": "", "RoleArn": ""})
     assert params == {"Name": "orders", "EventBusName": "shop", "State": "ENABLED", **SCHEDULED}
 
 
 def test_rule_is_never_left_without_trigger() -> None:
     with pytest.raises(UpdateFailed, match="pattern or a schedule"):
-        sent(RULE, described(**SCHEDULED), {"ScheduleExpression": ""})
+        capture_writes(RULE, build_responses(**SCHEDULED), {"ScheduleExpression": ""})
 
 
-@pytest.mark.parametrize("wanted", [{"Description": "x"}, {"Targets": []}])
-def test_service_managed_rule_is_refused(wanted: dict[str, Any]) -> None:
-    now = described({"Id": "a", "Arn": QUEUE}, **SCHEDULED, ManagedBy="ssm.amazonaws.com")
+@pytest.mark.parametrize("desired", [{"Description": "x"}, {"Targets": []}])
+def test_service_managed_rule_is_refused(desired: dict[str, Any]) -> None:
+    live_responses = build_responses({"Id": "a", "Arn": QUEUE}, **SCHEDULED, ManagedBy="ssm.amazonaws.com")
     with pytest.raises(UpdateFailed, match="managed by ssm"):
-        sent(RULE, now, wanted)
+        capture_writes(RULE, live_responses, desired)
 
 
 def test_targets_go_in_batches_of_ten() -> None:
     targets = [{"Id": f"t{n:02}", "Arn": QUEUE} for n in range(23)]
-    requests = sent(RULE, described(**SCHEDULED), {"Targets": targets})
+    requests = capture_writes(RULE, build_responses(**SCHEDULED), {"Targets": targets})
     assert [len(params["Targets"]) for _, params in requests] == [10, 10, 3]
 
 
 @pytest.mark.parametrize(
-    ("operation", "wanted"),
+    ("operation", "desired"),
     [("PutTargets", [{"Id": "a", "Arn": QUEUE}, {"Id": "b", "Arn": QUEUE}]), ("RemoveTargets", [])],
 )
-def test_failed_target_entry_fails_revert(operation: str, wanted: list[Any]) -> None:
+def test_failed_target_entry_fails_revert(operation: str, desired: list[Any]) -> None:
     failed = {
         "FailedEntryCount": 1,
         "FailedEntries": [{"TargetId": "b", "ErrorCode": "ConcurrentModification"}],
     }
-    now = {**described({"Id": "a", "Arn": QUEUE}, **SCHEDULED), operation: failed}
+    live_responses = {**build_responses({"Id": "a", "Arn": QUEUE}, **SCHEDULED), operation: failed}
     with pytest.raises(UpdateFailed, match="b ConcurrentModification"):
-        sent(RULE, now, {"Targets": wanted})
+        capture_writes(RULE, live_responses, {"Targets": desired})
 
 
 def test_ecs_target_uses_eventbridge_field_names() -> None:
@@ -188,8 +192,10 @@ def test_ecs_target_uses_eventbridge_field_names() -> None:
         "PlacementStrategies": [{"Type": "spread", "Field": "instanceId"}],
         "NetworkConfiguration": {"AwsVpcConfiguration": {"Subnets": ["subnet-1"]}},
     }
-    ((_, params),) = sent(
-        RULE, described(**SCHEDULED), {"Targets": [{"Id": "a", "Arn": "arn:cluster", "EcsParameters": ecs}]}
+    ((_, params),) = capture_writes(
+        RULE,
+        build_responses(**SCHEDULED),
+        {"Targets": [{"Id": "a", "Arn": "arn:cluster", "EcsParameters": ecs}]},
     )
     assert params["Targets"][0]["EcsParameters"] == {
         "TaskDefinitionArn": "arn:task",
@@ -199,9 +205,9 @@ def test_ecs_target_uses_eventbridge_field_names() -> None:
     }
 
 
-BUS = a_record("AWS::Events::EventBus", "shop")
+BUS = make_resource_state("AWS::Events::EventBus", "shop")
 BUS_ARN = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/shop"
-STATED = {
+BUS_SETTINGS = {
     "Description": "events of the shop",
     "KmsKeyIdentifier": "alias/shop",
     "DeadLetterConfig": {"Arn": QUEUE},
@@ -210,7 +216,7 @@ STATED = {
 
 
 @pytest.mark.parametrize(
-    ("wanted", "gone"),
+    ("desired", "omitted"),
     [
         ({"Description": "x"}, None),
         ({"Description": ""}, "Description"),
@@ -219,15 +225,15 @@ STATED = {
         ({"LogConfig": {}}, "LogConfig"),
     ],
 )
-def test_bus_is_updated_whole(wanted: dict[str, Any], gone: str | None) -> None:
-    now = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, **STATED}}
-    expected = {"Name": "shop", **STATED, **({} if gone else wanted)}
-    expected.pop(gone or "", None)
-    assert sent(BUS, now, wanted) == [("UpdateEventBus", expected)]
+def test_bus_is_updated_whole(desired: dict[str, Any], omitted: str | None) -> None:
+    live_responses = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, **BUS_SETTINGS}}
+    expected = {"Name": "shop", **BUS_SETTINGS, **({} if omitted else desired)}
+    expected.pop(omitted or "", None)
+    assert capture_writes(BUS, live_responses, desired) == [("UpdateEventBus", expected)]
 
 
-def test_bus_policy_and_tags_are_reverted(life: Life) -> None:
-    events = life.client("events")
+def test_bus_policy_and_tags_are_reverted(sandbox: Sandbox) -> None:
+    events = sandbox.client("events")
     arn = events.create_event_bus(Name="shop", Tags=TAGS)["EventBusArn"]
     policy = {
         "Version": "2012-10-17",
@@ -242,9 +248,9 @@ def test_bus_policy_and_tags_are_reverted(life: Life) -> None:
         ],
     }
     events.put_permission(EventBusName="shop", Policy=json.dumps(policy))
-    life.record("Bus", "AWS::Events::EventBus", "shop", {"Name": "shop"})
+    sandbox.record("Bus", "AWS::Events::EventBus", "shop", {"Name": "shop"})
     opened = {**policy, "Statement": [{**policy["Statement"][0], "Principal": "*"}]}  # type: ignore[dict-item]
-    ((operation, params),) = life.goes_round(
+    ((operation, params),) = sandbox.assert_round_trip(
         "Bus",
         lambda: events.put_permission(EventBusName="shop", Policy=json.dumps(opened)),
         expect=["Policy.Statement"],
@@ -254,12 +260,14 @@ def test_bus_policy_and_tags_are_reverted(life: Life) -> None:
     def retag() -> None:
         events.tag_resource(ResourceARN=arn, Tags=[{"Key": "team", "Value": "x"}, {"Key": "y", "Value": "1"}])
 
-    requests = life.goes_round("Bus", retag, expect=["Tags"])
+    requests = sandbox.assert_round_trip("Bus", retag, expect=["Tags"])
     assert [name for name, _ in requests] == ["UntagResource", "TagResource"]
 
 
 def test_empty_baseline_removes_policy() -> None:
-    now = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, "Policy": json.dumps({"Statement": []})}}
-    assert sent(BUS, now, {"Policy": {}}) == [
+    live_responses = {
+        "DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, "Policy": json.dumps({"Statement": []})}
+    }
+    assert capture_writes(BUS, live_responses, {"Policy": {}}) == [
         ("RemovePermission", {"EventBusName": "shop", "RemoveAllPermissions": True})
     ]

@@ -9,11 +9,11 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.model import Record
-from driftwarden.remedy.steps import Refusal, Status
+from driftwarden.model import ResourceState
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import REGION, Life
-from tests.lifecycle.requests import a_record, failure, sent
+from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.requests import capture_writes, make_client_error, make_resource_state
 
 TRUST = {
     "Version": "2012-10-17",
@@ -23,29 +23,29 @@ TRUST = {
 }
 
 
-def document(*actions: str) -> dict[str, Any]:
+def build_document(*actions: str) -> dict[str, Any]:
     statement = {"Effect": "Allow", "Action": list(actions), "Resource": "*"}
     return {"Version": "2012-10-17", "Statement": [statement]}
 
 
-def policy(name: str, *actions: str) -> dict[str, Any]:
-    return {"PolicyName": name, "PolicyDocument": document(*actions)}
+def build_policy(name: str, *actions: str) -> dict[str, Any]:
+    return {"PolicyName": name, "PolicyDocument": build_document(*actions)}
 
 
 @pytest.fixture
-def iam(life: Life) -> Any:
-    life.settings = ScanSettings(undeclared="drift")
+def iam(sandbox: Sandbox) -> Any:
+    sandbox.settings = ScanSettings(undeclared="drift")
     return boto3.client("iam", region_name=REGION)
 
 
 @pytest.fixture
-def managed(iam: Any) -> Callable[[str], str]:
+def create_managed_policy(iam: Any) -> Callable[[str], str]:
     """Return a function that creates a managed policy and returns its ARN."""
 
     def make(name: str) -> str:
-        arn: str = iam.create_policy(PolicyName=name, PolicyDocument=json.dumps(document("s3:GetObject")))[
-            "Policy"
-        ]["Arn"]
+        arn: str = iam.create_policy(
+            PolicyName=name, PolicyDocument=json.dumps(build_document("s3:GetObject"))
+        )["Policy"]["Arn"]
         return arn
 
     return make
@@ -53,9 +53,11 @@ def managed(iam: Any) -> Callable[[str], str]:
 
 class TestRole:
     @pytest.fixture(autouse=True)
-    def worker(self, life: Life, iam: Any, managed: Callable[[str], str]) -> None:
-        self.life, self.iam = life, iam
-        self.bound, self.read, self.write, self.other = map(managed, ("bound", "read", "write", "other"))
+    def worker(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
+        self.sandbox, self.iam = sandbox, iam
+        self.bound, self.read, self.write, self.other = map(
+            create_managed_policy, ("bound", "read", "write", "other")
+        )
         iam.create_role(
             RoleName="worker",
             AssumeRolePolicyDocument=json.dumps(TRUST),
@@ -66,9 +68,9 @@ class TestRole:
         )
         for arn in (self.read, self.write):
             iam.attach_role_policy(RoleName="worker", PolicyArn=arn)
-        for each in (policy("logs", "logs:PutLogEvents"), policy("queue", "sqs:SendMessage")):
-            self.put(each)
-        life.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
+        for inline in (build_policy("logs", "logs:PutLogEvents"), build_policy("queue", "sqs:SendMessage")):
+            self.put(inline)
+        sandbox.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
 
     def put(self, inline: dict[str, Any]) -> None:
         self.iam.put_role_policy(
@@ -77,23 +79,23 @@ class TestRole:
             PolicyDocument=json.dumps(inline["PolicyDocument"]),
         )
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        self.life.goes_round("Worker", edit, expect=expect)
-        return self.life.calls
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        self.sandbox.assert_round_trip("Worker", edit, expect=expect)
+        return self.sandbox.calls
 
     def test_description_and_session_duration_use_separate_operations(self) -> None:
         """UpdateRole resets MaxSessionDuration when it is omitted."""
-        calls = self.goes_round(
+        calls = self.assert_round_trip(
             lambda: self.iam.update_role(RoleName="worker", Description="x", MaxSessionDuration=7200),
             "Description",
         )
         assert calls == [("UpdateRoleDescription", {"RoleName": "worker", "Description": "works"})]
-        calls = self.goes_round(
+        calls = self.assert_round_trip(
             lambda: self.iam.update_role(RoleName="worker", Description="works", MaxSessionDuration=3600),
             "MaxSessionDuration",
         )
-        wanted = {"RoleName": "worker", "MaxSessionDuration": 7200, "Description": "works"}
-        assert calls == [("UpdateRole", wanted)]
+        desired = {"RoleName": "worker", "MaxSessionDuration": 7200, "Description": "works"}
+        assert calls == [("UpdateRole", desired)]
 
     def test_trust_policy_is_reverted_with_warning(self) -> None:
         opened = {**TRUST, "Statement": [{**TRUST["Statement"][0], "Principal": {"AWS": "*"}}]}  # type: ignore[dict-item]
@@ -101,21 +103,21 @@ class TestRole:
         def edit() -> None:
             self.iam.update_assume_role_policy(RoleName="worker", PolicyDocument=json.dumps(opened))
 
-        calls = self.goes_round(edit, "AssumeRolePolicyDocument.Statement")
+        calls = self.assert_round_trip(edit, "AssumeRolePolicyDocument.Statement")
         assert [name for name, _ in calls] == ["UpdateAssumeRolePolicy"]
         edit()
-        assert self.life.plan().resources[0].warnings == (
+        assert self.sandbox.plan().resources[0].warnings == (
             "AssumeRolePolicyDocument: the set of principals that can assume the role changes",
         )
 
     def test_removed_boundary_is_restored(self) -> None:
-        self.goes_round(
+        self.assert_round_trip(
             lambda: self.iam.delete_role_permissions_boundary(RoleName="worker"), "PermissionsBoundary"
         )
-        assert self.life.written() == ["PutRolePermissionsBoundary"]
+        assert self.sandbox.list_writes() == ["PutRolePermissionsBoundary"]
 
     def test_changed_boundary_is_reverted(self) -> None:
-        calls = self.goes_round(
+        calls = self.assert_round_trip(
             lambda: self.iam.put_role_permissions_boundary(RoleName="worker", PermissionsBoundary=self.other),
             "PermissionsBoundary",
         )
@@ -123,22 +125,22 @@ class TestRole:
 
     def test_added_boundary_is_deleted_with_warning(self) -> None:
         self.iam.delete_role_permissions_boundary(RoleName="worker")
-        self.life.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
+        self.sandbox.record("Worker", "AWS::IAM::Role", "worker", {"RoleName": "worker"})
 
         def edit() -> None:
             self.iam.put_role_permissions_boundary(RoleName="worker", PermissionsBoundary=self.bound)
 
-        calls = self.goes_round(edit, "PermissionsBoundary")
+        calls = self.assert_round_trip(edit, "PermissionsBoundary")
         assert [name for name, _ in calls] == ["DeleteRolePermissionsBoundary"]
         edit()
-        assert "removing the boundary grants" in self.life.plan().resources[0].warnings[0]
+        assert "removing the boundary grants" in self.sandbox.plan().resources[0].warnings[0]
 
     def test_policies_are_attached_before_detaching(self) -> None:
         def edit() -> None:
             self.iam.detach_role_policy(RoleName="worker", PolicyArn=self.read)
             self.iam.attach_role_policy(RoleName="worker", PolicyArn=self.other)
 
-        calls = self.goes_round(edit, "ManagedPolicyArns")
+        calls = self.assert_round_trip(edit, "ManagedPolicyArns")
         assert calls == [
             ("AttachRolePolicy", {"RoleName": "worker", "PolicyArn": self.read}),
             ("DetachRolePolicy", {"RoleName": "worker", "PolicyArn": self.other}),
@@ -146,17 +148,17 @@ class TestRole:
 
     def test_only_changed_inline_policies_are_sent(self) -> None:
         def edit() -> None:
-            self.put(policy("logs", "*"))
-            self.put(policy("admin", "*"))
+            self.put(build_policy("logs", "*"))
+            self.put(build_policy("admin", "*"))
 
-        calls = self.goes_round(edit, "Policies")
+        calls = self.assert_round_trip(edit, "Policies")
         assert [(name, params["PolicyName"]) for name, params in calls] == [
             ("PutRolePolicy", "logs"),
             ("DeleteRolePolicy", "admin"),
         ]
 
     def test_deleted_inline_policy_is_restored(self) -> None:
-        calls = self.goes_round(
+        calls = self.assert_round_trip(
             lambda: self.iam.delete_role_policy(RoleName="worker", PolicyName="queue"), "Policies"
         )
         assert [(name, params["PolicyName"]) for name, params in calls] == [("PutRolePolicy", "queue")]
@@ -178,45 +180,45 @@ class TestRole:
             if removed:
                 self.iam.untag_role(RoleName="worker", TagKeys=removed)
 
-        calls = self.goes_round(edit, "Tags")
+        calls = self.assert_round_trip(edit, "Tags")
         assert [name for name, _ in calls] == written
 
     def test_sibling_policies_are_preserved(self) -> None:
-        owned = policy("owned", "s3:PutObject")
-        self.life.record(
+        owned = build_policy("owned", "s3:PutObject")
+        self.sandbox.record(
             "Owned", "AWS::IAM::Policy", "owned:worker", {**owned, "Roles": ["worker"]}, observed=False
         )
-        self.life.record(
+        self.sandbox.record(
             "Shared", "AWS::IAM::ManagedPolicy", self.other, {"Roles": ["worker"]}, observed=False
         )
         self.put(owned)
         self.iam.attach_role_policy(RoleName="worker", PolicyArn=self.other)
-        assert "Worker" not in self.life.drift()
+        assert "Worker" not in self.sandbox.find_drift()
 
-        self.put(policy("logs", "*"))
+        self.put(build_policy("logs", "*"))
         self.iam.detach_role_policy(RoleName="worker", PolicyArn=self.read)
-        assert self.life.drift()["Worker"] == ["ManagedPolicyArns", "Policies"]
-        self.life.forget_calls()
-        self.life.revert()
-        assert [(name, params.get("PolicyName")) for name, params in self.life.calls] == [
+        assert self.sandbox.find_drift()["Worker"] == ["ManagedPolicyArns", "Policies"]
+        self.sandbox.clear_calls()
+        self.sandbox.revert()
+        assert [(name, params.get("PolicyName")) for name, params in self.sandbox.calls] == [
             ("AttachRolePolicy", None),
             ("PutRolePolicy", "logs"),
         ]
         assert self.iam.get_role_policy(RoleName="worker", PolicyName="owned")
 
     def test_path_is_refused_and_description_is_reverted(self) -> None:
-        observed = {**self.life.read("Worker"), "Path": "/elsewhere/", "Description": "other"}
-        self.life.record("Worker", "AWS::IAM::Role", "worker", {}, observedProperties=observed)
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
-        self.life.forget_calls()
-        (result,) = self.life.revert()
-        assert result.status is Status.REVERTED
-        assert self.life.written() == ["UpdateRoleDescription"]
-        assert self.life.drift() == {"Worker": ["Path"]}
+        observed = {**self.sandbox.read("Worker"), "Path": "/elsewhere/", "Description": "other"}
+        self.sandbox.record("Worker", "AWS::IAM::Role", "worker", {}, observedProperties=observed)
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+        self.sandbox.clear_calls()
+        (result,) = self.sandbox.revert()
+        assert result.status is RevertStatus.REVERTED
+        assert self.sandbox.list_writes() == ["UpdateRoleDescription"]
+        assert self.sandbox.find_drift() == {"Worker": ["Path"]}
 
 
-ROLE_ANSWERS = {
+ROLE_RESPONSES = {
     "GetRole": {"Role": {"RoleName": "worker", "MaxSessionDuration": 3600, "Path": "/"}},
     "ListAttachedRolePolicies": {"AttachedPolicies": [{"PolicyArn": "arn:aws:iam::aws:policy/Old"}]},
     "ListRolePolicies": {"PolicyNames": []},
@@ -224,18 +226,20 @@ ROLE_ANSWERS = {
 
 
 def test_policy_is_detached_first_at_quota() -> None:
-    full: list[Any] = [failure("LimitExceeded", "AttachRolePolicy"), {}]
-    requests = sent(
-        a_record("AWS::IAM::Role", "worker"),
-        {**ROLE_ANSWERS, "AttachRolePolicy": full},
+    full: list[Any] = [make_client_error("LimitExceeded", "AttachRolePolicy"), {}]
+    requests = capture_writes(
+        make_resource_state("AWS::IAM::Role", "worker"),
+        {**ROLE_RESPONSES, "AttachRolePolicy": full},
         {"ManagedPolicyArns": ["arn:aws:iam::aws:policy/New"]},
     )
     assert [name for name, _ in requests] == ["AttachRolePolicy", "DetachRolePolicy", "AttachRolePolicy"]
 
 
 def test_default_session_duration_is_sent_explicitly() -> None:
-    requests = sent(
-        a_record("AWS::IAM::Role", "worker"), ROLE_ANSWERS, {"Description": "", "MaxSessionDuration": None}
+    requests = capture_writes(
+        make_resource_state("AWS::IAM::Role", "worker"),
+        ROLE_RESPONSES,
+        {"Description": "", "MaxSessionDuration": None},
     )
     assert requests == [
         ("UpdateRole", {"RoleName": "worker", "MaxSessionDuration": 3600}),
@@ -244,17 +248,17 @@ def test_default_session_duration_is_sent_explicitly() -> None:
 
 
 def test_sibling_policy_in_baseline_is_not_written() -> None:
-    role = a_record("AWS::IAM::Role", "worker")
-    owner = Record(
+    role = make_resource_state("AWS::IAM::Role", "worker")
+    owner = ResourceState(
         logical_id="Owner",
         resource_type="AWS::IAM::Policy",
         physical_id="owned:worker",
-        properties={**policy("owned", "s3:*"), "Roles": ["worker"]},
+        properties={**build_policy("owned", "s3:*"), "Roles": ["worker"]},
     )
-    requests = sent(
+    requests = capture_writes(
         role,
-        ROLE_ANSWERS,
-        {"Policies": [policy("owned", "s3:GetObject"), policy("own", "sqs:*")]},
+        ROLE_RESPONSES,
+        {"Policies": [build_policy("owned", "s3:GetObject"), build_policy("own", "sqs:*")]},
         siblings={"Subject": role, "Owner": owner},
     )
     assert [params["PolicyName"] for _, params in requests] == ["own"]
@@ -262,16 +266,16 @@ def test_sibling_policy_in_baseline_is_not_written() -> None:
 
 class TestUser:
     @pytest.fixture(autouse=True)
-    def clerk(self, life: Life, iam: Any, managed: Callable[[str], str]) -> None:
-        self.life, self.iam = life, iam
-        self.bound, self.read, self.other = map(managed, ("bound", "read", "other"))
+    def clerk(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
+        self.sandbox, self.iam = sandbox, iam
+        self.bound, self.read, self.other = map(create_managed_policy, ("bound", "read", "other"))
         iam.create_user(UserName="clerk", PermissionsBoundary=self.bound)
         for group in ("staff", "guests", "additions"):
             iam.create_group(GroupName=group)
         iam.add_user_to_group(UserName="clerk", GroupName="staff")
         iam.attach_user_policy(UserName="clerk", PolicyArn=self.read)
-        self.put(policy("own", "s3:GetObject"))
-        life.record("Clerk", "AWS::IAM::User", "clerk", {"UserName": "clerk"})
+        self.put(build_policy("own", "s3:GetObject"))
+        sandbox.record("Clerk", "AWS::IAM::User", "clerk", {"UserName": "clerk"})
 
     def put(self, inline: dict[str, Any]) -> None:
         text = json.dumps(inline["PolicyDocument"])
@@ -300,8 +304,8 @@ class TestUser:
                 "Groups",
                 ["AddUserToGroup"],
             ),
-            (lambda t: t.put(policy("own", "*")), "Policies", ["PutUserPolicy"]),
-            (lambda t: t.put(policy("admin", "*")), "Policies", ["DeleteUserPolicy"]),
+            (lambda t: t.put(build_policy("own", "*")), "Policies", ["PutUserPolicy"]),
+            (lambda t: t.put(build_policy("admin", "*")), "Policies", ["DeleteUserPolicy"]),
             (
                 lambda t: t.iam.delete_user_policy(UserName="clerk", PolicyName="own"),
                 "Policies",
@@ -312,11 +316,11 @@ class TestUser:
     def test_only_difference_is_sent(
         self, edit: Callable[[Any], object], path: str, written: list[str]
     ) -> None:
-        self.life.goes_round("Clerk", lambda: edit(self), expect=[path])
-        assert self.life.written() == written
+        self.sandbox.assert_round_trip("Clerk", lambda: edit(self), expect=[path])
+        assert self.sandbox.list_writes() == written
 
     def test_sibling_membership_is_preserved(self) -> None:
-        self.life.record(
+        self.sandbox.record(
             "Addition",
             "AWS::IAM::UserToGroupAddition",
             "addition",
@@ -325,49 +329,59 @@ class TestUser:
         )
         self.iam.add_user_to_group(UserName="clerk", GroupName="additions")
         self.iam.add_user_to_group(UserName="clerk", GroupName="guests")
-        self.life.forget_calls()
-        self.life.revert()
-        assert self.life.calls == [("RemoveUserFromGroup", {"UserName": "clerk", "GroupName": "guests"})]
+        self.sandbox.clear_calls()
+        self.sandbox.revert()
+        assert self.sandbox.calls == [("RemoveUserFromGroup", {"UserName": "clerk", "GroupName": "guests"})]
 
     def test_path_is_refused(self) -> None:
         self.iam.update_user(UserName="clerk", NewPath="/moved/")
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
-BOUND, OTHER = (f"arn:aws:iam::123456789012:policy/{name}" for name in ("bound", "other"))
+BOUNDARY, OTHER = (f"arn:aws:iam::123456789012:policy/{name}" for name in ("bound", "other"))
 
 
 @pytest.mark.parametrize(
-    ("live", "wanted", "expected"),
+    ("live", "desired", "expected"),
     [
-        ("", BOUND, ("PutUserPermissionsBoundary", {"UserName": "clerk", "PermissionsBoundary": BOUND})),
-        (OTHER, BOUND, ("PutUserPermissionsBoundary", {"UserName": "clerk", "PermissionsBoundary": BOUND})),
+        (
+            "",
+            BOUNDARY,
+            ("PutUserPermissionsBoundary", {"UserName": "clerk", "PermissionsBoundary": BOUNDARY}),
+        ),
+        (
+            OTHER,
+            BOUNDARY,
+            ("PutUserPermissionsBoundary", {"UserName": "clerk", "PermissionsBoundary": BOUNDARY}),
+        ),
         (OTHER, "", ("DeleteUserPermissionsBoundary", {"UserName": "clerk"})),
     ],
     ids=["removed", "changed", "added"],
 )
-def test_user_boundary_is_reverted(live: str, wanted: str, expected: tuple[str, Any]) -> None:
+def test_user_boundary_is_reverted(live: str, desired: str, expected: tuple[str, Any]) -> None:
     boundary = {"PermissionsBoundary": {"PermissionsBoundaryArn": live}} if live else {}
-    answers = {
+    responses = {
         "GetUser": {"User": {"UserName": "clerk", "Path": "/", **boundary}},
         "ListAttachedUserPolicies": {"AttachedPolicies": []},
         "ListGroupsForUser": {"Groups": []},
         "ListUserPolicies": {"PolicyNames": []},
     }
-    requests = sent(a_record("AWS::IAM::User", "clerk"), answers, {"PermissionsBoundary": wanted})
+    requests = capture_writes(
+        make_resource_state("AWS::IAM::User", "clerk"), responses, {"PermissionsBoundary": desired}
+    )
     assert requests == [expected]
 
 
 class TestGroup:
     @pytest.fixture(autouse=True)
-    def staff(self, life: Life, iam: Any, managed: Callable[[str], str]) -> None:
-        self.life, self.iam = life, iam
-        self.read, self.other = map(managed, ("read", "other"))
+    def staff(self, sandbox: Sandbox, iam: Any, create_managed_policy: Callable[[str], str]) -> None:
+        self.sandbox, self.iam = sandbox, iam
+        self.read, self.other = map(create_managed_policy, ("read", "other"))
         iam.create_group(GroupName="staff")
         iam.attach_group_policy(GroupName="staff", PolicyArn=self.read)
-        self.put(policy("own", "s3:GetObject"))
-        life.record("Staff", "AWS::IAM::Group", "staff", {"GroupName": "staff"})
+        self.put(build_policy("own", "s3:GetObject"))
+        sandbox.record("Staff", "AWS::IAM::Group", "staff", {"GroupName": "staff"})
 
     def put(self, inline: dict[str, Any]) -> None:
         text = json.dumps(inline["PolicyDocument"])
@@ -386,8 +400,8 @@ class TestGroup:
                 "ManagedPolicyArns",
                 ["AttachGroupPolicy"],
             ),
-            (lambda t: t.put(policy("own", "*")), "Policies", ["PutGroupPolicy"]),
-            (lambda t: t.put(policy("admin", "*")), "Policies", ["DeleteGroupPolicy"]),
+            (lambda t: t.put(build_policy("own", "*")), "Policies", ["PutGroupPolicy"]),
+            (lambda t: t.put(build_policy("admin", "*")), "Policies", ["DeleteGroupPolicy"]),
             (
                 lambda t: t.iam.delete_group_policy(GroupName="staff", PolicyName="own"),
                 "Policies",
@@ -398,5 +412,5 @@ class TestGroup:
     def test_only_difference_is_sent(
         self, edit: Callable[[Any], object], path: str, written: list[str]
     ) -> None:
-        self.life.goes_round("Staff", lambda: edit(self), expect=[path])
-        assert self.life.written() == written
+        self.sandbox.assert_round_trip("Staff", lambda: edit(self), expect=[path])
+        assert self.sandbox.list_writes() == written

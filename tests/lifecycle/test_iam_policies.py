@@ -10,17 +10,17 @@ import boto3
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.steps import Refusal
-from driftwarden.remedy.writes import push
+from driftwarden.remedy.steps import RefusalKind
+from driftwarden.remedy.writes import apply_update
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import REGION, Life
-from tests.lifecycle.requests import a_record, failure, update_of
-from tests.lifecycle.test_iam import TRUST, document
+from tests.lifecycle.conftest import REGION, Sandbox
+from tests.lifecycle.requests import make_client_error, make_resource_state, stub_update
+from tests.lifecycle.test_iam import TRUST, build_document
 
 
 @pytest.fixture
-def iam(life: Life) -> Any:
-    life.settings = ScanSettings(undeclared="drift")
+def iam(sandbox: Sandbox) -> Any:
+    sandbox.settings = ScanSettings(undeclared="drift")
     client = boto3.client("iam", region_name=REGION)
     for name in ("one", "two", "three"):
         client.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))
@@ -29,105 +29,115 @@ def iam(life: Life) -> Any:
 
 class TestInlinePolicy:
     @pytest.fixture(autouse=True)
-    def access(self, life: Life, iam: Any) -> None:
-        self.life, self.iam = life, iam
+    def access(self, sandbox: Sandbox, iam: Any) -> None:
+        self.sandbox, self.iam = sandbox, iam
         self.recorded = {
             "PolicyName": "access",
-            "PolicyDocument": document("s3:GetObject"),
+            "PolicyDocument": build_document("s3:GetObject"),
             "Roles": ["one", "two"],
         }
         for role in ("one", "two"):
             self.put(role, "s3:GetObject")
-        life.record("Access", "AWS::IAM::Policy", "access:one", self.recorded)
+        sandbox.record("Access", "AWS::IAM::Policy", "access:one", self.recorded)
 
     def put(self, role: str, *actions: str) -> None:
-        text = json.dumps(document(*actions))
+        text = json.dumps(build_document(*actions))
         self.iam.put_role_policy(RoleName=role, PolicyName="access", PolicyDocument=text)
 
     def test_document_is_reverted_only_where_it_differs(self) -> None:
-        self.life.goes_round("Access", lambda: self.put("two", "s3:*"), expect=["PolicyDocument.Statement"])
-        assert [(name, params["RoleName"]) for name, params in self.life.calls] == [("PutRolePolicy", "two")]
+        self.sandbox.assert_round_trip(
+            "Access", lambda: self.put("two", "s3:*"), expect=["PolicyDocument.Statement"]
+        )
+        assert [(name, params["RoleName"]) for name, params in self.sandbox.calls] == [
+            ("PutRolePolicy", "two")
+        ]
 
     def test_deleted_inline_policy_is_restored(self) -> None:
-        self.life.goes_round(
+        self.sandbox.assert_round_trip(
             "Access",
             lambda: self.iam.delete_role_policy(RoleName="two", PolicyName="access"),
             expect=["Roles"],
         )
-        assert [(name, params["RoleName"]) for name, params in self.life.calls] == [("PutRolePolicy", "two")]
+        assert [(name, params["RoleName"]) for name, params in self.sandbox.calls] == [
+            ("PutRolePolicy", "two")
+        ]
 
     def test_empty_document_is_never_put(self) -> None:
-        observed = {**self.life.read("Access"), "PolicyDocument": {}}
-        self.life.record(
+        observed = {**self.sandbox.read("Access"), "PolicyDocument": {}}
+        self.sandbox.record(
             "Access",
             "AWS::IAM::Policy",
             "access:one",
             {**self.recorded, "PolicyDocument": {}},
             observedProperties=observed,
         )
-        assert len(self.life.withheld()) == 1
-        assert self.life.plan().resources == ()
+        assert len(self.sandbox.list_refusal_reasons()) == 1
+        assert self.sandbox.plan().resources == ()
 
     def test_rename_is_refused(self) -> None:
-        observed = {**self.life.read("Access"), "PolicyName": "other"}
-        self.life.record(
+        observed = {**self.sandbox.read("Access"), "PolicyName": "other"}
+        self.sandbox.record(
             "Access", "AWS::IAM::Policy", "access:one", self.recorded, observedProperties=observed
         )
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
 class TestManagedPolicy:
     @pytest.fixture(autouse=True)
-    def shared(self, life: Life, iam: Any) -> None:
-        self.life, self.iam = life, iam
+    def shared(self, sandbox: Sandbox, iam: Any) -> None:
+        self.sandbox, self.iam = sandbox, iam
         self.arn = iam.create_policy(
             PolicyName="shared",
-            PolicyDocument=json.dumps(document("s3:GetObject")),
+            PolicyDocument=json.dumps(build_document("s3:GetObject")),
             Tags=[{"Key": "team", "Value": "shop"}],
         )["Policy"]["Arn"]
         iam.attach_role_policy(RoleName="one", PolicyArn=self.arn)
         iam.create_user(UserName="clerk")
         iam.create_group(GroupName="staff")
-        life.record(
+        sandbox.record(
             "Shared", "AWS::IAM::ManagedPolicy", self.arn, {"ManagedPolicyName": "shared", "Roles": ["one"]}
         )
 
-    def new_version(self, *actions: str) -> None:
+    def create_version(self, *actions: str) -> None:
         self.iam.create_policy_version(
-            PolicyArn=self.arn, PolicyDocument=json.dumps(document(*actions)), SetAsDefault=True
+            PolicyArn=self.arn, PolicyDocument=json.dumps(build_document(*actions)), SetAsDefault=True
         )
 
     def test_document_is_reverted_as_new_version(self) -> None:
-        self.life.goes_round("Shared", lambda: self.new_version("s3:*"), expect=["PolicyDocument.Statement"])
-        assert self.life.written() == ["CreatePolicyVersion"]
+        self.sandbox.assert_round_trip(
+            "Shared", lambda: self.create_version("s3:*"), expect=["PolicyDocument.Statement"]
+        )
+        assert self.sandbox.list_writes() == ["CreatePolicyVersion"]
 
     def test_oldest_inactive_version_is_deleted_at_quota(self) -> None:
         for number in range(3):
-            self.new_version(f"s3:Get{number}")
+            self.create_version(f"s3:Get{number}")
         self.iam.set_default_policy_version(PolicyArn=self.arn, VersionId="v1")
-        self.life.goes_round("Shared", lambda: self.new_version("s3:*"), expect=["PolicyDocument.Statement"])
-        assert self.life.written() == ["DeletePolicyVersion", "CreatePolicyVersion"]
-        assert self.life.calls[0][1]["VersionId"] == "v1"
+        self.sandbox.assert_round_trip(
+            "Shared", lambda: self.create_version("s3:*"), expect=["PolicyDocument.Statement"]
+        )
+        assert self.sandbox.list_writes() == ["DeletePolicyVersion", "CreatePolicyVersion"]
+        assert self.sandbox.calls[0][1]["VersionId"] == "v1"
 
     def test_default_version_is_never_deleted(self) -> None:
         for number in range(4):
-            self.new_version(f"s3:Get{number}")
-        self.life.record("Shared", "AWS::IAM::ManagedPolicy", self.arn, {"Roles": ["one"]})
-        self.life.goes_round(
+            self.create_version(f"s3:Get{number}")
+        self.sandbox.record("Shared", "AWS::IAM::ManagedPolicy", self.arn, {"Roles": ["one"]})
+        self.sandbox.assert_round_trip(
             "Shared",
             lambda: self.iam.set_default_policy_version(PolicyArn=self.arn, VersionId="v1"),
             expect=["PolicyDocument.Statement"],
         )
-        assert self.life.calls[0] == ("DeletePolicyVersion", {"PolicyArn": self.arn, "VersionId": "v2"})
+        assert self.sandbox.calls[0] == ("DeletePolicyVersion", {"PolicyArn": self.arn, "VersionId": "v2"})
 
     def test_detached_role_is_reattached(self) -> None:
-        self.life.goes_round(
+        self.sandbox.assert_round_trip(
             "Shared",
             lambda: self.iam.detach_role_policy(RoleName="one", PolicyArn=self.arn),
             expect=["Roles"],
         )
-        assert self.life.calls == [("AttachRolePolicy", {"RoleName": "one", "PolicyArn": self.arn})]
+        assert self.sandbox.calls == [("AttachRolePolicy", {"RoleName": "one", "PolicyArn": self.arn})]
 
     @pytest.mark.parametrize(
         "attach",
@@ -140,14 +150,14 @@ class TestManagedPolicy:
     )
     def test_external_attachments_are_preserved(self, attach: Callable[[Any], object]) -> None:
         attach(self)
-        self.new_version("s3:*")
-        self.life.forget_calls()
-        plan = self.life.plan()
+        self.create_version("s3:*")
+        self.sandbox.clear_calls()
+        plan = self.sandbox.plan()
         reasons = [item.cannot for removal in plan.removals for item in removal.items]
         reasons += [refusal.reason for refusal in plan.refused]
         assert any("which would lose permissions" in reason for reason in reasons)
-        self.life.revert()
-        assert not any(name.startswith("Detach") for name in self.life.written())
+        self.sandbox.revert()
+        assert not any(name.startswith("Detach") for name in self.sandbox.list_writes())
 
     @pytest.mark.parametrize(
         ("tags", "removed", "written"),
@@ -167,49 +177,49 @@ class TestManagedPolicy:
             if removed:
                 self.iam.untag_policy(PolicyArn=self.arn, TagKeys=removed)
 
-        self.life.goes_round("Shared", edit, expect=["Tags"])
-        assert self.life.written() == written
+        self.sandbox.assert_round_trip("Shared", edit, expect=["Tags"])
+        assert self.sandbox.list_writes() == written
 
     @pytest.mark.parametrize(("name", "value"), [("Description", "other"), ("Path", "/other/")])
     def test_create_only_property_is_refused(self, name: str, value: str) -> None:
-        observed = {**self.life.read("Shared"), name: value}
-        self.life.record(
+        observed = {**self.sandbox.read("Shared"), name: value}
+        self.sandbox.record(
             "Shared", "AWS::IAM::ManagedPolicy", self.arn, {"Roles": ["one"]}, observedProperties=observed
         )
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
-        assert self.life.plan().resources == ()
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+        assert self.sandbox.plan().resources == ()
 
 
 class TestInstanceProfile:
     @pytest.fixture(autouse=True)
-    def profile(self, life: Life, iam: Any) -> None:
-        self.life, self.iam = life, iam
+    def profile(self, sandbox: Sandbox, iam: Any) -> None:
+        self.sandbox, self.iam = sandbox, iam
         iam.create_instance_profile(InstanceProfileName="web")
         iam.add_role_to_instance_profile(InstanceProfileName="web", RoleName="one")
-        life.record("Web", "AWS::IAM::InstanceProfile", "web", {"Roles": ["one"]})
+        sandbox.record("Web", "AWS::IAM::InstanceProfile", "web", {"Roles": ["one"]})
 
     def test_live_role_is_removed_first(self) -> None:
         def edit() -> None:
             self.iam.remove_role_from_instance_profile(InstanceProfileName="web", RoleName="one")
             self.iam.add_role_to_instance_profile(InstanceProfileName="web", RoleName="two")
 
-        self.life.goes_round("Web", edit, expect=["Roles"])
-        assert [(name, params["RoleName"]) for name, params in self.life.calls] == [
+        self.sandbox.assert_round_trip("Web", edit, expect=["Roles"])
+        assert [(name, params["RoleName"]) for name, params in self.sandbox.calls] == [
             ("RemoveRoleFromInstanceProfile", "two"),
             ("AddRoleToInstanceProfile", "one"),
         ]
 
     def test_removed_role_is_restored(self) -> None:
-        self.life.goes_round(
+        self.sandbox.assert_round_trip(
             "Web",
             lambda: self.iam.remove_role_from_instance_profile(InstanceProfileName="web", RoleName="one"),
             expect=["Roles"],
         )
-        assert self.life.written() == ["AddRoleToInstanceProfile"]
+        assert self.sandbox.list_writes() == ["AddRoleToInstanceProfile"]
 
 
-PROFILE_ANSWERS = {
+PROFILE_RESPONSES = {
     "GetInstanceProfile": {
         "InstanceProfile": {"InstanceProfileName": "web", "Path": "/", "Roles": [{"RoleName": "two"}]}
     }
@@ -217,21 +227,21 @@ PROFILE_ANSWERS = {
 
 
 def test_profile_keeps_role_when_baseline_role_is_deleted() -> None:
-    answers = {**PROFILE_ANSWERS, "GetRole": failure("NoSuchEntity", "GetRole")}
-    record = a_record("AWS::IAM::InstanceProfile", "web")
-    with update_of(record, answers, {"Roles": ["one"]}) as (update, requests):
+    responses = {**PROFILE_RESPONSES, "GetRole": make_client_error("NoSuchEntity", "GetRole")}
+    record = make_resource_state("AWS::IAM::InstanceProfile", "web")
+    with stub_update(record, responses, {"Roles": ["one"]}) as (update, requests):
         with pytest.raises(UpdateFailed, match="does not exist any more"):
-            push(update)
+            apply_update(update)
         assert requests == []
 
 
 def test_profile_rolls_back_when_adding_role_fails() -> None:
-    refused: list[Any] = [failure("AccessDenied", "AddRoleToInstanceProfile"), {}]
-    answers = {**PROFILE_ANSWERS, "AddRoleToInstanceProfile": refused}
-    record = a_record("AWS::IAM::InstanceProfile", "web")
-    with update_of(record, answers, {"Roles": ["one"]}) as (update, requests):
+    refused: list[Any] = [make_client_error("AccessDenied", "AddRoleToInstanceProfile"), {}]
+    responses = {**PROFILE_RESPONSES, "AddRoleToInstanceProfile": refused}
+    record = make_resource_state("AWS::IAM::InstanceProfile", "web")
+    with stub_update(record, responses, {"Roles": ["one"]}) as (update, requests):
         with pytest.raises(UpdateFailed, match="AccessDenied"):
-            push(update)
+            apply_update(update)
         assert [(name, params["RoleName"]) for name, params in requests] == [
             ("RemoveRoleFromInstanceProfile", "two"),
             ("AddRoleToInstanceProfile", "one"),
@@ -241,8 +251,8 @@ def test_profile_rolls_back_when_adding_role_fails() -> None:
 
 class TestAccessKey:
     @pytest.fixture(autouse=True)
-    def key(self, life: Life, iam: Any) -> None:
-        self.life, self.iam = life, iam
+    def key(self, sandbox: Sandbox, iam: Any) -> None:
+        self.sandbox, self.iam = sandbox, iam
         iam.create_user(UserName="robot")
         self.id = iam.create_access_key(UserName="robot")["AccessKey"]["AccessKeyId"]
 
@@ -250,18 +260,20 @@ class TestAccessKey:
         self.iam.update_access_key(UserName="robot", AccessKeyId=self.id, Status=status)
 
     def test_deactivated_key_is_never_reactivated(self) -> None:
-        self.life.record("Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Active"})
+        self.sandbox.record("Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Active"})
         self.set_status("Inactive")
-        self.life.forget_calls()
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.REFUSED
-        assert self.life.revert() == []
-        assert self.life.calls == []
+        self.sandbox.clear_calls()
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.REFUSED
+        assert self.sandbox.revert() == []
+        assert self.sandbox.calls == []
 
     def test_activated_key_is_deactivated(self) -> None:
         self.set_status("Inactive")
-        self.life.record("Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Inactive"})
-        self.life.goes_round("Key", lambda: self.set_status("Active"), expect=["Status"])
-        assert self.life.calls == [
+        self.sandbox.record(
+            "Key", "AWS::IAM::AccessKey", self.id, {"UserName": "robot", "Status": "Inactive"}
+        )
+        self.sandbox.assert_round_trip("Key", lambda: self.set_status("Active"), expect=["Status"])
+        assert self.sandbox.calls == [
             ("UpdateAccessKey", {"UserName": "robot", "AccessKeyId": self.id, "Status": "Inactive"})
         ]

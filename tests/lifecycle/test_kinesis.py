@@ -7,15 +7,15 @@ from typing import Any
 import pytest
 
 from driftwarden.model import ABSENT
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 ARN = "arn:aws:kinesis:us-east-1:123456789012:stream/orders"
-STREAM = a_record("AWS::Kinesis::Stream", "orders")
-NAMED = {"StreamName": "orders"}
+STREAM = make_resource_state("AWS::Kinesis::Stream", "orders")
+ID_PARAMS = {"StreamName": "orders"}
 
 
-def stream(**members: Any) -> dict[str, Any]:
+def build_responses(**fields: Any) -> dict[str, Any]:
     known = {
         "StreamName": "orders",
         "StreamARN": ARN,
@@ -27,14 +27,14 @@ def stream(**members: Any) -> dict[str, Any]:
         "EncryptionType": "NONE",
     }
     return {
-        "DescribeStream": {"StreamDescription": {**known, **members}},
+        "DescribeStream": {"StreamDescription": {**known, **fields}},
         "DescribeStreamSummary": {"StreamDescriptionSummary": {"MaxRecordSizeInKiB": 1024}},
         "ListTagsForStream": {"Tags": []},
     }
 
 
 @pytest.mark.parametrize(
-    ("wanted", "request_"),
+    ("desired", "request_"),
     [
         ({"RetentionPeriodHours": 72}, ("IncreaseStreamRetentionPeriod", {"RetentionPeriodHours": 72})),
         ({"RetentionPeriodHours": 24}, ("DecreaseStreamRetentionPeriod", {"RetentionPeriodHours": 24})),
@@ -55,12 +55,12 @@ def stream(**members: Any) -> dict[str, Any]:
         ({"Tags": [{"Key": "a", "Value": "b"}]}, ("AddTagsToStream", {"Tags": {"a": "b"}})),
     ],
 )
-def test_only_drifted_fields_are_sent(wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
-    assert sent(STREAM, stream(), wanted) == [(request_[0], {**NAMED, **request_[1]})]
+def test_only_drifted_fields_are_sent(desired: dict[str, Any], request_: tuple[str, dict[str, Any]]) -> None:
+    assert capture_writes(STREAM, build_responses(), desired) == [(request_[0], {**ID_PARAMS, **request_[1]})]
 
 
 @pytest.mark.parametrize(
-    ("wanted", "request_"),
+    ("desired", "request_"),
     [
         (
             {"StreamModeDetails": {"StreamMode": "ON_DEMAND"}},
@@ -70,34 +70,38 @@ def test_only_drifted_fields_are_sent(wanted: dict[str, Any], request_: tuple[st
     ],
 )
 def test_mode_and_record_size_requests_use_arn(
-    wanted: dict[str, Any], request_: tuple[str, dict[str, Any]]
+    desired: dict[str, Any], request_: tuple[str, dict[str, Any]]
 ) -> None:
-    assert sent(STREAM, stream(), wanted) == [(request_[0], {"StreamARN": ARN, **request_[1]})]
+    assert capture_writes(STREAM, build_responses(), desired) == [
+        (request_[0], {"StreamARN": ARN, **request_[1]})
+    ]
 
 
-@pytest.mark.parametrize("wanted", [ABSENT, {"EncryptionType": "NONE"}])
-def test_added_encryption_is_stopped_with_live_key(wanted: Any) -> None:
-    now = stream(EncryptionType="KMS", KeyId="alias/theirs")
-    stop = ("StopStreamEncryption", {**NAMED, "EncryptionType": "KMS", "KeyId": "alias/theirs"})
-    assert sent(STREAM, now, {"StreamEncryption": wanted}) == [stop]
+@pytest.mark.parametrize("desired", [ABSENT, {"EncryptionType": "NONE"}])
+def test_added_encryption_is_stopped_with_live_key(desired: Any) -> None:
+    live_responses = build_responses(EncryptionType="KMS", KeyId="alias/theirs")
+    stop = ("StopStreamEncryption", {**ID_PARAMS, "EncryptionType": "KMS", "KeyId": "alias/theirs"})
+    assert capture_writes(STREAM, live_responses, {"StreamEncryption": desired}) == [stop]
 
 
-def test_retention_round_trip(life: Life) -> None:
-    kinesis = life.client("kinesis")
+def test_retention_round_trip(sandbox: Sandbox) -> None:
+    kinesis = sandbox.client("kinesis")
     kinesis.create_stream(StreamName="orders", ShardCount=1)
-    life.record("Orders", "AWS::Kinesis::Stream", "orders", {"Name": "orders", "ShardCount": 1})
+    sandbox.record("Orders", "AWS::Kinesis::Stream", "orders", {"Name": "orders", "ShardCount": 1})
 
     def edit() -> None:
         kinesis.increase_stream_retention_period(StreamName="orders", RetentionPeriodHours=99)
 
-    calls = life.goes_round("Orders", edit, expect=["RetentionPeriodHours"])
-    assert calls == [("DecreaseStreamRetentionPeriod", {**NAMED, "RetentionPeriodHours": 24})]
+    calls = sandbox.assert_round_trip("Orders", edit, expect=["RetentionPeriodHours"])
+    assert calls == [("DecreaseStreamRetentionPeriod", {**ID_PARAMS, "RetentionPeriodHours": 24})]
 
 
 def test_glue_database_is_sent_whole() -> None:
-    record = a_record("AWS::Glue::Database", "sales")
-    now = {"GetDatabase": {"Database": {"Name": "sales", "Description": "edited", "LocationUri": "s3://b/"}}}
-    wanted = {"DatabaseInput": {"Name": "sales", "Description": "all sales", "LocationUri": "s3://b/"}}
-    assert sent(record, now, wanted) == [
-        ("UpdateDatabase", {"Name": "sales", "DatabaseInput": wanted["DatabaseInput"]})
+    record = make_resource_state("AWS::Glue::Database", "sales")
+    live_responses = {
+        "GetDatabase": {"Database": {"Name": "sales", "Description": "edited", "LocationUri": "s3://b/"}}
+    }
+    desired = {"DatabaseInput": {"Name": "sales", "Description": "all sales", "LocationUri": "s3://b/"}}
+    assert capture_writes(record, live_responses, desired) == [
+        ("UpdateDatabase", {"Name": "sales", "DatabaseInput": desired["DatabaseInput"]})
     ]

@@ -10,10 +10,10 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remedy.steps import Refusal
+from driftwarden.remedy.steps import RefusalKind
 from driftwarden.scan import ScanSettings
 from tests.lifecycle import gaps
-from tests.lifecycle.conftest import REGION, Life
+from tests.lifecycle.conftest import REGION, Sandbox
 
 ACCOUNT = "123456789012"
 NAME = {"FunctionName": "worker"}
@@ -32,25 +32,25 @@ TRUST = {
 }
 
 
-def code() -> bytes:
+def build_zip() -> bytes:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         archive.writestr("index.py", "def handler(event, context): return event")
     return packed.getvalue()
 
 
-def role(name: str) -> str:
+def create_role(name: str) -> str:
     iam = boto3.client("iam", region_name=REGION)
     arn: str = iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     return arn
 
 
 @pytest.fixture
-def functions(life: Life, monkeypatch: pytest.MonkeyPatch) -> Any:
+def lambda_client(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Create a function, treat undeclared changes as drift, and return the client."""
-    life.settings = ScanSettings(undeclared="drift")
-    gaps.fill(
-        life,
+    sandbox.settings = ScanSettings(undeclared="drift")
+    gaps.stub_operations(
+        sandbox,
         monkeypatch,
         {
             "GetFunctionRecursionConfig": lambda _: {"RecursiveLoop": "Terminate"},
@@ -62,8 +62,8 @@ def functions(life: Life, monkeypatch: pytest.MonkeyPatch) -> Any:
         **NAME,
         Runtime="python3.12",
         Handler="index.handler",
-        Role=role("worker"),
-        Code={"ZipFile": code()},
+        Role=create_role("worker"),
+        Code={"ZipFile": build_zip()},
         Timeout=30,
         MemorySize=256,
         Description="works",
@@ -75,10 +75,10 @@ def functions(life: Life, monkeypatch: pytest.MonkeyPatch) -> Any:
 
 class TestFunction:
     @pytest.fixture(autouse=True)
-    def worker(self, life: Life, functions: Any) -> None:
-        self.life, self.client = life, functions
-        self.other_role = role("other")
-        life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
+    def worker(self, sandbox: Sandbox, lambda_client: Any) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
+        self.other_role = create_role("other")
+        sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
 
     def configure(self, **values: Any) -> None:
         self.client.update_function_configuration(**NAME, **values)
@@ -109,35 +109,37 @@ class TestFunction:
         ],
     )
     def test_only_drifted_field_is_sent(self, edit: dict[str, Any], path: str, sent: dict[str, Any]) -> None:
-        self.life.goes_round("Worker", lambda: self.configure(**edit), expect=[path])
-        assert self.life.calls == [("UpdateFunctionConfiguration", {**NAME, **sent})]
+        self.sandbox.assert_round_trip("Worker", lambda: self.configure(**edit), expect=[path])
+        assert self.sandbox.calls == [("UpdateFunctionConfiguration", {**NAME, **sent})]
 
     def test_role_is_reverted(self) -> None:
-        self.life.goes_round("Worker", lambda: self.configure(Role=self.other_role), expect=["Role"])
-        assert self.life.written() == ["UpdateFunctionConfiguration"]
+        self.sandbox.assert_round_trip(
+            "Worker", lambda: self.configure(Role=self.other_role), expect=["Role"]
+        )
+        assert self.sandbox.list_writes() == ["UpdateFunctionConfiguration"]
 
     def test_several_fields_are_reverted_in_one_request(self) -> None:
-        self.life.goes_round(
+        self.sandbox.assert_round_trip(
             "Worker", lambda: self.configure(Timeout=1, MemorySize=512), expect=["Timeout", "MemorySize"]
         )
-        assert self.life.written() == ["UpdateFunctionConfiguration"]
+        assert self.sandbox.list_writes() == ["UpdateFunctionConfiguration"]
 
     def test_added_environment_is_cleared(self) -> None:
         self.configure(Environment={"Variables": {}})
-        self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
-        self.life.goes_round(
+        self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
+        self.sandbox.assert_round_trip(
             "Worker",
             lambda: self.configure(Environment={"Variables": {"DEBUG": "1"}}),
             expect=["Environment.Variables.DEBUG"],
         )
-        assert self.life.calls[0][1]["Environment"] == {"Variables": {}}
+        assert self.sandbox.calls[0][1]["Environment"] == {"Variables": {}}
 
     def test_masked_variable_keeps_its_live_value(self) -> None:
-        observed = self.life.read("Worker")
+        observed = self.sandbox.read("Worker")
         observed["Environment"] = {"Variables": {"STAGE": "live", "TABLE": "***"}}
         template = {**NAME, "Environment": {"Variables": {"STAGE": "live", "TABLE": "***"}}}
         leaves = [["Environment", "Variables", "TABLE"]]
-        self.life.record(
+        self.sandbox.record(
             "Worker",
             "AWS::Lambda::Function",
             "worker",
@@ -146,9 +148,9 @@ class TestFunction:
             noEchoLeaves=leaves,
         )
         self.configure(Environment={"Variables": {"STAGE": "test", "TABLE": "rotated"}})
-        self.life.forget_calls()
-        self.life.revert()
-        assert self.life.calls == [
+        self.sandbox.clear_calls()
+        self.sandbox.revert()
+        assert self.sandbox.calls == [
             (
                 "UpdateFunctionConfiguration",
                 {**NAME, "Environment": {"Variables": {"STAGE": "live", "TABLE": "rotated"}}},
@@ -172,25 +174,25 @@ class TestFunction:
             if removed:
                 self.client.untag_resource(Resource=ARN, TagKeys=removed)
 
-        self.life.goes_round("Worker", edit, expect=["Tags"])
-        assert self.life.written() == written
-        assert self.life.calls[0][1]["Resource"] == ARN
+        self.sandbox.assert_round_trip("Worker", edit, expect=["Tags"])
+        assert self.sandbox.list_writes() == written
+        assert self.sandbox.calls[0][1]["Resource"] == ARN
 
     def reserve(self, number: int) -> None:
         self.client.put_function_concurrency(**NAME, ReservedConcurrentExecutions=number)
 
     def test_concurrency_missing_from_baseline_is_untouched(self) -> None:
         self.reserve(5)
-        self.life.forget_calls()
-        plan = self.life.plan()
+        self.sandbox.clear_calls()
+        plan = self.sandbox.plan()
         assert (plan.resources, plan.refused) == ((), ())
-        assert self.life.reverter().revert(plan) == []
-        assert self.life.calls == []
+        assert self.sandbox.create_reverter().revert(plan) == []
+        assert self.sandbox.calls == []
 
     @pytest.mark.parametrize("edited", [7, None])
     def test_reserved_concurrency_is_restored(self, edited: int | None) -> None:
         self.reserve(5)
-        self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
+        self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
 
         def edit() -> None:
             if edited is None:
@@ -198,16 +200,16 @@ class TestFunction:
             else:
                 self.reserve(edited)
 
-        self.life.goes_round("Worker", edit, expect=["ReservedConcurrentExecutions"])
-        assert self.life.calls == [("PutFunctionConcurrency", {**NAME, "ReservedConcurrentExecutions": 5})]
+        self.sandbox.assert_round_trip("Worker", edit, expect=["ReservedConcurrentExecutions"])
+        assert self.sandbox.calls == [("PutFunctionConcurrency", {**NAME, "ReservedConcurrentExecutions": 5})]
 
-    @pytest.mark.parametrize(("recorded", "live", "announced"), [(5, 0, True), (0, 5, True), (5, 7, False)])
-    def test_starting_or_stopping_function_warns(self, recorded: int, live: int, announced: bool) -> None:
+    @pytest.mark.parametrize(("recorded", "live", "warns"), [(5, 0, True), (0, 5, True), (5, 7, False)])
+    def test_starting_or_stopping_function_warns(self, recorded: int, live: int, warns: bool) -> None:
         self.reserve(recorded)
-        self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME)
+        self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME)
         self.reserve(live)
-        (step,) = self.life.plan().resources
-        assert any("stops or resumes" in warning for warning in step.warnings) == announced
+        (step,) = self.sandbox.plan().resources
+        assert any("stops or resumes" in warning for warning in step.warnings) == warns
 
     @pytest.mark.parametrize(
         ("name", "value"),
@@ -219,42 +221,46 @@ class TestFunction:
         ],
     )
     def test_deploy_only_property_is_refused_and_rest_reverted(self, name: str, value: Any) -> None:
-        observed = {**self.life.read("Worker"), "Timeout": 5, name: value}
-        self.life.record("Worker", "AWS::Lambda::Function", "worker", NAME, observedProperties=observed)
-        self.life.forget_calls()
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
-        self.life.revert()
-        assert self.life.calls == [("UpdateFunctionConfiguration", {"FunctionName": "worker", "Timeout": 5})]
-        assert list(self.life.drift()) == ["Worker"]
+        observed = {**self.sandbox.read("Worker"), "Timeout": 5, name: value}
+        self.sandbox.record("Worker", "AWS::Lambda::Function", "worker", NAME, observedProperties=observed)
+        self.sandbox.clear_calls()
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+        self.sandbox.revert()
+        assert self.sandbox.calls == [
+            ("UpdateFunctionConfiguration", {"FunctionName": "worker", "Timeout": 5})
+        ]
+        assert list(self.sandbox.find_drift()) == ["Worker"]
 
 
 class TestUrl:
     @pytest.fixture(autouse=True)
-    def url(self, life: Life, functions: Any) -> None:
-        self.life, self.client = life, functions
+    def url(self, sandbox: Sandbox, lambda_client: Any) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
 
-    def recorded(self, **settings: Any) -> None:
-        made = self.client.create_function_url_config(**NAME, AuthType="AWS_IAM", **settings)
+    def create_and_record(self, **settings: Any) -> None:
+        created = self.client.create_function_url_config(**NAME, AuthType="AWS_IAM", **settings)
         template = {"TargetFunctionArn": "worker", "AuthType": "AWS_IAM"}
-        self.life.record("Url", "AWS::Lambda::Url", made["FunctionArn"], template)
+        self.sandbox.record("Url", "AWS::Lambda::Url", created["FunctionArn"], template)
 
     def update(self, **settings: Any) -> None:
         self.client.update_function_url_config(**NAME, **settings)
 
     def test_public_url_becomes_private(self) -> None:
-        self.recorded()
-        self.life.goes_round("Url", lambda: self.update(AuthType="NONE"), expect=["AuthType"])
-        assert self.life.calls == [("UpdateFunctionUrlConfig", {"FunctionName": ARN, "AuthType": "AWS_IAM"})]
+        self.create_and_record()
+        self.sandbox.assert_round_trip("Url", lambda: self.update(AuthType="NONE"), expect=["AuthType"])
+        assert self.sandbox.calls == [
+            ("UpdateFunctionUrlConfig", {"FunctionName": ARN, "AuthType": "AWS_IAM"})
+        ]
 
     def test_cors_revert_omits_auth_type(self) -> None:
-        self.recorded(Cors={"AllowOrigins": ["https://shop.example"], "MaxAge": 60})
-        self.life.goes_round(
+        self.create_and_record(Cors={"AllowOrigins": ["https://shop.example"], "MaxAge": 60})
+        self.sandbox.assert_round_trip(
             "Url",
             lambda: self.update(Cors={"AllowOrigins": ["*"], "MaxAge": 60}),
             expect=["Cors.AllowOrigins"],
         )
-        assert self.life.calls == [
+        assert self.sandbox.calls == [
             (
                 "UpdateFunctionUrlConfig",
                 {"FunctionName": ARN, "Cors": {"AllowOrigins": ["https://shop.example"], "MaxAge": 60}},
@@ -262,76 +268,76 @@ class TestUrl:
         ]
 
     def test_making_url_public_warns(self) -> None:
-        self.recorded()
-        observed = {**self.life.read("Url"), "AuthType": "NONE"}
-        self.life.record(
+        self.create_and_record()
+        observed = {**self.sandbox.read("Url"), "AuthType": "NONE"}
+        self.sandbox.record(
             "Url", "AWS::Lambda::Url", ARN, {"TargetFunctionArn": "worker"}, observedProperties=observed
         )
-        (step,) = self.life.plan().resources
+        (step,) = self.sandbox.plan().resources
         assert step.warnings == ("AuthType: anyone with the URL can invoke the function",)
 
-    @pytest.mark.parametrize("nothing", ["", None])
-    def test_empty_auth_type_never_makes_url_public(self, nothing: Any) -> None:
-        self.recorded()
-        observed = {**self.life.read("Url"), "AuthType": nothing}
-        self.life.record(
+    @pytest.mark.parametrize("empty_value", ["", None])
+    def test_empty_auth_type_never_makes_url_public(self, empty_value: Any) -> None:
+        self.create_and_record()
+        observed = {**self.sandbox.read("Url"), "AuthType": empty_value}
+        self.sandbox.record(
             "Url", "AWS::Lambda::Url", ARN, {"TargetFunctionArn": "worker"}, observedProperties=observed
         )
-        self.life.forget_calls()
-        assert self.life.plan().resources == ()
-        assert self.life.revert() == []
-        assert self.life.calls == []
+        self.sandbox.clear_calls()
+        assert self.sandbox.plan().resources == ()
+        assert self.sandbox.revert() == []
+        assert self.sandbox.calls == []
 
 
 class TestEventSourceMapping:
     @pytest.fixture(autouse=True)
-    def mapping(self, life: Life, functions: Any) -> None:
-        self.life, self.client = life, functions
+    def mapping(self, sandbox: Sandbox, lambda_client: Any) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
         sqs = boto3.client("sqs", region_name=REGION)
         sqs.create_queue(QueueName="orders")
-        made = functions.create_event_source_mapping(
+        created = lambda_client.create_event_source_mapping(
             **NAME,
             EventSourceArn=f"arn:aws:sqs:{REGION}:{ACCOUNT}:orders",
             BatchSize=5,
             Enabled=True,
             MaximumBatchingWindowInSeconds=0,
         )
-        self.id = made["UUID"]
-        life.record("Orders", "AWS::Lambda::EventSourceMapping", self.id, {"FunctionName": "worker"})
+        self.id = created["UUID"]
+        sandbox.record("Orders", "AWS::Lambda::EventSourceMapping", self.id, {"FunctionName": "worker"})
 
     def update(self, **settings: Any) -> None:
         self.client.update_event_source_mapping(UUID=self.id, **settings)
 
     def test_only_drifted_field_is_sent(self) -> None:
-        self.life.goes_round("Orders", lambda: self.update(BatchSize=9), expect=["BatchSize"])
-        assert self.life.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "BatchSize": 5})]
+        self.sandbox.assert_round_trip("Orders", lambda: self.update(BatchSize=9), expect=["BatchSize"])
+        assert self.sandbox.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "BatchSize": 5})]
 
     def test_disabled_mapping_is_reenabled_with_warning(self) -> None:
         self.update(Enabled=False)
-        (step,) = self.life.plan().resources
+        (step,) = self.sandbox.plan().resources
         assert step.warnings == ("Enabled: the backlog at the event source is processed",)
-        self.life.forget_calls()
-        self.life.revert()
-        assert self.life.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "Enabled": True})]
-        assert self.life.drift() == {}
+        self.sandbox.clear_calls()
+        self.sandbox.revert()
+        assert self.sandbox.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "Enabled": True})]
+        assert self.sandbox.find_drift() == {}
 
 
 class TestEventInvokeConfig:
     """moto keeps only the first configuration, so a stub replaces it on each put, as Lambda does."""
 
     @pytest.fixture(autouse=True)
-    def config(self, life: Life, functions: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.life, self.client = life, functions
+    def config(self, sandbox: Sandbox, lambda_client: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
         self.live: dict[str, Any] = {}
 
         def put(params: dict[str, Any]) -> None:
             self.live = {name: value for name, value in params.items() if name != "FunctionName"}
 
-        kept = {"PutFunctionEventInvokeConfig": put, "GetFunctionEventInvokeConfig": lambda _: self.live}
-        gaps.fill(life, monkeypatch, kept)
+        handlers = {"PutFunctionEventInvokeConfig": put, "GetFunctionEventInvokeConfig": lambda _: self.live}
+        gaps.stub_operations(sandbox, monkeypatch, handlers)
         self.put(**RETRIES)
         template = {"FunctionName": "worker", "Qualifier": "$LATEST"}
-        life.record("Retries", "AWS::Lambda::EventInvokeConfig", "worker|$LATEST", template)
+        sandbox.record("Retries", "AWS::Lambda::EventInvokeConfig", "worker|$LATEST", template)
 
     def put(self, **settings: Any) -> None:
         self.client.put_function_event_invoke_config(**NAME, **settings)
@@ -348,27 +354,27 @@ class TestEventInvokeConfig:
         ],
     )
     def test_revert_sends_all_settings(self, edit: dict[str, Any], path: str) -> None:
-        self.life.goes_round("Retries", lambda: self.put(**{**RETRIES, **edit}), expect=[path])
-        assert self.life.calls == [("PutFunctionEventInvokeConfig", {**NAME, **RETRIES})]
+        self.sandbox.assert_round_trip("Retries", lambda: self.put(**{**RETRIES, **edit}), expect=[path])
+        assert self.sandbox.calls == [("PutFunctionEventInvokeConfig", {**NAME, **RETRIES})]
 
     def test_qualifier_change_is_refused(self) -> None:
-        observed = {**self.life.read("Retries"), "Qualifier": "live"}
-        self.life.record(
+        observed = {**self.sandbox.read("Retries"), "Qualifier": "live"}
+        self.sandbox.record(
             "Retries", "AWS::Lambda::EventInvokeConfig", "worker|$LATEST", NAME, observedProperties=observed
         )
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
 class TestPermission:
     """A recreated statement would get a new id that no longer matches the state."""
 
     @pytest.fixture(autouse=True)
-    def permission(self, life: Life, functions: Any) -> None:
-        self.life, self.client = life, functions
+    def permission(self, sandbox: Sandbox, lambda_client: Any) -> None:
+        self.sandbox, self.client = sandbox, lambda_client
         self.grant("allow", "events.amazonaws.com")
         template = {**NAME, "Action": "lambda:InvokeFunction", "Principal": "events.amazonaws.com"}
-        life.record("Permission", "AWS::Lambda::Permission", "allow", template)
+        sandbox.record("Permission", "AWS::Lambda::Permission", "allow", template)
 
     def grant(self, statement: str, principal: str) -> None:
         self.client.add_permission(
@@ -380,12 +386,12 @@ class TestPermission:
     )
     def test_drifted_statement_is_never_removed(self, observed: dict[str, str]) -> None:
         template = {**NAME, "Action": "lambda:InvokeFunction", "Principal": "events.amazonaws.com"}
-        recorded = {**self.life.read("Permission"), **observed}
-        self.life.record(
+        recorded = {**self.sandbox.read("Permission"), **observed}
+        self.sandbox.record(
             "Permission", "AWS::Lambda::Permission", "allow", template, observedProperties=recorded
         )
-        self.life.forget_calls()
-        (refusal,) = self.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
-        assert self.life.revert() == []
-        assert self.life.calls == []
+        self.sandbox.clear_calls()
+        (refusal,) = self.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+        assert self.sandbox.revert() == []
+        assert self.sandbox.calls == []

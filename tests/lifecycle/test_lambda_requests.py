@@ -8,9 +8,15 @@ import pytest
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.remedy.writes import push, unwritable
-from driftwarden.resources.registry import find
-from tests.lifecycle.requests import Requests, a_record, member, sent, update_of
+from driftwarden.remedy.writes import apply_update, find_unwritable_reason
+from driftwarden.resources.registry import find_service_reader
+from tests.lifecycle.requests import (
+    Requests,
+    capture_writes,
+    get_request_field,
+    make_resource_state,
+    stub_update,
+)
 
 NAME = {"FunctionName": "worker"}
 ARN = "arn:aws:lambda:us-east-1:123456789012:function:worker"
@@ -23,21 +29,21 @@ CONFIGURATION = {
     "Handler": "index.handler",
     "LastUpdateStatus": "Successful",
 }
-ANSWERS = {
+RESPONSES = {
     "GetFunction": {"Configuration": CONFIGURATION},
     "GetFunctionConcurrency": {},
     "GetRuntimeManagementConfig": {"UpdateRuntimeOn": "Auto"},
 }
 
 
-def function_sent(wanted: dict[str, Any], **live: Any) -> Requests:
-    answers = {**ANSWERS, "GetFunction": {"Configuration": {**CONFIGURATION, **live}}}
-    return sent(a_record("AWS::Lambda::Function", "worker"), answers, wanted)
+def revert_function(desired: dict[str, Any], **live: Any) -> Requests:
+    responses = {**RESPONSES, "GetFunction": {"Configuration": {**CONFIGURATION, **live}}}
+    return capture_writes(make_resource_state("AWS::Lambda::Function", "worker"), responses, desired)
 
 
-@pytest.mark.parametrize("nothing", [ABSENT, {}, ""], ids=repr)
+@pytest.mark.parametrize("empty_value", [ABSENT, {}, ""], ids=repr)
 @pytest.mark.parametrize(
-    ("name", "at", "default"),
+    ("name", "request_field", "default"),
     [
         ("Timeout", "Timeout", 3),
         ("MemorySize", "MemorySize", 128),
@@ -55,8 +61,12 @@ def function_sent(wanted: dict[str, Any], **live: Any) -> Requests:
         ("LoggingConfig", "LoggingConfig", {"LogFormat": "Text"}),
     ],
 )
-def test_unset_property_is_reset_to_default(name: str, at: str, default: Any, nothing: Any) -> None:
-    assert function_sent({name: nothing}) == [("UpdateFunctionConfiguration", {**NAME, at: default})]
+def test_unset_property_is_reset_to_default(
+    name: str, request_field: str, default: Any, empty_value: Any
+) -> None:
+    assert revert_function({name: empty_value}) == [
+        ("UpdateFunctionConfiguration", {**NAME, request_field: default})
+    ]
 
 
 @pytest.mark.parametrize(
@@ -85,31 +95,31 @@ def test_unset_property_is_reset_to_default(name: str, at: str, default: Any, no
     ],
 )
 def test_structure_is_sent_unchanged(name: str, value: Any) -> None:
-    assert function_sent({name: value}) == [("UpdateFunctionConfiguration", {**NAME, name: value})]
+    assert revert_function({name: value}) == [("UpdateFunctionConfiguration", {**NAME, name: value})]
 
 
 def test_next_request_waits_until_update_has_ended() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
     done = {"Configuration": CONFIGURATION}
-    record = a_record("AWS::Lambda::Function", "worker")
-    wanted = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
-    answers = {**ANSWERS, "GetFunction": [done, busy, done]}
-    with update_of(record, answers, wanted) as (update, requests):
-        push(update)
+    record = make_resource_state("AWS::Lambda::Function", "worker")
+    desired = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
+    responses = {**RESPONSES, "GetFunction": [done, busy, done]}
+    with stub_update(record, responses, desired) as (update, requests):
+        apply_update(update)
         assert update.get("main.LastUpdateStatus") == "Successful"
     assert [name for name, _ in requests] == ["UpdateFunctionConfiguration", "PutFunctionConcurrency"]
 
 
 def test_nothing_more_is_sent_to_function_that_stays_busy() -> None:
     busy = {"Configuration": {**CONFIGURATION, "LastUpdateStatus": "InProgress"}}
-    record = a_record("AWS::Lambda::Function", "worker")
-    answers = {**ANSWERS, "GetFunction": busy}
-    wanted = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
+    record = make_resource_state("AWS::Lambda::Function", "worker")
+    responses = {**RESPONSES, "GetFunction": busy}
+    desired = {"Timeout": 5, "ReservedConcurrentExecutions": 2}
     with (
-        update_of(record, answers, wanted) as (update, requests),
+        stub_update(record, responses, desired) as (update, requests),
         pytest.raises(UpdateFailed, match="still being updated"),
     ):
-        push(update)
+        apply_update(update)
     assert [name for name, _ in requests] == ["UpdateFunctionConfiguration"]
 
 
@@ -119,17 +129,17 @@ def test_update_that_lambda_could_not_apply_is_failure() -> None:
         "LastUpdateStatus": "Failed",
         "LastUpdateStatusReasonCode": "SubnetOutOfIPAddresses",
     }
-    record = a_record("AWS::Lambda::Function", "worker")
-    answers = {**ANSWERS, "GetFunction": [{"Configuration": CONFIGURATION}, {"Configuration": failed}]}
+    record = make_resource_state("AWS::Lambda::Function", "worker")
+    responses = {**RESPONSES, "GetFunction": [{"Configuration": CONFIGURATION}, {"Configuration": failed}]}
     with (
-        update_of(record, answers, {"Timeout": 5}) as (update, _),
+        stub_update(record, responses, {"Timeout": 5}) as (update, _),
         pytest.raises(UpdateFailed, match="SubnetOutOfIPAddresses"),
     ):
-        push(update)
+        apply_update(update)
 
 
 def test_function_request_order() -> None:
-    requests = function_sent(
+    requests = revert_function(
         {
             "Timeout": 5,
             "RecursiveLoop": "Allow",
@@ -147,8 +157,8 @@ def test_function_request_order() -> None:
         "PutRuntimeManagementConfig",
         "TagResource",
     ]
-    assert member(requests, "PutFunctionConcurrency", "ReservedConcurrentExecutions") == 0
-    assert member(requests, "TagResource", "Tags") == {"team": "shop"}
+    assert get_request_field(requests, "PutFunctionConcurrency", "ReservedConcurrentExecutions") == 0
+    assert get_request_field(requests, "TagResource", "Tags") == {"team": "shop"}
 
 
 @pytest.mark.parametrize(
@@ -159,21 +169,23 @@ def test_function_request_order() -> None:
         ("CodeSigningConfigArn", ("DeleteFunctionCodeSigningConfig", NAME)),
     ],
 )
-@pytest.mark.parametrize("nothing", ["", None, ABSENT], ids=repr)
-def test_setting_is_unset_by_dedicated_operation(name: str, expected: tuple[str, Any], nothing: Any) -> None:
-    assert function_sent({name: nothing}) == [expected]
+@pytest.mark.parametrize("empty_value", ["", None, ABSENT], ids=repr)
+def test_setting_is_unset_by_dedicated_operation(
+    name: str, expected: tuple[str, Any], empty_value: Any
+) -> None:
+    assert revert_function({name: empty_value}) == [expected]
 
 
 def test_runtime_version_is_sent_only_when_pinned() -> None:
     version = "arn:aws:lambda:us-east-1::runtime:" + "0" * 64
     pinned = {"UpdateRuntimeOn": "Manual", "RuntimeVersionArn": version}
-    record = a_record("AWS::Lambda::Function", "worker")
-    assert function_sent({"RuntimeManagementConfig": pinned}) == [
+    record = make_resource_state("AWS::Lambda::Function", "worker")
+    assert revert_function({"RuntimeManagementConfig": pinned}) == [
         ("PutRuntimeManagementConfig", {**NAME, **pinned})
     ]
-    answers = {**ANSWERS, "GetRuntimeManagementConfig": pinned}
+    responses = {**RESPONSES, "GetRuntimeManagementConfig": pinned}
     for automatic in ({"UpdateRuntimeOn": "Auto"}, ABSENT):
-        requests = sent(record, answers, {"RuntimeManagementConfig": automatic})
+        requests = capture_writes(record, responses, {"RuntimeManagementConfig": automatic})
         assert requests == [("PutRuntimeManagementConfig", {**NAME, "UpdateRuntimeOn": "Auto"})]
 
 
@@ -181,14 +193,14 @@ UUID = "01234567-89ab-cdef-0123-456789abcdef"
 MAPPING = {"UUID": UUID, "EventSourceMappingArn": f"{ARN}:mapping", "State": "Enabled", "BatchSize": 10}
 
 
-def mapping_sent(wanted: dict[str, Any], **live: Any) -> Requests:
-    answers = {"GetEventSourceMapping": {**MAPPING, **live}}
-    return sent(a_record("AWS::Lambda::EventSourceMapping", UUID), answers, wanted)
+def revert_mapping(desired: dict[str, Any], **live: Any) -> Requests:
+    responses = {"GetEventSourceMapping": {**MAPPING, **live}}
+    return capture_writes(make_resource_state("AWS::Lambda::EventSourceMapping", UUID), responses, desired)
 
 
-@pytest.mark.parametrize("nothing", [ABSENT, {}, ""], ids=repr)
+@pytest.mark.parametrize("empty_value", [ABSENT, {}, ""], ids=repr)
 @pytest.mark.parametrize(
-    ("name", "at", "default"),
+    ("name", "request_field", "default"),
     [
         ("FilterCriteria", "FilterCriteria", {}),
         ("DestinationConfig", "DestinationConfig", {}),
@@ -206,9 +218,11 @@ def mapping_sent(wanted: dict[str, Any], **live: Any) -> Requests:
     ],
 )
 def test_mapping_without_recorded_setting_gets_default(
-    name: str, at: str, default: Any, nothing: Any
+    name: str, request_field: str, default: Any, empty_value: Any
 ) -> None:
-    assert mapping_sent({name: nothing}) == [("UpdateEventSourceMapping", {"UUID": UUID, at: default})]
+    assert revert_mapping({name: empty_value}) == [
+        ("UpdateEventSourceMapping", {"UUID": UUID, request_field: default})
+    ]
 
 
 @pytest.mark.parametrize(
@@ -223,16 +237,16 @@ def test_mapping_without_recorded_setting_gets_default(
     ],
 )
 def test_only_drifted_setting_of_mapping_is_sent(name: str, value: Any) -> None:
-    assert mapping_sent({name: value}) == [("UpdateEventSourceMapping", {"UUID": UUID, name: value})]
+    assert revert_mapping({name: value}) == [("UpdateEventSourceMapping", {"UUID": UUID, name: value})]
 
 
 def test_mapping_is_tagged_after_update_completes() -> None:
-    record = a_record("AWS::Lambda::EventSourceMapping", UUID)
-    answers = {
+    record = make_resource_state("AWS::Lambda::EventSourceMapping", UUID)
+    responses = {
         "GetEventSourceMapping": [MAPPING, {**MAPPING, "State": "Updating"}, MAPPING],
         "ListTags": {"Tags": {"old": "1"}},
     }
-    requests = sent(record, answers, {"BatchSize": 5, "Tags": [{"Key": "team", "Value": "shop"}]})
+    requests = capture_writes(record, responses, {"BatchSize": 5, "Tags": [{"Key": "team", "Value": "shop"}]})
     assert requests == [
         ("UpdateEventSourceMapping", {"UUID": UUID, "BatchSize": 5}),
         ("UntagResource", {"Resource": f"{ARN}:mapping", "TagKeys": ["old"]}),
@@ -242,9 +256,9 @@ def test_mapping_is_tagged_after_update_completes() -> None:
 
 @pytest.mark.parametrize("name", ["BatchSize", "FunctionName", "Queues", "Topics"])
 def test_mapping_setting_without_default_is_not_unset(name: str) -> None:
-    spec = find("AWS::Lambda::EventSourceMapping")
+    spec = find_service_reader("AWS::Lambda::EventSourceMapping")
     assert spec is not None
-    assert unwritable(spec, name, {}) != ""
+    assert find_unwritable_reason(spec, name, {}) != ""
 
 
 def test_invoke_config_is_sent_whole() -> None:
@@ -253,8 +267,8 @@ def test_invoke_config_is_sent_whole() -> None:
         "MaximumEventAgeInSeconds": 60,
         "DestinationConfig": {"OnFailure": {"Destination": QUEUE}},
     }
-    requests = sent(
-        a_record("AWS::Lambda::EventInvokeConfig", "worker|live"),
+    requests = capture_writes(
+        make_resource_state("AWS::Lambda::EventInvokeConfig", "worker|live"),
         {"GetFunctionEventInvokeConfig": live},
         {"MaximumRetryAttempts": 2},
     )
@@ -265,8 +279,8 @@ def test_invoke_config_is_sent_whole() -> None:
 
 def test_unset_invoke_setting_is_omitted() -> None:
     live = {"MaximumRetryAttempts": 0, "DestinationConfig": {"OnFailure": {"Destination": QUEUE}}}
-    requests = sent(
-        a_record("AWS::Lambda::EventInvokeConfig", "worker|$LATEST"),
+    requests = capture_writes(
+        make_resource_state("AWS::Lambda::EventInvokeConfig", "worker|$LATEST"),
         {"GetFunctionEventInvokeConfig": live},
         {"DestinationConfig": ABSENT},
     )
@@ -285,7 +299,7 @@ NO_CORS: dict[str, list[str]] = {
 
 
 @pytest.mark.parametrize(
-    ("wanted", "expected"),
+    ("desired", "expected"),
     [
         ({"InvokeMode": ""}, {"InvokeMode": "BUFFERED"}),
         ({"InvokeMode": ABSENT}, {"InvokeMode": "BUFFERED"}),
@@ -294,22 +308,24 @@ NO_CORS: dict[str, list[str]] = {
         ({"AuthType": "NONE"}, {"AuthType": "NONE"}),
     ],
 )
-def test_url_sends_only_drifted_fields(wanted: dict[str, Any], expected: dict[str, Any]) -> None:
-    record = a_record("AWS::Lambda::Url", "worker", Qualifier="live")
-    requests = sent(record, {"GetFunctionUrlConfig": URL}, wanted)
+def test_url_sends_only_drifted_fields(desired: dict[str, Any], expected: dict[str, Any]) -> None:
+    record = make_resource_state("AWS::Lambda::Url", "worker", Qualifier="live")
+    requests = capture_writes(record, {"GetFunctionUrlConfig": URL}, desired)
     assert requests == [("UpdateFunctionUrlConfig", {**NAME, "Qualifier": "live", **expected})]
 
 
-@pytest.mark.parametrize("nothing", ["", None, ABSENT], ids=repr)
-def test_authentication_is_never_defaulted(nothing: Any) -> None:
-    spec = find("AWS::Lambda::Url")
+@pytest.mark.parametrize("empty_value", ["", None, ABSENT], ids=repr)
+def test_authentication_is_never_defaulted(empty_value: Any) -> None:
+    spec = find_service_reader("AWS::Lambda::Url")
     assert spec is not None
-    assert unwritable(spec, "AuthType", {"AuthType": nothing}) != ""
+    assert find_unwritable_reason(spec, "AuthType", {"AuthType": empty_value}) != ""
 
 
 def test_microvm_image_tags_are_reverted() -> None:
-    requests = sent(
-        a_record("AWS::Lambda::MicrovmImage", "arn:aws:lambda:us-east-1:123456789012:microvm-image:tools"),
+    requests = capture_writes(
+        make_resource_state(
+            "AWS::Lambda::MicrovmImage", "arn:aws:lambda:us-east-1:123456789012:microvm-image:tools"
+        ),
         {"GetMicrovmImage": {"name": "tools"}, "ListTags": {"Tags": {"old": "1"}}},
         {"Tags": [{"Key": "team", "Value": "shop"}]},
     )
@@ -317,6 +333,6 @@ def test_microvm_image_tags_are_reverted() -> None:
 
 
 def test_layer_version_is_never_updated() -> None:
-    spec = find("AWS::Lambda::LayerVersion")
+    spec = find_service_reader("AWS::Lambda::LayerVersion")
     assert spec is not None
     assert spec.writes == ()

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.remedy.steps import Refusal
+from driftwarden.remedy.steps import RefusalKind
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.gaps import fill
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.gaps import stub_operations
 
 NAME = "/shop/orders"
 KEY = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/1111"
@@ -28,16 +28,16 @@ MASKING = {
 FIELDS = {"Fields": ["orderId"]}
 
 
-class LogGroup:
+class LogGroupFixture:
     """A log group with in-memory stubs for the settings that moto lacks."""
 
-    def __init__(self, life: Life, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.life = life
-        self.logs = life.client("logs")
+    def __init__(self, sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sandbox = sandbox
+        self.logs = sandbox.client("logs")
         self.extra: dict[str, Any] = {}
         self.documents: dict[str, str] = {}
-        fill(
-            life,
+        stub_operations(
+            sandbox,
             monkeypatch,
             {
                 "AssociateKmsKey": lambda p: self.extra.update(kmsKeyId=p["kmsKeyId"]),
@@ -50,104 +50,106 @@ class LogGroup:
                 ),
                 "PutDataProtectionPolicy": lambda p: self.documents.update(protection=p["policyDocument"]),
                 "DeleteDataProtectionPolicy": lambda p: self.documents.pop("protection"),
-                "GetDataProtectionPolicy": lambda p: self._protection(),
+                "GetDataProtectionPolicy": lambda p: self._get_protection_policy(),
                 "PutIndexPolicy": lambda p: self.documents.update(fields=p["policyDocument"]),
                 "DeleteIndexPolicy": lambda p: self.documents.pop("fields"),
-                "DescribeIndexPolicies": lambda p: {"indexPolicies": self._indexes()},
+                "DescribeIndexPolicies": lambda p: {"indexPolicies": self._list_index_policies()},
             },
-            amended={"DescribeLogGroups": self._described},
+            amended={"DescribeLogGroups": self._amend_description},
         )
         self.logs.create_log_group(logGroupName=NAME, tags={"team": "shop"})
 
-    def _described(self, params: dict[str, Any], answer: dict[str, Any]) -> dict[str, Any]:
+    def _amend_description(self, params: dict[str, Any], response: dict[str, Any]) -> dict[str, Any]:
         status = {"dataProtectionStatus": "ACTIVATED"} if "protection" in self.documents else {}
-        return {"logGroups": [{**group, **status, **self.extra} for group in answer["logGroups"]]}
+        return {"logGroups": [{**group, **status, **self.extra} for group in response["logGroups"]]}
 
-    def _protection(self) -> dict[str, Any]:
+    def _get_protection_policy(self) -> dict[str, Any]:
         if "protection" not in self.documents:
             raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, "GetDataProtectionPolicy")
         return {"policyDocument": self.documents["protection"]}
 
-    def _indexes(self) -> list[dict[str, Any]]:
+    def _list_index_policies(self) -> list[dict[str, Any]]:
         text = self.documents.get("fields")
         return [{"policyDocument": text, "source": "LOG_GROUP"}] if text else []
 
-    def recorded(self) -> None:
-        self.life.record("Logs", "AWS::Logs::LogGroup", NAME, {"LogGroupName": NAME})
+    def record_baseline(self) -> None:
+        self.sandbox.record("Logs", "AWS::Logs::LogGroup", NAME, {"LogGroupName": NAME})
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Logs", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Logs", edit, expect=expect)
 
 
 @pytest.fixture
-def group(life: Life, monkeypatch: pytest.MonkeyPatch) -> LogGroup:
-    life.settings = ScanSettings(undeclared="drift")
-    return LogGroup(life, monkeypatch)
+def group(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> LogGroupFixture:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return LogGroupFixture(sandbox, monkeypatch)
 
 
-def test_changed_retention_is_put(group: LogGroup) -> None:
+def test_changed_retention_is_put(group: LogGroupFixture) -> None:
     group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=30)
-    group.recorded()
-    sent = group.goes_round(
+    group.record_baseline()
+    sent = group.assert_round_trip(
         lambda: group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=14), "RetentionInDays"
     )
     assert sent == [("PutRetentionPolicy", {"logGroupName": NAME, "retentionInDays": 30})]
 
 
-def test_unlimited_retention_deletes_policy(group: LogGroup) -> None:
-    group.recorded()
-    sent = group.goes_round(
+def test_unlimited_retention_deletes_policy(group: LogGroupFixture) -> None:
+    group.record_baseline()
+    sent = group.assert_round_trip(
         lambda: group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=14), "RetentionInDays"
     )
     assert sent == [("DeleteRetentionPolicy", {"logGroupName": NAME})]
 
 
 @pytest.mark.parametrize(
-    ("recorded", "now", "warned"), [(30, 365, True), (30, None, True), (365, 30, False), (None, 30, False)]
+    ("recorded", "live", "warned"), [(30, 365, True), (30, None, True), (365, 30, False), (None, 30, False)]
 )
 def test_shorter_retention_warns(
-    group: LogGroup, recorded: int | None, now: int | None, warned: bool
+    group: LogGroupFixture, recorded: int | None, live: int | None, warned: bool
 ) -> None:
     if recorded:
         group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=recorded)
-    group.recorded()
-    if now:
-        group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=now)
+    group.record_baseline()
+    if live:
+        group.logs.put_retention_policy(logGroupName=NAME, retentionInDays=live)
     else:
         group.logs.delete_retention_policy(logGroupName=NAME)
-    (step,) = group.life.plan().resources
+    (step,) = group.sandbox.plan().resources
     assert any("deleted" in text for text in step.warnings) is warned
 
 
-def test_kms_key_is_reverted_or_removed(group: LogGroup) -> None:
+def test_kms_key_is_reverted_or_removed(group: LogGroupFixture) -> None:
     group.extra["kmsKeyId"] = KEY
-    group.recorded()
-    sent = group.goes_round(lambda: group.extra.update(kmsKeyId=OTHER_KEY), "KmsKeyId")
+    group.record_baseline()
+    sent = group.assert_round_trip(lambda: group.extra.update(kmsKeyId=OTHER_KEY), "KmsKeyId")
     assert sent == [("AssociateKmsKey", {"logGroupName": NAME, "kmsKeyId": KEY})]
     del group.extra["kmsKeyId"]
-    group.recorded()
-    sent = group.goes_round(lambda: group.extra.update(kmsKeyId=KEY), "KmsKeyId")
+    group.record_baseline()
+    sent = group.assert_round_trip(lambda: group.extra.update(kmsKeyId=KEY), "KmsKeyId")
     assert sent == [("DisassociateKmsKey", {"logGroupName": NAME})]
 
 
 @pytest.mark.parametrize(
-    ("member", "operation"),
+    ("field", "operation"),
     [
         ("DeletionProtectionEnabled", "PutLogGroupDeletionProtection"),
         ("BearerTokenAuthenticationEnabled", "PutBearerTokenAuthentication"),
     ],
 )
 @pytest.mark.parametrize("recorded", [True, False])
-def test_boolean_setting_is_reverted(group: LogGroup, member: str, operation: str, recorded: bool) -> None:
-    name = member[0].lower() + member[1:]
+def test_boolean_setting_is_reverted(
+    group: LogGroupFixture, field: str, operation: str, recorded: bool
+) -> None:
+    name = field[0].lower() + field[1:]
     group.extra[name] = recorded
-    group.recorded()
-    sent = group.goes_round(lambda: group.extra.update({name: not recorded}), member)
+    group.record_baseline()
+    sent = group.assert_round_trip(lambda: group.extra.update({name: not recorded}), field)
     assert sent == [(operation, {"logGroupIdentifier": NAME, name: recorded})]
 
 
 @pytest.mark.parametrize(
-    ("kept", "document", "put", "delete", "expect"),
+    ("document_key", "document", "put", "delete", "expect"),
     [
         (
             "protection",
@@ -160,39 +162,41 @@ def test_boolean_setting_is_reverted(group: LogGroup, member: str, operation: st
     ],
 )
 def test_added_policy_is_deleted_and_deleted_policy_restored(
-    group: LogGroup, kept: str, document: dict[str, Any], put: str, delete: str, expect: str
+    group: LogGroupFixture, document_key: str, document: dict[str, Any], put: str, delete: str, expect: str
 ) -> None:
-    group.recorded()
-    sent = group.goes_round(lambda: group.documents.update({kept: json.dumps(document)}), expect)
+    group.record_baseline()
+    sent = group.assert_round_trip(
+        lambda: group.documents.update({document_key: json.dumps(document)}), expect
+    )
     assert sent == [(delete, {"logGroupIdentifier": NAME})]
-    group.documents[kept] = json.dumps(document)
-    group.recorded()
-    ((operation, params),) = group.goes_round(lambda: group.documents.pop(kept), expect)
+    group.documents[document_key] = json.dumps(document)
+    group.record_baseline()
+    ((operation, params),) = group.assert_round_trip(lambda: group.documents.pop(document_key), expect)
     assert (operation, json.loads(params["policyDocument"])) == (put, document)
 
 
-def test_only_changed_tags_are_sent(group: LogGroup) -> None:
+def test_only_changed_tags_are_sent(group: LogGroupFixture) -> None:
     arn = f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:{NAME}"
     group.logs.tag_resource(resourceArn=arn, tags={"cost": "7"})
-    group.recorded()
+    group.record_baseline()
 
     def edit() -> None:
         group.logs.tag_resource(resourceArn=arn, tags={"team": "other", "extra": "1"})
         group.logs.untag_resource(resourceArn=arn, tagKeys=["cost"])
 
-    sent = group.goes_round(edit, "Tags")
+    sent = group.assert_round_trip(edit, "Tags")
     assert sent == [
         ("UntagResource", {"resourceArn": arn, "tagKeys": ["extra"]}),
         ("TagResource", {"resourceArn": arn, "tags": {"cost": "7", "team": "shop"}}),
     ]
 
 
-def test_log_class_change_is_refused(group: LogGroup) -> None:
+def test_log_class_change_is_refused(group: LogGroupFixture) -> None:
     group.extra["logGroupClass"] = "STANDARD"
-    group.recorded()
+    group.record_baseline()
     group.extra["logGroupClass"] = "INFREQUENT_ACCESS"
-    (refusal,) = group.life.plan().refused
-    assert refusal.kind in (Refusal.REFUSED, Refusal.UPDATE_NOT_SUPPORTED)
-    group.life.forget_calls()
-    group.life.revert()
-    assert group.life.calls == []
+    (refusal,) = group.sandbox.plan().refused
+    assert refusal.kind in (RefusalKind.REFUSED, RefusalKind.UPDATE_NOT_SUPPORTED)
+    group.sandbox.clear_calls()
+    group.sandbox.revert()
+    assert group.sandbox.calls == []

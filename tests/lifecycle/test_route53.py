@@ -7,40 +7,40 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import Record
-from driftwarden.remedy.writes import push
-from tests.lifecycle.conftest import ACCOUNT, Life
-from tests.lifecycle.requests import a_record, failure, sent, update_of
+from driftwarden.model import ResourceState
+from driftwarden.remedy.writes import apply_update
+from tests.lifecycle.conftest import ACCOUNT, Sandbox
+from tests.lifecycle.requests import capture_writes, make_client_error, make_resource_state, stub_update
 
 TAGS = [{"Key": "Stage", "Value": "prod"}, {"Key": "Team", "Value": "shop"}]
 LOGS, OTHER_LOGS = (f"arn:aws:logs:us-east-1:{ACCOUNT}:log-group:/aws/route53/{n}" for n in ("a", "b"))
-OURS = {"Value": "192.0.2.1"}
+BASELINE_VALUE = {"Value": "192.0.2.1"}
 FIRST, SECOND = ({"VPCRegion": "us-east-1", "VPCId": vpc} for vpc in ("vpc-1", "vpc-2"))
 
 
-class Zone:
+class ZoneFixture:
     """A public zone with a record in it."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.client = life.client("route53")
-        made = self.client.create_hosted_zone(
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.client = sandbox.client("route53")
+        created = self.client.create_hosted_zone(
             Name="shop.example", CallerReference="once", HostedZoneConfig={"Comment": "ours"}
         )
-        self.id = made["HostedZone"]["Id"].removeprefix("/hostedzone/")
-        self.named = {"ResourceType": "hostedzone", "ResourceId": self.id}
-        self.client.change_tags_for_resource(**self.named, AddTags=TAGS)
+        self.id = created["HostedZone"]["Id"].removeprefix("/hostedzone/")
+        self.id_params = {"ResourceType": "hostedzone", "ResourceId": self.id}
+        self.client.change_tags_for_resource(**self.id_params, AddTags=TAGS)
 
     def record_zone(self) -> None:
-        self.life.record("Zone", "AWS::Route53::HostedZone", self.id, {"HostedZoneTags": TAGS})
+        self.sandbox.record("Zone", "AWS::Route53::HostedZone", self.id, {"HostedZoneTags": TAGS})
 
-    def change(self, action: str = "UPSERT", **members: Any) -> None:
-        record = {"Name": "www.shop.example.", "Type": "A", **members}
+    def change(self, action: str = "UPSERT", **fields: Any) -> None:
+        record = {"Name": "www.shop.example.", "Type": "A", **fields}
         batch = {"Changes": [{"Action": action, "ResourceRecordSet": record}]}
         self.client.change_resource_record_sets(HostedZoneId=self.id, ChangeBatch=batch)
 
-    def record_record(self) -> None:
-        self.change(TTL=300, ResourceRecords=[OURS])
+    def create_record_set(self) -> None:
+        self.change(TTL=300, ResourceRecords=[BASELINE_VALUE])
         template = {
             "HostedZoneId": self.id,
             "Name": "www.shop.example.",
@@ -49,47 +49,47 @@ class Zone:
             "ResourceRecords": ["192.0.2.1"],
         }
         physical = f"{self.id}|www.shop.example.|A"
-        self.life.record("Www", "AWS::Route53::RecordSet", physical, template)
+        self.sandbox.record("Www", "AWS::Route53::RecordSet", physical, template)
 
-    def upserted(self, **members: Any) -> list[tuple[str, dict[str, Any]]]:
-        record = {"Name": "www.shop.example.", "Type": "A", **members}
+    def build_upsert(self, **fields: Any) -> list[tuple[str, dict[str, Any]]]:
+        record = {"Name": "www.shop.example.", "Type": "A", **fields}
         batch = {"Changes": [{"Action": "UPSERT", "ResourceRecordSet": record}]}
         return [("ChangeResourceRecordSets", {"HostedZoneId": self.id, "ChangeBatch": batch})]
 
 
 @pytest.fixture
-def zone(life: Life) -> Zone:
-    return Zone(life)
+def zone(sandbox: Sandbox) -> ZoneFixture:
+    return ZoneFixture(sandbox)
 
 
-def test_comment_of_zone_is_reverted(zone: Zone) -> None:
+def test_comment_of_zone_is_reverted(zone: ZoneFixture) -> None:
     zone.record_zone()
 
     def edit() -> None:
         zone.client.update_hosted_zone_comment(Id=zone.id, Comment="mine")
 
-    calls = zone.life.goes_round("Zone", edit, expect=["HostedZoneConfig.Comment"])
+    calls = zone.sandbox.assert_round_trip("Zone", edit, expect=["HostedZoneConfig.Comment"])
     assert calls == [("UpdateHostedZoneComment", {"Id": zone.id, "Comment": "ours"})]
 
 
-def test_only_changed_tags_are_sent(zone: Zone) -> None:
+def test_only_changed_tags_are_sent(zone: ZoneFixture) -> None:
     zone.record_zone()
 
     def edit() -> None:
         tags = [{"Key": "Stage", "Value": "test"}, {"Key": "Owner", "Value": "me"}]
-        zone.client.change_tags_for_resource(**zone.named, AddTags=tags, RemoveTagKeys=["Team"])
+        zone.client.change_tags_for_resource(**zone.id_params, AddTags=tags, RemoveTagKeys=["Team"])
 
-    calls = zone.life.goes_round("Zone", edit, expect=["HostedZoneTags"])
+    calls = zone.sandbox.assert_round_trip("Zone", edit, expect=["HostedZoneTags"])
     assert calls == [
-        ("ChangeTagsForResource", {**zone.named, "RemoveTagKeys": ["Owner"]}),
-        ("ChangeTagsForResource", {**zone.named, "AddTags": TAGS}),
+        ("ChangeTagsForResource", {**zone.id_params, "RemoveTagKeys": ["Owner"]}),
+        ("ChangeTagsForResource", {**zone.id_params, "AddTags": TAGS}),
     ]
 
 
 @pytest.mark.parametrize(
     ("edit", "path"),
     [
-        ({"TTL": 60, "ResourceRecords": [OURS]}, "TTL"),
+        ({"TTL": 60, "ResourceRecords": [BASELINE_VALUE]}, "TTL"),
         ({"TTL": 300, "ResourceRecords": [{"Value": "198.51.100.9"}]}, "ResourceRecords"),
         (
             {"TTL": 300, "ResourceRecords": [{"Value": "192.0.2.1"}, {"Value": "192.0.2.2"}]},
@@ -97,43 +97,43 @@ def test_only_changed_tags_are_sent(zone: Zone) -> None:
         ),
     ],
 )
-def test_record_is_written_whole(zone: Zone, edit: dict[str, Any], path: str) -> None:
-    zone.record_record()
-    calls = zone.life.goes_round("Www", lambda: zone.change(**edit), expect=[path])
-    assert calls == zone.upserted(TTL=300, ResourceRecords=[OURS])
+def test_record_is_written_whole(zone: ZoneFixture, edit: dict[str, Any], path: str) -> None:
+    zone.create_record_set()
+    calls = zone.sandbox.assert_round_trip("Www", lambda: zone.change(**edit), expect=[path])
+    assert calls == zone.build_upsert(TTL=300, ResourceRecords=[BASELINE_VALUE])
 
 
 ALIAS = {"HostedZoneId": "Z2", "DNSName": "lb.example.", "EvaluateTargetHealth": False}
 
 
-def test_alias_is_reverted_to_values(zone: Zone) -> None:
-    zone.record_record()
-    zone.change("DELETE", TTL=300, ResourceRecords=[OURS])
+def test_alias_is_reverted_to_values(zone: ZoneFixture) -> None:
+    zone.create_record_set()
+    zone.change("DELETE", TTL=300, ResourceRecords=[BASELINE_VALUE])
     zone.change(AliasTarget=ALIAS)
-    zone.life.forget_calls()
-    zone.life.revert()
-    assert zone.life.calls == zone.upserted(TTL=300, ResourceRecords=[OURS])
+    zone.sandbox.clear_calls()
+    zone.sandbox.revert()
+    assert zone.sandbox.calls == zone.build_upsert(TTL=300, ResourceRecords=[BASELINE_VALUE])
 
 
-def found(**members: Any) -> tuple[Record, dict[str, Any]]:
-    record = a_record("AWS::Route53::RecordSet", "Z1|www.shop.example.|A")
-    listed = {"Name": "www.shop.example.", "Type": "A", **members}
+def stub_record_set(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
+    record = make_resource_state("AWS::Route53::RecordSet", "Z1|www.shop.example.|A")
+    listed = {"Name": "www.shop.example.", "Type": "A", **fields}
     return record, {"ListResourceRecordSets": {"ResourceRecordSets": [listed]}}
 
 
 def test_values_are_reverted_to_alias() -> None:
-    record, answers = found(TTL=60, ResourceRecords=[OURS])
-    wanted = {"AliasTarget": {"HostedZoneId": "Z2", "DNSName": "lb.example."}}
-    ((_, request),) = sent(record, answers, wanted)
+    record, responses = stub_record_set(TTL=60, ResourceRecords=[BASELINE_VALUE])
+    desired = {"AliasTarget": {"HostedZoneId": "Z2", "DNSName": "lb.example."}}
+    ((_, request),) = capture_writes(record, responses, desired)
     (change,) = request["ChangeBatch"]["Changes"]
     assert change["ResourceRecordSet"] == {"Name": "www.shop.example.", "Type": "A", "AliasTarget": ALIAS}
 
 
 def test_undrifted_routing_is_resent() -> None:
-    record, answers = found(
-        TTL=60, ResourceRecords=[OURS], SetIdentifier="blue", Weight=90, HealthCheckId="h1"
+    record, responses = stub_record_set(
+        TTL=60, ResourceRecords=[BASELINE_VALUE], SetIdentifier="blue", Weight=90, HealthCheckId="h1"
     )
-    ((_, request),) = sent(record, answers, {"Weight": "10"})
+    ((_, request),) = capture_writes(record, responses, {"Weight": "10"})
     (change,) = request["ChangeBatch"]["Changes"]
     assert change["ResourceRecordSet"]["Weight"] == 10
     assert change["ResourceRecordSet"]["SetIdentifier"] == "blue"
@@ -141,56 +141,56 @@ def test_undrifted_routing_is_resent() -> None:
 
 
 def test_record_without_target_is_never_written() -> None:
-    record, answers = found(TTL=60, ResourceRecords=[OURS])
+    record, responses = stub_record_set(TTL=60, ResourceRecords=[BASELINE_VALUE])
     with pytest.raises(UpdateFailed, match="neither values"):
-        sent(record, answers, {"ResourceRecords": []})
+        capture_writes(record, responses, {"ResourceRecords": []})
 
 
-def private_zone(**answers: Any) -> tuple[Record, dict[str, Any]]:
+def stub_private_zone(**responses: Any) -> tuple[ResourceState, dict[str, Any]]:
     zone = {"Id": "/hostedzone/Z1", "Name": "shop.internal.", "Config": {"PrivateZone": True}}
-    record = a_record("AWS::Route53::HostedZone", "Z1")
-    return record, {"GetHostedZone": {"HostedZone": zone, "VPCs": [SECOND]}, **answers}
+    record = make_resource_state("AWS::Route53::HostedZone", "Z1")
+    return record, {"GetHostedZone": {"HostedZone": zone, "VPCs": [SECOND]}, **responses}
 
 
 def test_vpc_is_associated_before_disassociating() -> None:
-    record, answers = private_zone()
-    assert sent(record, answers, {"VPCs": [FIRST]}) == [
+    record, responses = stub_private_zone()
+    assert capture_writes(record, responses, {"VPCs": [FIRST]}) == [
         ("AssociateVPCWithHostedZone", {"HostedZoneId": "Z1", "VPC": FIRST}),
         ("DisassociateVPCFromHostedZone", {"HostedZoneId": "Z1", "VPC": SECOND}),
     ]
 
 
 def test_accelerated_recovery_is_reverted() -> None:
-    record, answers = private_zone()
-    assert sent(record, answers, {"HostedZoneFeatures": {"AcceleratedRecoveryStatus": "ENABLED"}}) == [
-        ("UpdateHostedZoneFeatures", {"HostedZoneId": "Z1", "EnableAcceleratedRecovery": True})
-    ]
+    record, responses = stub_private_zone()
+    assert capture_writes(
+        record, responses, {"HostedZoneFeatures": {"AcceleratedRecoveryStatus": "ENABLED"}}
+    ) == [("UpdateHostedZoneFeatures", {"HostedZoneId": "Z1", "EnableAcceleratedRecovery": True})]
 
 
-def logging_to(group: str) -> dict[str, Any]:
+def build_logging_response(group: str) -> dict[str, Any]:
     config = {"Id": "q1", "HostedZoneId": "Z1", "CloudWatchLogsLogGroupArn": group}
     return {"QueryLoggingConfigs": [config]}
 
 
-def create(group: str) -> tuple[str, dict[str, Any]]:
+def build_create_call(group: str) -> tuple[str, dict[str, Any]]:
     return "CreateQueryLoggingConfig", {"HostedZoneId": "Z1", "CloudWatchLogsLogGroupArn": group}
 
 
 def test_query_logging_is_replaced_or_deleted() -> None:
-    record, answers = private_zone(ListQueryLoggingConfigs=logging_to(OTHER_LOGS))
+    record, responses = stub_private_zone(ListQueryLoggingConfigs=build_logging_response(OTHER_LOGS))
     delete = ("DeleteQueryLoggingConfig", {"Id": "q1"})
-    wanted = {"QueryLoggingConfig": {"CloudWatchLogsLogGroupArn": LOGS}}
-    assert sent(record, answers, wanted) == [delete, create(LOGS)]
-    assert sent(record, answers, {"QueryLoggingConfig": {}}) == [delete]
+    desired = {"QueryLoggingConfig": {"CloudWatchLogsLogGroupArn": LOGS}}
+    assert capture_writes(record, responses, desired) == [delete, build_create_call(LOGS)]
+    assert capture_writes(record, responses, {"QueryLoggingConfig": {}}) == [delete]
 
 
 def test_query_logging_rolls_back_on_failure() -> None:
-    refused = failure("NoSuchCloudWatchLogsLogGroup", "CreateQueryLoggingConfig")
-    record, answers = private_zone(
-        ListQueryLoggingConfigs=logging_to(OTHER_LOGS), CreateQueryLoggingConfig=[refused, {}]
+    refused = make_client_error("NoSuchCloudWatchLogsLogGroup", "CreateQueryLoggingConfig")
+    record, responses = stub_private_zone(
+        ListQueryLoggingConfigs=build_logging_response(OTHER_LOGS), CreateQueryLoggingConfig=[refused, {}]
     )
-    wanted = {"QueryLoggingConfig": {"CloudWatchLogsLogGroupArn": LOGS}}
-    with update_of(record, answers, wanted) as (update, requests):
+    desired = {"QueryLoggingConfig": {"CloudWatchLogsLogGroupArn": LOGS}}
+    with stub_update(record, responses, desired) as (update, requests):
         with pytest.raises(UpdateFailed, match="NoSuchCloudWatchLogsLogGroup"):
-            push(update)
-        assert requests[1:] == [create(LOGS), create(OTHER_LOGS)]
+            apply_update(update)
+        assert requests[1:] == [build_create_call(LOGS), build_create_call(OTHER_LOGS)]

@@ -7,18 +7,18 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remedy.steps import Refusal
+from driftwarden.remedy.steps import RefusalKind
 from tests.lifecycle.buckets import (
     ACCOUNT,
     BUCKET,
     CORS,
-    KEEP,
+    EXPIRATION_RULE,
     NAME,
-    ON_ARRIVAL,
+    OBJECT_CREATED_NOTIFICATION,
     OTHER_TOPIC,
     TOPIC,
-    Bucket,
-    a_bucket,
+    BucketFixture,
+    create_bucket,
     put_access,
     put_cors,
     put_lifecycle,
@@ -27,147 +27,150 @@ from tests.lifecycle.buckets import (
     put_tags,
     put_versioning,
 )
-from tests.lifecycle.conftest import REGION, Life
+from tests.lifecycle.conftest import REGION, Sandbox
 
 
 @pytest.fixture
-def bucket(life: Life) -> Bucket:
-    return a_bucket(life)
+def bucket(sandbox: Sandbox) -> BucketFixture:
+    return create_bucket(sandbox)
 
 
-def test_each_configuration_has_its_own_request(bucket: Bucket) -> None:
+def test_each_configuration_has_its_own_request(bucket: BucketFixture) -> None:
     put_cors(bucket, CORS)
     put_tags(bucket, team="shop")
-    bucket.recorded()
+    bucket.record_baseline()
 
     def edit() -> None:
         bucket.s3.delete_bucket_cors(**NAME)
         put_tags(bucket, team="other")
 
-    calls = bucket.goes_round(edit, "Tags", "CorsConfiguration.CorsRules")
+    calls = bucket.assert_round_trip(edit, "Tags", "CorsConfiguration.CorsRules")
     assert [name for name, _ in calls] == ["PutBucketCors", "PutBucketTagging"]
 
 
-def test_empty_baseline_never_removes_public_access_block(bucket: Bucket) -> None:
-    bucket.recorded()
+def test_empty_baseline_never_removes_public_access_block(bucket: BucketFixture) -> None:
+    bucket.record_baseline()
     put_access(bucket)
     put_tags(bucket, team="shop")
-    bucket.life.forget_calls()
-    (refusal,) = bucket.life.plan().refused
-    assert refusal.kind is Refusal.REFUSED
+    bucket.sandbox.clear_calls()
+    (refusal,) = bucket.sandbox.plan().refused
+    assert refusal.kind is RefusalKind.REFUSED
     assert "could make the bucket public" in refusal.reason
-    bucket.life.revert()
-    assert bucket.life.written() == ["DeleteBucketTagging"]
-    (left,) = bucket.life.drift().values()
+    bucket.sandbox.revert()
+    assert bucket.sandbox.list_writes() == ["DeleteBucketTagging"]
+    (left,) = bucket.sandbox.find_drift().values()
     assert {path.partition(".")[0] for path in left} == {"PublicAccessBlockConfiguration"}
 
 
-def test_weakening_public_access_block_warns(bucket: Bucket) -> None:
+def test_weakening_public_access_block_warns(bucket: BucketFixture) -> None:
     put_access(bucket, BlockPublicPolicy=False)
-    bucket.recorded()
+    bucket.record_baseline()
     put_access(bucket)
-    assert warnings(bucket) == [
+    assert get_warnings(bucket) == [
         "PublicAccessBlockConfiguration: public access that is currently blocked becomes possible"
     ]
 
 
-def test_restoring_public_access_block_does_not_warn(bucket: Bucket) -> None:
+def test_restoring_public_access_block_does_not_warn(bucket: BucketFixture) -> None:
     put_access(bucket)
-    bucket.recorded()
+    bucket.record_baseline()
     bucket.s3.delete_public_access_block(**NAME)
-    assert warnings(bucket) == []
+    assert get_warnings(bucket) == []
 
 
-def warnings(bucket: Bucket) -> list[str]:
-    (step,) = bucket.life.plan().resources
+def get_warnings(bucket: BucketFixture) -> list[str]:
+    (step,) = bucket.sandbox.plan().resources
     return list(step.warnings)
 
 
-def test_expiration_rule_warns(bucket: Bucket) -> None:
-    put_lifecycle(bucket, KEEP)
-    bucket.recorded()
+def test_expiration_rule_warns(bucket: BucketFixture) -> None:
+    put_lifecycle(bucket, EXPIRATION_RULE)
+    bucket.record_baseline()
     bucket.s3.delete_bucket_lifecycle(**NAME)
-    assert warnings(bucket) == ["LifecycleConfiguration: the restored lifecycle rules delete objects"]
+    assert get_warnings(bucket) == ["LifecycleConfiguration: the restored lifecycle rules delete objects"]
 
 
-def test_suspending_versioning_warns(bucket: Bucket) -> None:
-    bucket.recorded()
+def test_suspending_versioning_warns(bucket: BucketFixture) -> None:
+    bucket.record_baseline()
     put_versioning(bucket, "Enabled")
-    assert len(warnings(bucket)) == 1
-    assert "can no longer be restored" in warnings(bucket)[0]
+    assert len(get_warnings(bucket)) == 1
+    assert "can no longer be restored" in get_warnings(bucket)[0]
 
 
-def test_custom_resource_notifications_are_preserved(bucket: Bucket) -> None:
-    put_notifications(bucket, ON_ARRIVAL)
-    bucket.recorded()
-    theirs = {"TopicArn": OTHER_TOPIC, "Events": ["s3:ObjectRemoved:*"]}
-    bucket.life.record(
+def test_custom_resource_notifications_are_preserved(bucket: BucketFixture) -> None:
+    put_notifications(bucket, OBJECT_CREATED_NOTIFICATION)
+    bucket.record_baseline()
+    custom = {"TopicArn": OTHER_TOPIC, "Events": ["s3:ObjectRemoved:*"]}
+    bucket.sandbox.record(
         "Notifications",
         "Custom::S3BucketNotifications",
         "notifications",
-        {"BucketName": BUCKET, "NotificationConfiguration": {"TopicConfigurations": [theirs]}},
+        {"BucketName": BUCKET, "NotificationConfiguration": {"TopicConfigurations": [custom]}},
         observed=False,
     )
-    put_notifications(bucket, ON_ARRIVAL, theirs)
-    assert bucket.life.drift() == {}
-    before = bucket.life.read("Invoices")
+    put_notifications(bucket, OBJECT_CREATED_NOTIFICATION, custom)
+    assert bucket.sandbox.find_drift() == {}
+    before = bucket.sandbox.read("Invoices")
 
-    put_notifications(bucket, {**ON_ARRIVAL, "Events": ["s3:ObjectCreated:Put"]}, theirs)
-    assert bucket.life.drift() == {"Invoices": ["NotificationConfiguration.TopicConfigurations"]}
-    bucket.life.revert()
-    assert bucket.life.drift() == {}
-    assert [one["Topic"] for one in topics(bucket.life.read("Invoices"))] == [TOPIC, OTHER_TOPIC]
-    assert topics(bucket.life.read("Invoices"))[0] == topics(before)[0]
+    put_notifications(bucket, {**OBJECT_CREATED_NOTIFICATION, "Events": ["s3:ObjectCreated:Put"]}, custom)
+    assert bucket.sandbox.find_drift() == {"Invoices": ["NotificationConfiguration.TopicConfigurations"]}
+    bucket.sandbox.revert()
+    assert bucket.sandbox.find_drift() == {}
+    assert [entry["Topic"] for entry in get_topics(bucket.sandbox.read("Invoices"))] == [TOPIC, OTHER_TOPIC]
+    assert get_topics(bucket.sandbox.read("Invoices"))[0] == get_topics(before)[0]
 
 
-def topics(bag: dict[str, Any]) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = bag["NotificationConfiguration"]["TopicConfigurations"]
-    return found
+def get_topics(properties: dict[str, Any]) -> list[dict[str, Any]]:
+    result: list[dict[str, Any]] = properties["NotificationConfiguration"]["TopicConfigurations"]
+    return result
 
 
 def test_custom_notifications_of_other_type_are_preserved(
-    bucket: Bucket,
+    bucket: BucketFixture,
 ) -> None:
     boto3.client("sqs", region_name=REGION).create_queue(QueueName="arrivals")
-    ours = {
+    declared = {
         "Id": "ours",
         "QueueArn": f"arn:aws:sqs:{REGION}:{ACCOUNT}:arrivals",
         "Events": ["s3:ObjectCreated:*"],
     }
-    theirs = {"Id": "theirs", "TopicArn": OTHER_TOPIC, "Events": ["s3:ObjectRemoved:*"]}
-    put_notifications(bucket, QueueConfigurations=[ours])
-    bucket.recorded()
-    bucket.life.record(
+    custom = {"Id": "theirs", "TopicArn": OTHER_TOPIC, "Events": ["s3:ObjectRemoved:*"]}
+    put_notifications(bucket, QueueConfigurations=[declared])
+    bucket.record_baseline()
+    bucket.sandbox.record(
         "Notifications",
         "Custom::S3BucketNotifications",
         "notifications",
-        {"BucketName": BUCKET, "NotificationConfiguration": {"TopicConfigurations": [theirs]}},
+        {"BucketName": BUCKET, "NotificationConfiguration": {"TopicConfigurations": [custom]}},
         observed=False,
     )
-    put_notifications(bucket, theirs, QueueConfigurations=[{**ours, "Events": ["s3:ObjectCreated:Put"]}])
-    assert bucket.life.drift() == {"Invoices": ["NotificationConfiguration.QueueConfigurations"]}
-    bucket.life.forget_calls()
-    bucket.life.revert()
-    assert bucket.life.calls == [
+    put_notifications(bucket, custom, QueueConfigurations=[{**declared, "Events": ["s3:ObjectCreated:Put"]}])
+    assert bucket.sandbox.find_drift() == {"Invoices": ["NotificationConfiguration.QueueConfigurations"]}
+    bucket.sandbox.clear_calls()
+    bucket.sandbox.revert()
+    assert bucket.sandbox.calls == [
         (
             "PutBucketNotificationConfiguration",
             {
                 "Bucket": BUCKET,
-                "NotificationConfiguration": {"TopicConfigurations": [theirs], "QueueConfigurations": [ours]},
+                "NotificationConfiguration": {
+                    "TopicConfigurations": [custom],
+                    "QueueConfigurations": [declared],
+                },
             },
         )
     ]
-    assert bucket.life.drift() == {}
+    assert bucket.sandbox.find_drift() == {}
 
 
-def test_rename_is_refused(bucket: Bucket) -> None:
+def test_rename_is_refused(bucket: BucketFixture) -> None:
     name = {"BucketName": "another"}
-    bucket.life.record("Invoices", "AWS::S3::Bucket", BUCKET, name, observedProperties=name)
-    bucket.life.forget_calls()
-    (refusal,) = bucket.life.plan().refused
-    assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
-    assert bucket.life.revert() == []
-    assert bucket.life.calls == []
+    bucket.sandbox.record("Invoices", "AWS::S3::Bucket", BUCKET, name, observedProperties=name)
+    bucket.sandbox.clear_calls()
+    (refusal,) = bucket.sandbox.plan().refused
+    assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+    assert bucket.sandbox.revert() == []
+    assert bucket.sandbox.calls == []
 
 
 POLICY: dict[str, Any] = {
@@ -186,54 +189,54 @@ POLICY: dict[str, Any] = {
 
 class TestBucketPolicy:
     @pytest.fixture
-    def policy(self, bucket: Bucket) -> Bucket:
+    def policy(self, bucket: BucketFixture) -> BucketFixture:
         put_policy(bucket, *POLICY["Statement"])
-        bucket.life.record(
+        bucket.sandbox.record(
             "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET, "PolicyDocument": POLICY}
         )
         return bucket
 
     @pytest.mark.parametrize("kind", ["changed", "added", "removed"])
-    def test_statement_edit_is_reverted_by_one_request(self, policy: Bucket, kind: str) -> None:
+    def test_statement_edit_is_reverted_by_one_request(self, policy: BucketFixture, kind: str) -> None:
         statement = POLICY["Statement"][0]
         edited = {
             "changed": [{**statement, "Action": "s3:*"}],
             "added": [statement, {**statement, "Sid": "Open", "Principal": "*"}],
             "removed": [{**statement, "Sid": "Other"}],
         }[kind]
-        policy.life.goes_round(
+        policy.sandbox.assert_round_trip(
             "Policy", lambda: put_policy(policy, *edited), expect=["PolicyDocument.Statement"]
         )
-        assert policy.life.written() == ["PutBucketPolicy"]
-        assert "ConfirmRemoveSelfBucketAccess" not in policy.life.calls[0][1]
+        assert policy.sandbox.list_writes() == ["PutBucketPolicy"]
+        assert "ConfirmRemoveSelfBucketAccess" not in policy.sandbox.calls[0][1]
 
-    @pytest.mark.parametrize("nothing", [{}, ""])
-    def test_empty_policy_is_never_put(self, policy: Bucket, nothing: Any) -> None:
-        observed = {"Bucket": BUCKET, "PolicyDocument": nothing}
-        policy.life.record(
+    @pytest.mark.parametrize("empty_value", [{}, ""])
+    def test_empty_policy_is_never_put(self, policy: BucketFixture, empty_value: Any) -> None:
+        observed = {"Bucket": BUCKET, "PolicyDocument": empty_value}
+        policy.sandbox.record(
             "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET}, observedProperties=observed
         )
-        assert len(policy.life.withheld()) == 1
-        policy.life.forget_calls()
-        policy.life.revert()
-        assert policy.life.calls == []
+        assert len(policy.sandbox.list_refusal_reasons()) == 1
+        policy.sandbox.clear_calls()
+        policy.sandbox.revert()
+        assert policy.sandbox.calls == []
 
-    def test_policy_of_another_bucket_is_refused(self, policy: Bucket) -> None:
-        observed = {**policy.life.read("Policy"), "Bucket": "another"}
-        policy.life.record(
+    def test_policy_of_another_bucket_is_refused(self, policy: BucketFixture) -> None:
+        observed = {**policy.sandbox.read("Policy"), "Bucket": "another"}
+        policy.sandbox.record(
             "Policy", "AWS::S3::BucketPolicy", BUCKET, {"Bucket": BUCKET}, observedProperties=observed
         )
-        (refusal,) = policy.life.plan().refused
-        assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
+        (refusal,) = policy.sandbox.plan().refused
+        assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
 
 
-def test_object_lock_cannot_be_disabled(bucket: Bucket) -> None:
+def test_object_lock_cannot_be_disabled(bucket: BucketFixture) -> None:
     bucket.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
-    bucket.life.record("Locked", "AWS::S3::Bucket", "locked", {"BucketName": "locked"})
-    observed = {**bucket.life.read("Locked"), "ObjectLockConfiguration": {}}
-    bucket.life.record("Locked", "AWS::S3::Bucket", "locked", {}, observedProperties=observed)
-    (reason,) = bucket.life.withheld()
+    bucket.sandbox.record("Locked", "AWS::S3::Bucket", "locked", {"BucketName": "locked"})
+    observed = {**bucket.sandbox.read("Locked"), "ObjectLockConfiguration": {}}
+    bucket.sandbox.record("Locked", "AWS::S3::Bucket", "locked", {}, observedProperties=observed)
+    (reason,) = bucket.sandbox.list_refusal_reasons()
     assert "ObjectLockConfiguration" in reason
-    bucket.life.forget_calls()
-    bucket.life.revert()
-    assert bucket.life.calls == []
+    bucket.sandbox.clear_calls()
+    bucket.sandbox.revert()
+    assert bucket.sandbox.calls == []

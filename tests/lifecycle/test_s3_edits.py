@@ -8,15 +8,15 @@ import pytest
 
 from tests.lifecycle.buckets import (
     CORS,
-    KEEP,
+    EXPIRATION_RULE,
     KMS,
-    MOVE,
     NAME,
-    ON_ARRIVAL,
+    OBJECT_CREATED_NOTIFICATION,
     OTHER_TOPIC,
     SSE,
-    Bucket,
-    a_bucket,
+    TRANSITION_RULE,
+    BucketFixture,
+    create_bucket,
     put_acceleration,
     put_access,
     put_cors,
@@ -29,18 +29,18 @@ from tests.lifecycle.buckets import (
     put_versioning,
     put_website,
 )
-from tests.lifecycle.conftest import Life
+from tests.lifecycle.conftest import Sandbox
 
 
 @pytest.fixture
-def bucket(life: Life) -> Bucket:
-    return a_bucket(life)
+def bucket(sandbox: Sandbox) -> BucketFixture:
+    return create_bucket(sandbox)
 
 
-Step = Callable[[Bucket], object]
+Step = Callable[[BucketFixture], object]
 
 
-def nothing(_: Bucket) -> None:
+def keep_defaults(_: BucketFixture) -> None:
     """Leave the bucket as created."""
 
 
@@ -63,7 +63,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "Tags",
         "PutBucketTagging",
     ),
-    "first tag added": (nothing, lambda b: put_tags(b, team="shop"), "Tags", "DeleteBucketTagging"),
+    "first tag added": (keep_defaults, lambda b: put_tags(b, team="shop"), "Tags", "DeleteBucketTagging"),
     "versioning suspended": (
         lambda b: put_versioning(b, "Enabled"),
         lambda b: put_versioning(b, "Suspended"),
@@ -71,7 +71,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutBucketVersioning",
     ),
     "versioning enabled": (
-        nothing,
+        keep_defaults,
         lambda b: put_versioning(b, "Enabled"),
         "VersioningConfiguration.Status",
         "PutBucketVersioning",
@@ -89,7 +89,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutBucketEncryption",
     ),
     "encryption added": (
-        nothing,
+        keep_defaults,
         lambda b: put_encryption(b, KMS),
         "BucketEncryption.ServerSideEncryptionConfiguration",
         "DeleteBucketEncryption",
@@ -107,7 +107,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutBucketOwnershipControls",
     ),
     "ownership added": (
-        nothing,
+        keep_defaults,
         lambda b: put_ownership(b, "ObjectWriter"),
         "OwnershipControls.Rules",
         "DeleteBucketOwnershipControls",
@@ -119,37 +119,39 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutPublicAccessBlock",
     ),
     "lifecycle value changed": (
-        lambda b: put_lifecycle(b, KEEP, MOVE),
-        lambda b: put_lifecycle(b, {**KEEP, "Expiration": {"Days": 9}}, MOVE),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE, TRANSITION_RULE),
+        lambda b: put_lifecycle(b, {**EXPIRATION_RULE, "Expiration": {"Days": 9}}, TRANSITION_RULE),
         "LifecycleConfiguration.Rules",
         "PutBucketLifecycleConfiguration",
     ),
     "lifecycle condition changed": (
-        lambda b: put_lifecycle(b, KEEP, MOVE),
-        lambda b: put_lifecycle(b, KEEP, {**MOVE, "Filter": {"Tag": {"Key": "cold", "Value": "yes"}}}),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE, TRANSITION_RULE),
+        lambda b: put_lifecycle(
+            b, EXPIRATION_RULE, {**TRANSITION_RULE, "Filter": {"Tag": {"Key": "cold", "Value": "yes"}}}
+        ),
         "LifecycleConfiguration.Rules",
         "PutBucketLifecycleConfiguration",
     ),
     "lifecycle rule removed": (
-        lambda b: put_lifecycle(b, KEEP, MOVE),
-        lambda b: put_lifecycle(b, KEEP),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE, TRANSITION_RULE),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE),
         "LifecycleConfiguration.Rules",
         "PutBucketLifecycleConfiguration",
     ),
     "lifecycle rule added": (
-        lambda b: put_lifecycle(b, KEEP),
-        lambda b: put_lifecycle(b, KEEP, MOVE),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE, TRANSITION_RULE),
         "LifecycleConfiguration.Rules",
         "PutBucketLifecycleConfiguration",
     ),
     "first lifecycle rule added": (
-        nothing,
-        lambda b: put_lifecycle(b, KEEP),
+        keep_defaults,
+        lambda b: put_lifecycle(b, EXPIRATION_RULE),
         "LifecycleConfiguration.Rules LifecycleConfiguration.TransitionDefaultMinimumObjectSize",
         "DeleteBucketLifecycle",
     ),
     "all lifecycle rules removed": (
-        lambda b: put_lifecycle(b, KEEP, MOVE),
+        lambda b: put_lifecycle(b, EXPIRATION_RULE, TRANSITION_RULE),
         lambda b: b.s3.delete_bucket_lifecycle(**NAME),
         "LifecycleConfiguration.TransitionDefaultMinimumObjectSize LifecycleConfiguration.Rules",
         "PutBucketLifecycleConfiguration",
@@ -167,7 +169,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutBucketCors",
     ),
     "first cors rule added": (
-        nothing,
+        keep_defaults,
         lambda b: put_cors(b, CORS),
         "CorsConfiguration.CorsRules",
         "DeleteBucketCors",
@@ -190,7 +192,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "WebsiteConfiguration",
         "PutBucketWebsite",
     ),
-    "website added": (nothing, put_website, "WebsiteConfiguration", "DeleteBucketWebsite"),
+    "website added": (keep_defaults, put_website, "WebsiteConfiguration", "DeleteBucketWebsite"),
     "logging changed": (
         lambda b: put_logging(b, "log/"),
         lambda b: put_logging(b, "elsewhere/"),
@@ -203,22 +205,27 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "LoggingConfiguration",
         "PutBucketLogging",
     ),
-    "logging added": (nothing, lambda b: put_logging(b, "log/"), "LoggingConfiguration", "PutBucketLogging"),
+    "logging added": (
+        keep_defaults,
+        lambda b: put_logging(b, "log/"),
+        "LoggingConfiguration",
+        "PutBucketLogging",
+    ),
     "notification changed": (
-        lambda b: put_notifications(b, ON_ARRIVAL),
-        lambda b: put_notifications(b, {**ON_ARRIVAL, "TopicArn": OTHER_TOPIC}),
+        lambda b: put_notifications(b, OBJECT_CREATED_NOTIFICATION),
+        lambda b: put_notifications(b, {**OBJECT_CREATED_NOTIFICATION, "TopicArn": OTHER_TOPIC}),
         "NotificationConfiguration.TopicConfigurations",
         "PutBucketNotificationConfiguration",
     ),
     "notification removed": (
-        lambda b: put_notifications(b, ON_ARRIVAL),
+        lambda b: put_notifications(b, OBJECT_CREATED_NOTIFICATION),
         put_notifications,
         "NotificationConfiguration.TopicConfigurations",
         "PutBucketNotificationConfiguration",
     ),
     "notification added": (
-        nothing,
-        lambda b: put_notifications(b, ON_ARRIVAL),
+        keep_defaults,
+        lambda b: put_notifications(b, OBJECT_CREATED_NOTIFICATION),
         "NotificationConfiguration.TopicConfigurations",
         "PutBucketNotificationConfiguration",
     ),
@@ -229,7 +236,7 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
         "PutBucketAccelerateConfiguration",
     ),
     "acceleration added": (
-        nothing,
+        keep_defaults,
         lambda b: put_acceleration(b, "Enabled"),
         "AccelerateConfiguration.AccelerationStatus",
         "PutBucketAccelerateConfiguration",
@@ -239,9 +246,9 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
 
 @pytest.mark.parametrize(("before", "edit", "path", "operation"), EDITS.values(), ids=EDITS)
 def test_edit_is_reverted_by_one_request(
-    bucket: Bucket, before: Step, edit: Step, path: str, operation: str
+    bucket: BucketFixture, before: Step, edit: Step, path: str, operation: str
 ) -> None:
     before(bucket)
-    bucket.recorded()
-    calls = bucket.goes_round(lambda: edit(bucket), *path.split())
+    bucket.record_baseline()
+    calls = bucket.assert_round_trip(lambda: edit(bucket), *path.split())
     assert [name for name, _ in calls] == [operation]

@@ -11,60 +11,62 @@ from driftwarden.model import ABSENT
 from tests.lifecycle.buckets import (
     ACCOUNT,
     BUCKET,
-    KEEP,
-    MOVE,
+    EXPIRATION_RULE,
     NAME,
-    ON_ARRIVAL,
+    OBJECT_CREATED_NOTIFICATION,
     ROLE,
     TOPIC,
+    TRANSITION_RULE,
     WEBSITE,
 )
-from tests.lifecycle.requests import Requests, a_record, member, sent
+from tests.lifecycle.requests import Requests, capture_writes, get_request_field, make_resource_state
 
 
 class TestWithoutAnEmulator:
     @staticmethod
-    def sent(answers: dict[str, Any], **wanted: Any) -> Requests:
-        return sent(a_record("AWS::S3::Bucket", BUCKET), answers, wanted)
+    def revert(responses: dict[str, Any], **desired: Any) -> Requests:
+        return capture_writes(make_resource_state("AWS::S3::Bucket", BUCKET), responses, desired)
 
     def test_replication_rule_keeps_unmodeled_fields(self) -> None:
-        first, second = replication("first", Priority=1), replication("second", Priority=2)
-        answers = {
+        first, second = build_live_rule("first", Priority=1), build_live_rule("second", Priority=2)
+        responses = {
             "GetBucketReplication": {"ReplicationConfiguration": {"Role": ROLE, "Rules": [first, second]}}
         }
-        requests = self.sent(
-            answers,
+        requests = self.revert(
+            responses,
             ReplicationConfiguration={
                 "Role": ROLE,
                 "Rules": [
-                    recorded_replication("first", Priority=7),
-                    recorded_replication("second", Priority=2),
+                    build_baseline_rule("first", Priority=7),
+                    build_baseline_rule("second", Priority=2),
                 ],
             },
         )
-        assert member(requests, "PutBucketReplication", "ReplicationConfiguration") == {
+        assert get_request_field(requests, "PutBucketReplication", "ReplicationConfiguration") == {
             "Role": ROLE,
             "Rules": [{**first, "Priority": 7}, second],
         }
 
-    @pytest.mark.parametrize("nothing", [{}, None, ABSENT])
-    def test_added_replication_is_deleted(self, nothing: Any) -> None:
-        answers = {
+    @pytest.mark.parametrize("empty_value", [{}, None, ABSENT])
+    def test_added_replication_is_deleted(self, empty_value: Any) -> None:
+        responses = {
             "GetBucketReplication": {
-                "ReplicationConfiguration": {"Role": ROLE, "Rules": [replication("first")]}
+                "ReplicationConfiguration": {"Role": ROLE, "Rules": [build_live_rule("first")]}
             }
         }
-        assert self.sent(answers, ReplicationConfiguration=nothing) == [("DeleteBucketReplication", NAME)]
+        assert self.revert(responses, ReplicationConfiguration=empty_value) == [
+            ("DeleteBucketReplication", NAME)
+        ]
 
-    @pytest.mark.parametrize("nothing", [{}, None, ABSENT])
-    def test_empty_website_is_never_put(self, nothing: Any) -> None:
-        answers = {"GetBucketWebsite": WEBSITE}
-        assert self.sent(answers, WebsiteConfiguration=nothing) == [("DeleteBucketWebsite", NAME)]
+    @pytest.mark.parametrize("empty_value", [{}, None, ABSENT])
+    def test_empty_website_is_never_put(self, empty_value: Any) -> None:
+        responses = {"GetBucketWebsite": WEBSITE}
+        assert self.revert(responses, WebsiteConfiguration=empty_value) == [("DeleteBucketWebsite", NAME)]
 
     def test_acceleration_without_status_is_suspended(self) -> None:
-        answers = {"GetBucketAccelerateConfiguration": {"Status": "Enabled"}}
-        requests = self.sent(answers, AccelerateConfiguration={})
-        assert member(requests, "PutBucketAccelerateConfiguration", "AccelerateConfiguration") == {
+        responses = {"GetBucketAccelerateConfiguration": {"Status": "Enabled"}}
+        requests = self.revert(responses, AccelerateConfiguration={})
+        assert get_request_field(requests, "PutBucketAccelerateConfiguration", "AccelerateConfiguration") == {
             "Status": "Suspended"
         }
 
@@ -73,53 +75,55 @@ class TestWithoutAnEmulator:
             "ObjectLockEnabled": "Enabled",
             "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 30}},
         }
-        answers = {
+        responses = {
             "GetObjectLockConfiguration": {"ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"}}
         }
-        requests = self.sent(answers, ObjectLockConfiguration=lock)
-        assert member(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == lock
+        requests = self.revert(responses, ObjectLockConfiguration=lock)
+        assert get_request_field(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == lock
 
     def test_added_retention_is_removed_by_omission(self) -> None:
         live = {
             "ObjectLockEnabled": "Enabled",
             "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}},
         }
-        requests = self.sent(
+        requests = self.revert(
             {"GetObjectLockConfiguration": {"ObjectLockConfiguration": live}},
             ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"},
         )
-        assert member(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == {
+        assert get_request_field(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == {
             "ObjectLockEnabled": "Enabled"
         }
 
     def test_versioning_is_enabled_before_replication_and_suspended_after_it(self) -> None:
-        wanted = {"Role": ROLE, "Rules": [recorded_replication("first")]}
-        on = self.sent({}, VersioningConfiguration={"Status": "Enabled"}, ReplicationConfiguration=wanted)
+        desired = {"Role": ROLE, "Rules": [build_baseline_rule("first")]}
+        on = self.revert({}, VersioningConfiguration={"Status": "Enabled"}, ReplicationConfiguration=desired)
         assert [name for name, _ in on] == ["PutBucketVersioning", "PutBucketReplication"]
-        answers = {
+        responses = {
             "GetBucketVersioning": {"Status": "Enabled"},
             "GetBucketReplication": {
-                "ReplicationConfiguration": {"Role": ROLE, "Rules": [replication("first")]}
+                "ReplicationConfiguration": {"Role": ROLE, "Rules": [build_live_rule("first")]}
             },
         }
-        off = self.sent(answers, VersioningConfiguration={"Status": "Suspended"}, ReplicationConfiguration={})
+        off = self.revert(
+            responses, VersioningConfiguration={"Status": "Suspended"}, ReplicationConfiguration={}
+        )
         assert [name for name, _ in off] == ["DeleteBucketReplication", "PutBucketVersioning"]
 
     def test_logging_keeps_target_grants(self) -> None:
         grants = [{"Grantee": {"Type": "Group", "URI": "http://example.com/group"}, "Permission": "READ"}]
         live = {"TargetBucket": "logs", "TargetPrefix": "elsewhere/", "TargetGrants": grants}
-        requests = self.sent(
+        requests = self.revert(
             {"GetBucketLogging": {"LoggingEnabled": live}},
             LoggingConfiguration={"DestinationBucketName": "logs", "LogFilePrefix": "log/"},
         )
-        assert member(requests, "PutBucketLogging", "BucketLoggingStatus.LoggingEnabled") == {
+        assert get_request_field(requests, "PutBucketLogging", "BucketLoggingStatus.LoggingEnabled") == {
             **live,
             "TargetPrefix": "log/",
         }
 
     def test_undrifted_lifecycle_rule_is_resent_unchanged(self) -> None:
-        odd = {**MOVE, "Filter": {"And": {"Prefix": "raw/"}}}
-        rules = [{**KEEP, "Expiration": {"Days": 9}}, odd]
+        odd = {**TRANSITION_RULE, "Filter": {"And": {"Prefix": "raw/"}}}
+        rules = [{**EXPIRATION_RULE, "Expiration": {"Days": 9}}, odd]
         keep = {"Id": "keep", "Status": "Enabled", "Filter": {"Prefix": "logs/"}, "ExpirationInDays": 90}
         move = {
             "Id": "move",
@@ -128,7 +132,7 @@ class TestWithoutAnEmulator:
             "Transitions": [{"StorageClass": "GLACIER", "TransitionInDays": 30}],
             "NoncurrentVersionExpiration": {"NoncurrentDays": 7},
         }
-        requests = self.sent(
+        requests = self.revert(
             {
                 "GetBucketLifecycleConfiguration": {
                     "Rules": rules,
@@ -137,11 +141,15 @@ class TestWithoutAnEmulator:
             },
             LifecycleConfiguration={"Rules": [keep, move]},
         )
-        assert member(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules") == [
-            KEEP,
+        assert get_request_field(
+            requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules"
+        ) == [
+            EXPIRATION_RULE,
             odd,
         ]
-        size = member(requests, "PutBucketLifecycleConfiguration", "TransitionDefaultMinimumObjectSize")
+        size = get_request_field(
+            requests, "PutBucketLifecycleConfiguration", "TransitionDefaultMinimumObjectSize"
+        )
         assert size == "varies_by_storage_class"
 
     @pytest.mark.parametrize(
@@ -160,16 +168,16 @@ class TestWithoutAnEmulator:
         self, template: dict[str, Any], expected: dict[str, Any]
     ) -> None:
         rule = {"Id": "r", "Status": "Enabled", "ExpirationInDays": 1, **template}
-        requests = self.sent({}, LifecycleConfiguration={"Rules": [rule]})
-        assert member(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules") == [
-            {"ID": "r", "Status": "Enabled", "Expiration": {"Days": 1}, **expected}
-        ]
+        requests = self.revert({}, LifecycleConfiguration={"Rules": [rule]})
+        assert get_request_field(
+            requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules"
+        ) == [{"ID": "r", "Status": "Enabled", "Expiration": {"Days": 1}, **expected}]
 
     def test_prefix_becomes_filter_when_other_rules_use_filters(self) -> None:
         older = {"Id": "older", "Status": "Enabled", "Prefix": "a/", "ExpirationInDays": 1}
         newer = {"Id": "newer", "Status": "Enabled", "Filter": {"Prefix": "b/"}, "ExpirationInDays": 1}
-        requests = self.sent({}, LifecycleConfiguration={"Rules": [older, newer]})
-        rules = member(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules")
+        requests = self.revert({}, LifecycleConfiguration={"Rules": [older, newer]})
+        rules = get_request_field(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules")
         assert [(rule["Filter"], "Prefix" in rule) for rule in rules] == [
             ({"Prefix": "a/"}, False),
             ({"Prefix": "b/"}, False),
@@ -177,32 +185,32 @@ class TestWithoutAnEmulator:
 
     def test_expiration_days_omit_delete_marker_flag(self) -> None:
         rule = {"Id": "r", "Status": "Enabled", "ExpirationInDays": 1, "ExpiredObjectDeleteMarker": False}
-        requests = self.sent({}, LifecycleConfiguration={"Rules": [rule]})
-        rules = member(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules")
+        requests = self.revert({}, LifecycleConfiguration={"Rules": [rule]})
+        rules = get_request_field(requests, "PutBucketLifecycleConfiguration", "LifecycleConfiguration.Rules")
         assert rules[0]["Expiration"] == {"Days": 1}
 
     def test_replication_without_rules_is_deleted(self) -> None:
-        answers = {
+        responses = {
             "GetBucketReplication": {
-                "ReplicationConfiguration": {"Role": ROLE, "Rules": [replication("first")]}
+                "ReplicationConfiguration": {"Role": ROLE, "Rules": [build_live_rule("first")]}
             }
         }
-        requests = self.sent(answers, ReplicationConfiguration={"Role": ROLE})
+        requests = self.revert(responses, ReplicationConfiguration={"Role": ROLE})
         assert requests == [("DeleteBucketReplication", NAME)]
 
     def test_system_tags_are_preserved(self) -> None:
         stack = {"Key": "aws:cloudformation:stack-name", "Value": "Shop"}
-        answers = {"GetBucketTagging": {"TagSet": [stack, {"Key": "team", "Value": "other"}]}}
-        requests = self.sent(answers, Tags=[{"Key": "team", "Value": "shop"}])
-        assert member(requests, "PutBucketTagging", "Tagging.TagSet") == [
+        responses = {"GetBucketTagging": {"TagSet": [stack, {"Key": "team", "Value": "other"}]}}
+        requests = self.revert(responses, Tags=[{"Key": "team", "Value": "shop"}])
+        assert get_request_field(requests, "PutBucketTagging", "Tagging.TagSet") == [
             stack,
             {"Key": "team", "Value": "shop"},
         ]
 
     def test_eventbridge_revert_preserves_notifications(self) -> None:
-        answers = {
+        responses = {
             "GetBucketNotificationConfiguration": {
-                "TopicConfigurations": [ON_ARRIVAL],
+                "TopicConfigurations": [OBJECT_CREATED_NOTIFICATION],
                 "EventBridgeConfiguration": {},
             }
         }
@@ -212,19 +220,19 @@ class TestWithoutAnEmulator:
             "Event": "s3:ObjectCreated:*",
             "Filter": {"S3Key": {"Rules": [{"Name": "prefix", "Value": "in/"}]}},
         }
-        requests = self.sent(
-            answers,
+        requests = self.revert(
+            responses,
             NotificationConfiguration={
                 "EventBridgeConfiguration": {"EventBridgeEnabled": False},
                 "TopicConfigurations": [topic],
             },
         )
-        assert member(requests, "PutBucketNotificationConfiguration", "NotificationConfiguration") == {
-            "TopicConfigurations": [ON_ARRIVAL]
-        }
+        assert get_request_field(
+            requests, "PutBucketNotificationConfiguration", "NotificationConfiguration"
+        ) == {"TopicConfigurations": [OBJECT_CREATED_NOTIFICATION]}
 
 
-def replication(name: str, **more: Any) -> dict[str, Any]:
+def build_live_rule(name: str, **extra: Any) -> dict[str, Any]:
     """Build an API replication rule with a field that CloudFormation does not model."""
     return {
         "ID": name,
@@ -232,22 +240,22 @@ def replication(name: str, **more: Any) -> dict[str, Any]:
         "Filter": {"Prefix": f"{name}/"},
         "Destination": {"Bucket": "arn:aws:s3:::copy"},
         "ExistingObjectReplication": {"Status": "Enabled"},
-        **more,
+        **extra,
     }
 
 
-def recorded_replication(name: str, **more: Any) -> dict[str, Any]:
+def build_baseline_rule(name: str, **extra: Any) -> dict[str, Any]:
     return {
         "Id": name,
         "Status": "Enabled",
         "Filter": {"Prefix": f"{name}/"},
         "Destination": {"Bucket": "arn:aws:s3:::copy"},
-        **more,
+        **extra,
     }
 
 
 @dataclass(frozen=True)
-class Kept:
+class ConfigurationCase:
     """A configuration with an id: its API form, its CloudFormation form and a live edit."""
 
     name: str
@@ -256,8 +264,8 @@ class Kept:
     edited: dict[str, Any]
 
 
-KEPT = (
-    Kept(
+CONFIGURATION_CASES = (
+    ConfigurationCase(
         "Inventory",
         {
             "Id": "one",
@@ -283,13 +291,13 @@ KEPT = (
         },
         {"Schedule": {"Frequency": "Daily"}},
     ),
-    Kept(
+    ConfigurationCase(
         "Metrics",
         {"Id": "one", "Filter": {"And": {"Prefix": "a/", "Tags": [{"Key": "k", "Value": "v"}]}}},
         {"Id": "one", "Prefix": "a/", "TagFilters": [{"Key": "k", "Value": "v"}]},
         {"Filter": {"Prefix": "b/"}},
     ),
-    Kept(
+    ConfigurationCase(
         "Analytics",
         {
             "Id": "one",
@@ -323,7 +331,7 @@ KEPT = (
         },
         {"Filter": {"Tag": {"Key": "k", "Value": "v"}}},
     ),
-    Kept(
+    ConfigurationCase(
         "IntelligentTiering",
         {
             "Id": "one",
@@ -342,33 +350,35 @@ KEPT = (
 )
 
 
-@pytest.mark.parametrize("kept", KEPT, ids=lambda kept: kept.name)
+@pytest.mark.parametrize("kept", CONFIGURATION_CASES, ids=lambda case: case.name)
 class TestConfigurationsById:
     @staticmethod
-    def sent(kept: Kept, live: list[dict[str, Any]], wanted: list[dict[str, Any]]) -> Requests:
-        answers = {
-            f"ListBucket{kept.name}Configurations": {
-                f"{kept.name}ConfigurationList": live,
+    def revert(
+        case: ConfigurationCase, live: list[dict[str, Any]], desired: list[dict[str, Any]]
+    ) -> Requests:
+        responses = {
+            f"ListBucket{case.name}Configurations": {
+                f"{case.name}ConfigurationList": live,
                 "IsTruncated": False,
             }
         }
-        record = a_record("AWS::S3::Bucket", BUCKET)
-        return sent(record, answers, {f"{kept.name}Configurations": wanted})
+        record = make_resource_state("AWS::S3::Bucket", BUCKET)
+        return capture_writes(record, responses, {f"{case.name}Configurations": desired})
 
-    def test_changed_configuration_keeps_unmodeled_fields(self, kept: Kept) -> None:
+    def test_changed_configuration_keeps_unmodeled_fields(self, kept: ConfigurationCase) -> None:
         other = {**kept.live, "Id": "two"}
-        wanted = [kept.property, {**kept.property, "Id": "two"}]
-        requests = self.sent(kept, [{**kept.live, **kept.edited}, other], wanted)
+        desired = [kept.property, {**kept.property, "Id": "two"}]
+        requests = self.revert(kept, [{**kept.live, **kept.edited}, other], desired)
         assert [name for name, _ in requests] == [f"PutBucket{kept.name}Configuration"]
         assert requests[0][1]["Id"] == "one"
         assert requests[0][1][f"{kept.name}Configuration"] == kept.live
 
-    def test_only_added_configuration_is_deleted(self, kept: Kept) -> None:
-        requests = self.sent(kept, [kept.live, {**kept.live, "Id": "two"}], [kept.property])
+    def test_only_added_configuration_is_deleted(self, kept: ConfigurationCase) -> None:
+        requests = self.revert(kept, [kept.live, {**kept.live, "Id": "two"}], [kept.property])
         assert requests == [(f"DeleteBucket{kept.name}Configuration", {"Bucket": BUCKET, "Id": "two"})]
 
-    def test_deleted_configuration_is_restored(self, kept: Kept) -> None:
-        requests = self.sent(kept, [], [kept.property])
+    def test_deleted_configuration_is_restored(self, kept: ConfigurationCase) -> None:
+        requests = self.revert(kept, [], [kept.property])
         assert [name for name, _ in requests] == [f"PutBucket{kept.name}Configuration"]
-        shown = requests[0][1][f"{kept.name}Configuration"]
-        assert {**shown, "Destination": ABSENT} == {**kept.live, "Destination": ABSENT}
+        properties = requests[0][1][f"{kept.name}Configuration"]
+        assert {**properties, "Destination": ABSENT} == {**kept.live, "Destination": ABSENT}

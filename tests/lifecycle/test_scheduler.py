@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 TARGET = {
     "Arn": f"arn:aws:sqs:{REGION}:{ACCOUNT}:orders",
@@ -17,7 +17,7 @@ TARGET = {
     "Input": '{"a":1}',
     "RetryPolicy": {"MaximumEventAgeInSeconds": 3600, "MaximumRetryAttempts": 3},
 }
-MEMBERS: dict[str, Any] = {
+FIELDS: dict[str, Any] = {
     "Name": "nightly",
     "GroupName": "shop",
     "Description": "every night",
@@ -29,23 +29,23 @@ MEMBERS: dict[str, Any] = {
 }
 
 
-class Schedule:
+class ScheduleFixture:
     """The schedule under test."""
 
-    def __init__(self, life: Life, **members: Any) -> None:
-        self.life = life
-        self.scheduler = life.client("scheduler")
+    def __init__(self, sandbox: Sandbox, **fields: Any) -> None:
+        self.sandbox = sandbox
+        self.scheduler = sandbox.client("scheduler")
         self.scheduler.create_schedule_group(Name="shop")
-        self.members = {**MEMBERS, **members}
-        self.scheduler.create_schedule(**self.members)
-        life.record("Nightly", "AWS::Scheduler::Schedule", "nightly", {"GroupName": "shop"})
+        self.fields = {**FIELDS, **fields}
+        self.scheduler.create_schedule(**self.fields)
+        sandbox.record("Nightly", "AWS::Scheduler::Schedule", "nightly", {"GroupName": "shop"})
 
-    def put(self, **members: Any) -> None:
-        stated = {**self.members, **members}
-        self.scheduler.update_schedule(**{name: value for name, value in stated.items() if value})
+    def put(self, **fields: Any) -> None:
+        params = {**self.fields, **fields}
+        self.scheduler.update_schedule(**{name: value for name, value in params.items() if value})
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Nightly", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Nightly", edit, expect=expect)
 
 
 @pytest.mark.parametrize(
@@ -62,50 +62,54 @@ class Schedule:
     ],
 )
 @pytest.mark.parametrize("state", ["ENABLED", "DISABLED"])
-def test_revert_sends_whole_schedule(life: Life, state: str, edited: dict[str, Any], expect: str) -> None:
-    life.settings = ScanSettings(undeclared="drift")
-    schedule = Schedule(life, State=state)
+def test_revert_sends_whole_schedule(
+    sandbox: Sandbox, state: str, edited: dict[str, Any], expect: str
+) -> None:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    schedule = ScheduleFixture(sandbox, State=state)
     extra = ["FlexibleTimeWindow.MaximumWindowInMinutes"] if "FlexibleTimeWindow" in edited else []
-    ((operation, params),) = schedule.goes_round(lambda: schedule.put(**edited), expect, *extra)
+    ((operation, params),) = schedule.assert_round_trip(lambda: schedule.put(**edited), expect, *extra)
     assert operation == "UpdateSchedule"
-    assert {name: params.get(name) for name in MEMBERS} == schedule.members
+    assert {name: params.get(name) for name in FIELDS} == schedule.fields
 
 
-def test_reenabling_schedule_warns(life: Life) -> None:
-    schedule = Schedule(life)
-    ((_, params),) = schedule.goes_round(lambda: schedule.put(State="DISABLED"), "State")
+def test_reenabling_schedule_warns(sandbox: Sandbox) -> None:
+    schedule = ScheduleFixture(sandbox)
+    ((_, params),) = schedule.assert_round_trip(lambda: schedule.put(State="DISABLED"), "State")
     assert params["State"] == "ENABLED"
     schedule.put(State="DISABLED")
-    (step,) = life.plan().resources
+    (step,) = sandbox.plan().resources
     assert any("runs again" in text for text in step.warnings)
 
 
-RECORD = a_record("AWS::Scheduler::Schedule", "nightly", GroupName="shop")
+RECORD = make_resource_state("AWS::Scheduler::Schedule", "nightly", GroupName="shop")
 
 
 def test_action_after_completion_is_preserved() -> None:
-    now = {"GetSchedule": {**MEMBERS, "ActionAfterCompletion": "DELETE"}}
-    ((_, params),) = sent(RECORD, now, {"Description": "x"})
-    assert params == {**MEMBERS, "Description": "x", "ActionAfterCompletion": "DELETE"}
+    live_responses = {"GetSchedule": {**FIELDS, "ActionAfterCompletion": "DELETE"}}
+    ((_, params),) = capture_writes(RECORD, live_responses, {"Description": "x"})
+    assert params == {**FIELDS, "Description": "x", "ActionAfterCompletion": "DELETE"}
 
 
 def test_unset_fields_are_omitted() -> None:
-    now = {"GetSchedule": {**MEMBERS, "KmsKeyArn": "arn:x", "EndDate": "2030-01-01T00:00:00Z"}}
-    ((_, params),) = sent(RECORD, now, {"KmsKeyArn": "", "EndDate": "", "Description": ""})
-    assert params == {name: value for name, value in MEMBERS.items() if name != "Description"}
+    live_responses = {"GetSchedule": {**FIELDS, "KmsKeyArn": "arn:x", "EndDate": "2030-01-01T00:00:00Z"}}
+    ((_, params),) = capture_writes(
+        RECORD, live_responses, {"KmsKeyArn": "", "EndDate": "", "Description": ""}
+    )
+    assert params == {name: value for name, value in FIELDS.items() if name != "Description"}
 
 
-@pytest.mark.parametrize("member", ["Target", "ScheduleExpression", "FlexibleTimeWindow"])
-def test_removing_required_field_is_refused(life: Life, member: str) -> None:
-    life.settings = ScanSettings(undeclared="drift")
-    schedule = Schedule(life)
-    observed = {**life.read("Nightly"), member: {}}
-    life.record(
+@pytest.mark.parametrize("field", ["Target", "ScheduleExpression", "FlexibleTimeWindow"])
+def test_removing_required_field_is_refused(sandbox: Sandbox, field: str) -> None:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    schedule = ScheduleFixture(sandbox)
+    observed = {**sandbox.read("Nightly"), field: {}}
+    sandbox.record(
         "Nightly", "AWS::Scheduler::Schedule", "nightly", {"GroupName": "shop"}, observedProperties=observed
     )
-    assert schedule.life.drift() != {}
-    life.forget_calls()
-    (reason,) = life.withheld()
+    assert schedule.sandbox.find_drift() != {}
+    sandbox.clear_calls()
+    (reason,) = sandbox.list_refusal_reasons()
     assert "a schedule requires" in reason
-    life.revert()
-    assert life.calls == []
+    sandbox.revert()
+    assert sandbox.calls == []

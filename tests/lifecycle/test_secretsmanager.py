@@ -9,57 +9,57 @@ import pytest
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 VALUE = "correct-horse-battery"
 TAGS = [{"Key": "team", "Value": "shop"}, {"Key": "cost", "Value": "7"}]
 
 
-class Secret:
+class SecretFixture:
     """The secret under test."""
 
-    def __init__(self, life: Life, **members: Any) -> None:
-        self.life = life
-        self.manager = life.client("secretsmanager")
-        made = self.manager.create_secret(
-            Name="shop/db", SecretString=VALUE, Tags=TAGS, **{"Description": "the database", **members}
+    def __init__(self, sandbox: Sandbox, **fields: Any) -> None:
+        self.sandbox = sandbox
+        self.manager = sandbox.client("secretsmanager")
+        created = self.manager.create_secret(
+            Name="shop/db", SecretString=VALUE, Tags=TAGS, **{"Description": "the database", **fields}
         )
-        self.arn = str(made["ARN"])
+        self.arn = str(created["ARN"])
         template = {"Name": "shop/db", "GenerateSecretString": {"PasswordLength": 30}, "Tags": TAGS}
-        life.record("Secret", "AWS::SecretsManager::Secret", self.arn, template)
+        sandbox.record("Secret", "AWS::SecretsManager::Secret", self.arn, template)
 
-    def versions(self) -> dict[str, list[str]]:
+    def list_versions(self) -> dict[str, list[str]]:
         listed = self.manager.list_secret_version_ids(SecretId=self.arn)["Versions"]
         return {version["VersionId"]: version["VersionStages"] for version in listed}
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        versions = self.versions()
-        sent = self.life.goes_round("Secret", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        versions = self.list_versions()
+        sent = self.sandbox.assert_round_trip("Secret", edit, expect=expect)
         assert self.manager.get_secret_value(SecretId=self.arn)["SecretString"] == VALUE
-        assert self.versions() == versions
+        assert self.list_versions() == versions
         for _, params in sent:
             assert not {"SecretString", "SecretBinary", "GenerateSecretString"} & params.keys()
         return sent
 
 
 @pytest.fixture
-def secret(life: Life) -> Secret:
-    life.settings = ScanSettings(undeclared="drift")
-    return Secret(life)
+def secret(sandbox: Sandbox) -> SecretFixture:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return SecretFixture(sandbox)
 
 
-def test_changed_description_is_reverted_alone(secret: Secret) -> None:
-    sent = secret.goes_round(
+def test_changed_description_is_reverted_alone(secret: SecretFixture) -> None:
+    sent = secret.assert_round_trip(
         lambda: secret.manager.update_secret(SecretId=secret.arn, Description="x"), "Description"
     )
     assert [(name, params["Description"]) for name, params in sent] == [("UpdateSecret", "the database")]
     assert set(sent[0][1]) <= {"SecretId", "Description", "ClientRequestToken"}
 
 
-def test_kms_key_is_reverted(life: Life) -> None:
-    secret = Secret(life, KmsKeyId="alias/shop")
-    sent = secret.goes_round(
+def test_kms_key_is_reverted(sandbox: Sandbox) -> None:
+    secret = SecretFixture(sandbox, KmsKeyId="alias/shop")
+    sent = secret.assert_round_trip(
         lambda: secret.manager.update_secret(SecretId=secret.arn, KmsKeyId="alias/other"), "KmsKeyId"
     )
     assert [(name, params["KmsKeyId"]) for name, params in sent] == [("UpdateSecret", "alias/shop")]
@@ -81,50 +81,54 @@ def test_kms_key_is_reverted(life: Life) -> None:
     ids=["added", "changed", "removed"],
 )
 def test_only_changed_tags_are_sent(
-    secret: Secret, edit: Callable[[Secret], object], written: list[str]
+    secret: SecretFixture, edit: Callable[[SecretFixture], object], written: list[str]
 ) -> None:
-    assert [name for name, _ in secret.goes_round(lambda: edit(secret), "Tags")] == written
+    assert [name for name, _ in secret.assert_round_trip(lambda: edit(secret), "Tags")] == written
 
 
 ARN = "arn:aws:secretsmanager:us-east-1:123456789012:secret:shop/db-AbCdEf"
-RECORD = a_record("AWS::SecretsManager::Secret", ARN)
+RECORD = make_resource_state("AWS::SecretsManager::Secret", ARN)
 
 
-def described(*regions: str, **members: Any) -> dict[str, Any]:
+def build_responses(*regions: str, **fields: Any) -> dict[str, Any]:
     replicas = [{"Region": region, "Status": "InSync"} for region in regions]
-    return {"DescribeSecret": {"ARN": ARN, "Name": "shop/db", "ReplicationStatus": replicas, **members}}
+    return {"DescribeSecret": {"ARN": ARN, "Name": "shop/db", "ReplicationStatus": replicas, **fields}}
 
 
 def test_added_settings_are_cleared() -> None:
-    now = described(Description="by hand", KmsKeyId="alias/x")
-    ((operation, params),) = sent(RECORD, now, {"Description": "", "KmsKeyId": ""})
+    live_responses = build_responses(Description="by hand", KmsKeyId="alias/x")
+    ((operation, params),) = capture_writes(RECORD, live_responses, {"Description": "", "KmsKeyId": ""})
     assert operation == "UpdateSecret"
     assert (params["Description"], params["KmsKeyId"]) == ("", "")
 
 
 def test_replica_is_added_before_another_is_removed() -> None:
-    now = described("eu-west-1", "eu-west-2")
-    requests = sent(RECORD, now, {"ReplicaRegions": [{"Region": "eu-west-1"}, {"Region": "eu-central-1"}]})
+    live_responses = build_responses("eu-west-1", "eu-west-2")
+    requests = capture_writes(
+        RECORD, live_responses, {"ReplicaRegions": [{"Region": "eu-west-1"}, {"Region": "eu-central-1"}]}
+    )
     assert requests == [
         ("ReplicateSecretToRegions", {"SecretId": ARN, "AddReplicaRegions": [{"Region": "eu-central-1"}]}),
         ("RemoveRegionsFromReplication", {"SecretId": ARN, "RemoveReplicaRegions": ["eu-west-2"]}),
     ]
 
 
-def test_undeclared_replica_is_never_deleted(life: Life) -> None:
-    secret = Secret(life)
+def test_undeclared_replica_is_never_deleted(sandbox: Sandbox) -> None:
+    secret = SecretFixture(sandbox)
     secret.manager.replicate_secret_to_regions(
         SecretId=secret.arn, AddReplicaRegions=[{"Region": "eu-west-1"}]
     )
-    life.settings = ScanSettings(undeclared="drift")
-    (reason,) = life.withheld()
+    sandbox.settings = ScanSettings(undeclared="drift")
+    (reason,) = sandbox.list_refusal_reasons()
     assert "replicas that are not in the baseline are deleted" in reason
-    life.forget_calls()
-    life.revert()
-    assert life.calls == []
+    sandbox.clear_calls()
+    sandbox.revert()
+    assert sandbox.calls == []
 
 
 def test_replica_key_change_is_refused() -> None:
-    now = described("eu-west-1")
+    live_responses = build_responses("eu-west-1")
     with pytest.raises(UpdateFailed, match="recreating the replica"):
-        sent(RECORD, now, {"ReplicaRegions": [{"Region": "eu-west-1", "KmsKeyId": "alias/x"}]})
+        capture_writes(
+            RECORD, live_responses, {"ReplicaRegions": [{"Region": "eu-west-1", "KmsKeyId": "alias/x"}]}
+        )

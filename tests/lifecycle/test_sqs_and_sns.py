@@ -8,8 +8,8 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remedy.steps import Refusal, Status
-from tests.lifecycle.conftest import REGION, Life
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
+from tests.lifecycle.conftest import REGION, Sandbox
 
 TEMPLATE = {
     "QueueName": "orders",
@@ -25,65 +25,67 @@ POLICY = {
 }
 
 
-def sqs() -> Any:
+def create_sqs_client() -> Any:
     return boto3.client("sqs", region_name=REGION)
 
 
-def sns() -> Any:
+def create_sns_client() -> Any:
     return boto3.client("sns", region_name=REGION)
 
 
 @pytest.fixture
-def queue(life: Life) -> str:
-    url: str = sqs().create_queue(
+def queue(sandbox: Sandbox) -> str:
+    url: str = create_sqs_client().create_queue(
         QueueName="orders",
         Attributes={"VisibilityTimeout": "60", "RedriveAllowPolicy": '{"redrivePermission":"denyAll"}'},
         tags={"team": "shop", "cost": "7"},
     )["QueueUrl"]
-    life.record("Queue", "AWS::SQS::Queue", url, TEMPLATE)
+    sandbox.record("Queue", "AWS::SQS::Queue", url, TEMPLATE)
     return url
 
 
 @pytest.fixture
-def topic(life: Life) -> str:
-    arn: str = sns().create_topic(
+def topic(sandbox: Sandbox) -> str:
+    arn: str = create_sns_client().create_topic(
         Name="events", Attributes={"DisplayName": "Shop"}, Tags=[{"Key": "team", "Value": "shop"}]
     )["TopicArn"]
-    life.record("Topic", "AWS::SNS::Topic", arn, {"TopicName": "events", "DisplayName": "Shop"})
+    sandbox.record("Topic", "AWS::SNS::Topic", arn, {"TopicName": "events", "DisplayName": "Shop"})
     return arn
 
 
-def test_only_drifted_attribute_is_sent(life: Life, queue: str) -> None:
+def test_only_drifted_attribute_is_sent(sandbox: Sandbox, queue: str) -> None:
     def edit() -> None:
-        sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
+        create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
 
-    life.goes_round("Queue", edit, expect=["VisibilityTimeout"])
-    assert life.calls == [
+    sandbox.assert_round_trip("Queue", edit, expect=["VisibilityTimeout"])
+    assert sandbox.calls == [
         ("SetQueueAttributes", {"QueueUrl": queue, "Attributes": {"VisibilityTimeout": "60"}})
     ]
 
 
-def test_added_redrive_policy_is_removed(life: Life, queue: str) -> None:
-    other = sqs().create_queue(QueueName="dead")["QueueUrl"]
-    arn = sqs().get_queue_attributes(QueueUrl=other, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
+def test_added_redrive_policy_is_removed(sandbox: Sandbox, queue: str) -> None:
+    other = create_sqs_client().create_queue(QueueName="dead")["QueueUrl"]
+    arn = create_sqs_client().get_queue_attributes(QueueUrl=other, AttributeNames=["QueueArn"])["Attributes"][
+        "QueueArn"
+    ]
     policy = json.dumps({"deadLetterTargetArn": arn, "maxReceiveCount": 3})
-    life.settings = type(life.settings)(undeclared="drift")
+    sandbox.settings = type(sandbox.settings)(undeclared="drift")
 
     def edit() -> None:
-        sqs().set_queue_attributes(QueueUrl=queue, Attributes={"RedrivePolicy": policy})
+        create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"RedrivePolicy": policy})
 
-    life.goes_round("Queue", edit, expect=["RedrivePolicy"])
-    assert life.calls == [("SetQueueAttributes", {"QueueUrl": queue, "Attributes": {"RedrivePolicy": ""}})]
+    sandbox.assert_round_trip("Queue", edit, expect=["RedrivePolicy"])
+    assert sandbox.calls == [("SetQueueAttributes", {"QueueUrl": queue, "Attributes": {"RedrivePolicy": ""}})]
 
 
-def test_two_attributes_are_reverted_in_one_request(life: Life, queue: str) -> None:
+def test_two_attributes_are_reverted_in_one_request(sandbox: Sandbox, queue: str) -> None:
     def edit() -> None:
-        sqs().set_queue_attributes(
+        create_sqs_client().set_queue_attributes(
             QueueUrl=queue, Attributes={"DelaySeconds": "5", "MessageRetentionPeriod": "600"}
         )
 
-    life.goes_round("Queue", edit, expect=["MessageRetentionPeriod", "DelaySeconds"])
-    assert life.written() == ["SetQueueAttributes"]
+    sandbox.assert_round_trip("Queue", edit, expect=["MessageRetentionPeriod", "DelaySeconds"])
+    assert sandbox.list_writes() == ["SetQueueAttributes"]
 
 
 @pytest.mark.parametrize(
@@ -96,42 +98,44 @@ def test_two_attributes_are_reverted_in_one_request(life: Life, queue: str) -> N
     ],
 )
 def test_only_changed_tags_are_sent(
-    life: Life, queue: str, add: dict[str, str], remove: list[str], written: list[str]
+    sandbox: Sandbox, queue: str, add: dict[str, str], remove: list[str], written: list[str]
 ) -> None:
     def edit() -> None:
         if add:
-            sqs().tag_queue(QueueUrl=queue, Tags=add)
+            create_sqs_client().tag_queue(QueueUrl=queue, Tags=add)
         if remove:
-            sqs().untag_queue(QueueUrl=queue, TagKeys=remove)
+            create_sqs_client().untag_queue(QueueUrl=queue, TagKeys=remove)
 
-    life.goes_round("Queue", edit, expect=["Tags"])
-    assert life.written() == written
-    assert all(params.get("Tags", {}).keys() <= {"team", "cost"} for _, params in life.calls)
-    assert all(params.get("TagKeys", ["extra"]) == ["extra"] for _, params in life.calls)
+    sandbox.assert_round_trip("Queue", edit, expect=["Tags"])
+    assert sandbox.list_writes() == written
+    assert all(params.get("Tags", {}).keys() <= {"team", "cost"} for _, params in sandbox.calls)
+    assert all(params.get("TagKeys", ["extra"]) == ["extra"] for _, params in sandbox.calls)
 
 
-def test_policy_document_is_reverted_whole(life: Life) -> None:
-    url = sqs().create_queue(QueueName="orders", Attributes={"Policy": json.dumps(POLICY)})["QueueUrl"]
-    life.record("Policy", "AWS::SQS::QueuePolicy", url, {"Queues": [url], "PolicyDocument": POLICY})
+def test_policy_document_is_reverted_whole(sandbox: Sandbox) -> None:
+    url = create_sqs_client().create_queue(QueueName="orders", Attributes={"Policy": json.dumps(POLICY)})[
+        "QueueUrl"
+    ]
+    sandbox.record("Policy", "AWS::SQS::QueuePolicy", url, {"Queues": [url], "PolicyDocument": POLICY})
     opened = {**POLICY, "Statement": [*POLICY["Statement"], {**POLICY["Statement"][0], "Sid": "Theirs"}]}  # type: ignore[dict-item]
 
     def edit() -> None:
-        sqs().set_queue_attributes(QueueUrl=url, Attributes={"Policy": json.dumps(opened)})
+        create_sqs_client().set_queue_attributes(QueueUrl=url, Attributes={"Policy": json.dumps(opened)})
 
-    life.goes_round("Policy", edit, expect=["PolicyDocument.Statement"])
+    sandbox.assert_round_trip("Policy", edit, expect=["PolicyDocument.Statement"])
 
 
-def test_shortening_retention_warns(life: Life, queue: str) -> None:
-    sqs().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "1209600"})
-    (step,) = life.plan().resources
+def test_shortening_retention_warns(sandbox: Sandbox, queue: str) -> None:
+    create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "1209600"})
+    (step,) = sandbox.plan().resources
     assert step.warnings == (
         "MessageRetentionPeriod: messages older than the retention period are deleted within 15 minutes",
     )
 
 
-def test_longer_retention_does_not_warn(life: Life, queue: str) -> None:
-    sqs().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "600"})
-    (step,) = life.plan().resources
+def test_longer_retention_does_not_warn(sandbox: Sandbox, queue: str) -> None:
+    create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"MessageRetentionPeriod": "600"})
+    (step,) = sandbox.plan().resources
     assert step.warnings == ()
 
 
@@ -143,100 +147,104 @@ def test_longer_retention_does_not_warn(life: Life, queue: str) -> None:
         ("KmsMasterKeyId", "alias/aws/sns", "KmsMasterKeyId"),
     ],
 )
-def test_topic_attribute_is_reverted(life: Life, topic: str, attribute: str, value: str, path: str) -> None:
-    life.settings = type(life.settings)(undeclared="drift")
+def test_topic_attribute_is_reverted(
+    sandbox: Sandbox, topic: str, attribute: str, value: str, path: str
+) -> None:
+    sandbox.settings = type(sandbox.settings)(undeclared="drift")
 
     def edit() -> None:
-        sns().set_topic_attributes(TopicArn=topic, AttributeName=attribute, AttributeValue=value)
+        create_sns_client().set_topic_attributes(
+            TopicArn=topic, AttributeName=attribute, AttributeValue=value
+        )
 
-    life.goes_round("Topic", edit, expect=[path])
-    assert life.written() == ["SetTopicAttributes"]
+    sandbox.assert_round_trip("Topic", edit, expect=[path])
+    assert sandbox.list_writes() == ["SetTopicAttributes"]
 
 
-def test_topic_tags_are_reverted(life: Life, topic: str) -> None:
+def test_topic_tags_are_reverted(sandbox: Sandbox, topic: str) -> None:
     def edit() -> None:
-        sns().tag_resource(
+        create_sns_client().tag_resource(
             ResourceArn=topic, Tags=[{"Key": "team", "Value": "x"}, {"Key": "n", "Value": "1"}]
         )
 
-    life.goes_round("Topic", edit, expect=["Tags"])
-    assert life.calls == [
+    sandbox.assert_round_trip("Topic", edit, expect=["Tags"])
+    assert sandbox.calls == [
         ("UntagResource", {"ResourceArn": topic, "TagKeys": ["n"]}),
         ("TagResource", {"ResourceArn": topic, "Tags": [{"Key": "team", "Value": "shop"}]}),
     ]
 
 
-def test_topic_policy_is_reverted(life: Life, topic: str) -> None:
-    policy = sns().get_topic_attributes(TopicArn=topic)["Attributes"]["Policy"]
-    life.record("Policy", "AWS::SNS::TopicPolicy", topic, {"Topics": [topic], "PolicyDocument": policy})
+def test_topic_policy_is_reverted(sandbox: Sandbox, topic: str) -> None:
+    policy = create_sns_client().get_topic_attributes(TopicArn=topic)["Attributes"]["Policy"]
+    sandbox.record("Policy", "AWS::SNS::TopicPolicy", topic, {"Topics": [topic], "PolicyDocument": policy})
 
     def edit() -> None:
         document = json.loads(policy)
         document["Statement"][0]["Action"] = "sns:Publish"
-        sns().set_topic_attributes(
+        create_sns_client().set_topic_attributes(
             TopicArn=topic, AttributeName="Policy", AttributeValue=json.dumps(document)
         )
 
-    life.goes_round("Policy", edit, expect=["PolicyDocument.Statement"])
+    sandbox.assert_round_trip("Policy", edit, expect=["PolicyDocument.Statement"])
 
 
-def test_subscription_is_updated_in_place(life: Life, topic: str) -> None:
-    arn = sns().subscribe(
+def test_subscription_is_updated_in_place(sandbox: Sandbox, topic: str) -> None:
+    arn = create_sns_client().subscribe(
         TopicArn=topic,
         Protocol="sqs",
         Endpoint=f"arn:aws:sqs:{REGION}:123456789012:q",
         ReturnSubscriptionArn=True,
     )["SubscriptionArn"]
-    sns().set_subscription_attributes(
+    create_sns_client().set_subscription_attributes(
         SubscriptionArn=arn, AttributeName="FilterPolicy", AttributeValue='{"kind":["order"]}'
     )
-    life.record(
+    sandbox.record(
         "Sub", "AWS::SNS::Subscription", arn, {"TopicArn": topic, "FilterPolicy": {"kind": ["order"]}}
     )
 
     def edit() -> None:
-        sns().set_subscription_attributes(
+        create_sns_client().set_subscription_attributes(
             SubscriptionArn=arn, AttributeName="FilterPolicy", AttributeValue='{"kind":["other"]}'
         )
 
-    life.goes_round("Sub", edit, expect=["FilterPolicy.kind"])
-    assert life.written() == ["SetSubscriptionAttributes"]
+    sandbox.assert_round_trip("Sub", edit, expect=["FilterPolicy.kind"])
+    assert sandbox.list_writes() == ["SetSubscriptionAttributes"]
 
 
-def test_create_only_property_is_refused_and_rest_reverted(life: Life, queue: str) -> None:
-    observed = {**life.read("Queue"), "QueueName": "another", "VisibilityTimeout": 5}
-    life.record("Queue", "AWS::SQS::Queue", queue, TEMPLATE, observedProperties=observed)
-    plan = life.plan()
+def test_create_only_property_is_refused_and_rest_reverted(sandbox: Sandbox, queue: str) -> None:
+    observed = {**sandbox.read("Queue"), "QueueName": "another", "VisibilityTimeout": 5}
+    sandbox.record("Queue", "AWS::SQS::Queue", queue, TEMPLATE, observedProperties=observed)
+    plan = sandbox.plan()
     (refusal,) = plan.refused
-    assert refusal.kind is Refusal.UPDATE_NOT_SUPPORTED
+    assert refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED
     assert "QueueName can only be set when the resource is created" in refusal.reason
-    life.forget_calls()
-    assert [result.status for result in life.revert(plan)] == [Status.REVERTED]
-    assert life.calls == [
+    sandbox.clear_calls()
+    assert [result.status for result in sandbox.revert(plan)] == [RevertStatus.REVERTED]
+    assert sandbox.calls == [
         ("SetQueueAttributes", {"QueueUrl": queue, "Attributes": {"VisibilityTimeout": "5"}})
     ]
-    assert life.drift() == {"Queue": ["QueueName"]}
+    assert sandbox.find_drift() == {"Queue": ["QueueName"]}
 
 
-def test_resource_changed_after_plan_is_skipped(life: Life, queue: str) -> None:
-    sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
-    plan = life.plan()
-    sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "78"})
-    life.forget_calls()
-    (result,) = life.revert(plan)
-    assert result.status is Status.CHANGED
-    assert life.calls == []
+def test_resource_changed_after_plan_is_skipped(sandbox: Sandbox, queue: str) -> None:
+    create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
+    plan = sandbox.plan()
+    create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "78"})
+    sandbox.clear_calls()
+    (result,) = sandbox.revert(plan)
+    assert result.status is RevertStatus.CHANGED
+    assert sandbox.calls == []
 
 
-def test_accept_stores_live_values(life: Life, queue: str) -> None:
-    before = life.document
-    sqs().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
-    sqs().tag_queue(QueueUrl=queue, Tags={"extra": "1"})
-    life.forget_calls()
-    life.accept()
-    assert life.drift() == {}
-    assert life.calls == []
-    after = life.document
+def test_accept_stores_live_values(sandbox: Sandbox, queue: str) -> None:
+    before = sandbox.document
+    create_sqs_client().set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "77"})
+    create_sqs_client().tag_queue(QueueUrl=queue, Tags={"extra": "1"})
+    sandbox.clear_calls()
+    sandbox.accept()
+    assert sandbox.find_drift() == {}
+    assert sandbox.calls == []
+    after = sandbox.document
     row, old = after["resources"]["Queue"], before["resources"]["Queue"]
     assert row["observedProperties"].pop("VisibilityTimeout") == 77
     assert {"Key": "extra", "Value": "1"} in row["observedProperties"].pop("Tags")

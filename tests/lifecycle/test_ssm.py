@@ -8,21 +8,21 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remedy.steps import Refusal, Status
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 NAME = "/shop/limit"
 POLICY = {"Type": "NoChangeNotification", "Version": "1.0", "Attributes": {"After": "20", "Unit": "Days"}}
 
 
-class Parameter:
+class ParameterFixture:
     """The parameter under test."""
 
-    def __init__(self, life: Life, kind: str = "String") -> None:
-        self.life = life
-        self.ssm = life.client("ssm")
+    def __init__(self, sandbox: Sandbox, kind: str = "String") -> None:
+        self.sandbox = sandbox
+        self.ssm = sandbox.client("ssm")
         self.ssm.put_parameter(
             Name=NAME,
             Value="10",
@@ -30,10 +30,10 @@ class Parameter:
             Description="orders a day",
             Tags=[{"Key": "team", "Value": "shop"}, {"Key": "cost", "Value": "7"}],
         )
-        life.record("Limit", "AWS::SSM::Parameter", NAME, {"Name": NAME, "Type": kind, "Value": "10"})
+        sandbox.record("Limit", "AWS::SSM::Parameter", NAME, {"Name": NAME, "Type": kind, "Value": "10"})
 
-    def put(self, **members: Any) -> None:
-        self.ssm.put_parameter(Name=NAME, Overwrite=True, **{"Value": "10", **members})
+    def put(self, **fields: Any) -> None:
+        self.ssm.put_parameter(Name=NAME, Overwrite=True, **{"Value": "10", **fields})
 
     def tag(self, **tags: str) -> None:
         pairs = [{"Key": key, "Value": value} for key, value in tags.items()]
@@ -42,14 +42,14 @@ class Parameter:
     def untag(self, key: str) -> None:
         self.ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId=NAME, TagKeys=[key])
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Limit", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Limit", edit, expect=expect)
 
 
 @pytest.fixture
-def parameter(life: Life) -> Parameter:
-    life.settings = ScanSettings(undeclared="drift")
-    return Parameter(life)
+def parameter(sandbox: Sandbox) -> ParameterFixture:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return ParameterFixture(sandbox)
 
 
 @pytest.mark.parametrize(
@@ -60,8 +60,10 @@ def parameter(life: Life) -> Parameter:
         ({"Description": "orders a day", "AllowedPattern": "[0-9]+"}, "AllowedPattern"),
     ],
 )
-def test_revert_resends_undrifted_fields(parameter: Parameter, edited: dict[str, Any], expect: str) -> None:
-    ((operation, params),) = parameter.goes_round(lambda: parameter.put(**edited), expect)
+def test_revert_resends_undrifted_fields(
+    parameter: ParameterFixture, edited: dict[str, Any], expect: str
+) -> None:
+    ((operation, params),) = parameter.assert_round_trip(lambda: parameter.put(**edited), expect)
     assert operation == "PutParameter"
     assert params["Value"] == "10"
     assert params["Description"] == "orders a day"
@@ -80,40 +82,42 @@ def test_revert_resends_undrifted_fields(parameter: Parameter, edited: dict[str,
 )
 @pytest.mark.parametrize("kind", ["String", "SecureString"])
 def test_tags_are_reverted_by_tag_calls_alone(
-    life: Life, kind: str, edit: Callable[[Parameter], None], drifted: str, written: list[str]
+    sandbox: Sandbox, kind: str, edit: Callable[[ParameterFixture], None], drifted: str, written: list[str]
 ) -> None:
-    parameter = Parameter(life, kind)
-    requests = parameter.goes_round(lambda: edit(parameter), drifted)
+    parameter = ParameterFixture(sandbox, kind)
+    requests = parameter.assert_round_trip(lambda: edit(parameter), drifted)
     assert [operation for operation, _ in requests] == written
 
 
-@pytest.mark.parametrize("member", ["Description", "Value"])
-def test_encrypted_value_is_never_put(life: Life, member: str) -> None:
-    parameter = Parameter(life, "SecureString")
-    parameter.put(**{member: "something else"})
+@pytest.mark.parametrize("field", ["Description", "Value"])
+def test_encrypted_value_is_never_put(sandbox: Sandbox, field: str) -> None:
+    parameter = ParameterFixture(sandbox, "SecureString")
+    parameter.put(**{field: "something else"})
     parameter.tag(team="other")
-    life.forget_calls()
-    results = life.revert()
-    assert [(result.status, "SecureString" in result.reason) for result in results] == [(Status.FAILED, True)]
-    assert life.written() == ["AddTagsToResource"]
+    sandbox.clear_calls()
+    results = sandbox.revert()
+    assert [(result.status, "SecureString" in result.reason) for result in results] == [
+        (RevertStatus.FAILED, True)
+    ]
+    assert sandbox.list_writes() == ["AddTagsToResource"]
 
 
-@pytest.mark.parametrize(("recorded", "now"), [("String", "SecureString"), ("SecureString", "String")])
-def test_secure_string_type_change_is_refused(life: Life, recorded: str, now: str) -> None:
-    parameter = Parameter(life, recorded)
+@pytest.mark.parametrize(("recorded", "live"), [("String", "SecureString"), ("SecureString", "String")])
+def test_secure_string_type_change_is_refused(sandbox: Sandbox, recorded: str, live: str) -> None:
+    parameter = ParameterFixture(sandbox, recorded)
     parameter.ssm.delete_parameter(Name=NAME)
-    parameter.ssm.put_parameter(Name=NAME, Type=now, Value="10", Description="orders a day")
-    (refusal,) = life.plan().refused
-    assert refusal.kind is Refusal.REFUSED
+    parameter.ssm.put_parameter(Name=NAME, Type=live, Value="10", Description="orders a day")
+    (refusal,) = sandbox.plan().refused
+    assert refusal.kind is RefusalKind.REFUSED
 
 
-def test_tier_downgrade_is_refused(parameter: Parameter) -> None:
+def test_tier_downgrade_is_refused(parameter: ParameterFixture) -> None:
     parameter.put(Description="orders a day", Tier="Advanced")
-    (refusal,) = parameter.life.plan().refused
-    assert (refusal.kind, "Tier" in refusal.reason) == (Refusal.REFUSED, True)
+    (refusal,) = parameter.sandbox.plan().refused
+    assert (refusal.kind, "Tier" in refusal.reason) == (RefusalKind.REFUSED, True)
 
 
-def answers(*policies: dict[str, Any], **described: Any) -> dict[str, Any]:
+def build_responses(*policies: dict[str, Any], **described: Any) -> dict[str, Any]:
     listed = [{"PolicyText": json.dumps(policy)} for policy in policies]
     return {
         "GetParameter": {"Parameter": {"Name": NAME, "Type": "String", "Value": "10"}},
@@ -122,20 +126,20 @@ def answers(*policies: dict[str, Any], **described: Any) -> dict[str, Any]:
     }
 
 
-PLAIN = a_record("AWS::SSM::Parameter", NAME)
+PLAIN = make_resource_state("AWS::SSM::Parameter", NAME)
 
 
 def test_policies_are_sent_as_json() -> None:
-    ((_, params),) = sent(PLAIN, answers(Tier="Advanced"), {"Policies": [POLICY]})
+    ((_, params),) = capture_writes(PLAIN, build_responses(Tier="Advanced"), {"Policies": [POLICY]})
     assert json.loads(params["Policies"]) == [POLICY]
     assert params["Tier"] == "Advanced"
 
 
 def test_undrifted_policies_are_resent() -> None:
-    ((_, params),) = sent(PLAIN, answers(POLICY, Tier="Advanced"), {"Value": "9"})
+    ((_, params),) = capture_writes(PLAIN, build_responses(POLICY, Tier="Advanced"), {"Value": "9"})
     assert json.loads(params["Policies"]) == [POLICY]
 
 
 def test_policies_are_removed_by_empty_one() -> None:
-    ((_, params),) = sent(PLAIN, answers(POLICY), {"Policies": []})
+    ((_, params),) = capture_writes(PLAIN, build_responses(POLICY), {"Policies": []})
     assert json.loads(params["Policies"]) == [{}]

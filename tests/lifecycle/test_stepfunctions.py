@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Cause, Outcome
-from driftwarden.remedy.steps import Refusal, Status
+from driftwarden.model import NotComparedCause, Outcome
+from driftwarden.remedy.steps import RefusalKind, RevertStatus
 from driftwarden.scan import ScanSettings
-from tests.lifecycle.conftest import ACCOUNT, REGION, Life
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
+from tests.lifecycle.requests import capture_writes, make_resource_state
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/orders"
 DEFINITION = {"StartAt": "Done", "States": {"Done": {"Type": "Succeed"}}}
@@ -25,13 +25,13 @@ LOGGING = {
 }
 
 
-class Machine:
+class StateMachineFixture:
     """The state machine under test."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.states = life.client("stepfunctions")
-        made = self.states.create_state_machine(
+    def __init__(self, sandbox: Sandbox) -> None:
+        self.sandbox = sandbox
+        self.states = sandbox.client("stepfunctions")
+        created = self.states.create_state_machine(
             name="orders",
             definition=json.dumps(DEFINITION),
             roleArn=ROLE,
@@ -39,20 +39,22 @@ class Machine:
             tracingConfiguration={"enabled": True},
             tags=[{"key": "team", "value": "shop"}, {"key": "cost", "value": "7"}],
         )
-        self.arn = str(made["stateMachineArn"])
-        life.record("Machine", "AWS::StepFunctions::StateMachine", self.arn, {"StateMachineName": "orders"})
+        self.arn = str(created["stateMachineArn"])
+        sandbox.record(
+            "Machine", "AWS::StepFunctions::StateMachine", self.arn, {"StateMachineName": "orders"}
+        )
 
-    def update(self, **members: Any) -> None:
-        self.states.update_state_machine(stateMachineArn=self.arn, **members)
+    def update(self, **fields: Any) -> None:
+        self.states.update_state_machine(stateMachineArn=self.arn, **fields)
 
-    def goes_round(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
-        return self.life.goes_round("Machine", edit, expect=expect)
+    def assert_round_trip(self, edit: Callable[[], object], *expect: str) -> list[tuple[str, dict[str, Any]]]:
+        return self.sandbox.assert_round_trip("Machine", edit, expect=expect)
 
 
 @pytest.fixture
-def machine(life: Life) -> Machine:
-    life.settings = ScanSettings(undeclared="drift")
-    return Machine(life)
+def machine(sandbox: Sandbox) -> StateMachineFixture:
+    sandbox.settings = ScanSettings(undeclared="drift")
+    return StateMachineFixture(sandbox)
 
 
 @pytest.mark.parametrize(
@@ -63,18 +65,20 @@ def machine(life: Life) -> Machine:
         ({"loggingConfiguration": {**LOGGING, "level": "ALL"}}, "LoggingConfiguration.Level"),
     ],
 )
-def test_only_drifted_field_is_sent(machine: Machine, edited: dict[str, Any], expect: str) -> None:
-    ((operation, params),) = machine.goes_round(lambda: machine.update(**edited), expect)
+def test_only_drifted_field_is_sent(
+    machine: StateMachineFixture, edited: dict[str, Any], expect: str
+) -> None:
+    ((operation, params),) = machine.assert_round_trip(lambda: machine.update(**edited), expect)
     assert operation == "UpdateStateMachine"
     assert set(params) == {"stateMachineArn", "roleArn", *edited}
 
 
-def test_definition_is_reverted_with_warning(machine: Machine) -> None:
+def test_definition_is_reverted_with_warning(machine: StateMachineFixture) -> None:
     machine.update(definition=json.dumps(OTHER))
-    (step,) = machine.life.plan().resources
+    (step,) = machine.sandbox.plan().resources
     assert any("running executions" in text for text in step.warnings)
     machine.update(definition=json.dumps(DEFINITION))
-    ((_, params),) = machine.goes_round(
+    ((_, params),) = machine.assert_round_trip(
         lambda: machine.update(definition=json.dumps(OTHER)),
         "Definition.StartAt",
         "Definition.States.Done",
@@ -83,16 +87,16 @@ def test_definition_is_reverted_with_warning(machine: Machine) -> None:
     assert json.loads(params["definition"]) == DEFINITION
 
 
-def test_empty_definition_is_never_sent(machine: Machine) -> None:
-    observed = {**machine.life.read("Machine"), "Definition": {}}
-    machine.life.record(
+def test_empty_definition_is_never_sent(machine: StateMachineFixture) -> None:
+    observed = {**machine.sandbox.read("Machine"), "Definition": {}}
+    machine.sandbox.record(
         "Machine", "AWS::StepFunctions::StateMachine", machine.arn, observedProperties=observed
     )
-    machine.life.forget_calls()
-    (reason,) = machine.life.withheld()
+    machine.sandbox.clear_calls()
+    (reason,) = machine.sandbox.list_refusal_reasons()
     assert "Definition" in reason
-    machine.life.revert()
-    assert machine.life.calls == []
+    machine.sandbox.revert()
+    assert machine.sandbox.calls == []
 
 
 @pytest.mark.parametrize(
@@ -111,13 +115,13 @@ def test_empty_definition_is_never_sent(machine: Machine) -> None:
     ids=["added", "changed", "removed"],
 )
 def test_only_changed_tags_are_sent(
-    machine: Machine, edit: Callable[[Machine], object], written: list[str]
+    machine: StateMachineFixture, edit: Callable[[StateMachineFixture], object], written: list[str]
 ) -> None:
-    assert [name for name, _ in machine.goes_round(lambda: edit(machine), "Tags")] == written
+    assert [name for name, _ in machine.assert_round_trip(lambda: edit(machine), "Tags")] == written
 
 
-def test_revert_applies_substitutions(life: Life) -> None:
-    machine = Machine(life)
+def test_revert_applies_substitutions(sandbox: Sandbox) -> None:
+    machine = StateMachineFixture(sandbox)
     text = json.dumps({**DEFINITION, "Comment": "for ${Shop}"})
     template = {
         "StateMachineName": "orders",
@@ -126,33 +130,39 @@ def test_revert_applies_substitutions(life: Life) -> None:
         "DefinitionSubstitutions": {"Shop": "the shop"},
     }
     machine.update(definition=text.replace("${Shop}", "the shop"))
-    life.record("Machine", "AWS::StepFunctions::StateMachine", machine.arn, template, observed=False)
-    assert life.drift() == {}
+    sandbox.record("Machine", "AWS::StepFunctions::StateMachine", machine.arn, template, observed=False)
+    assert sandbox.find_drift() == {}
     machine.update(definition=json.dumps(OTHER))
-    life.forget_calls()
-    life.revert()
-    assert [json.loads(params["definition"])["Comment"] for _, params in life.calls] == ["for the shop"]
-    assert life.drift() == {}
+    sandbox.clear_calls()
+    sandbox.revert()
+    assert [json.loads(params["definition"])["Comment"] for _, params in sandbox.calls] == ["for the shop"]
+    assert sandbox.find_drift() == {}
 
 
 SECRET = "tr0ub4dor-and-3"
 REFERENCE = "{{resolve:secretsmanager:db}}"
-HIDDEN = {**DEFINITION, "Comment": "for ${Shop}"}
+TEMPLATED_DEFINITION = {**DEFINITION, "Comment": "for ${Shop}"}
 
 
-def with_a_secret(life: Life, given: str, *, text: bool, live: str, **fields: Any) -> Machine:
-    life.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
-    machine = Machine(life)
-    machine.update(definition=json.dumps({**HIDDEN, "Comment": live}))
+def create_machine_with_secret(
+    sandbox: Sandbox, substitution: str, *, text: bool, live: str, **fields: Any
+) -> StateMachineFixture:
+    sandbox.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
+    machine = StateMachineFixture(sandbox)
+    machine.update(definition=json.dumps({**TEMPLATED_DEFINITION, "Comment": live}))
     template = {
         "StateMachineName": "orders",
         "RoleArn": ROLE,
-        **({"DefinitionString": json.dumps(HIDDEN)} if text else {"Definition": HIDDEN}),
-        "DefinitionSubstitutions": {"Shop": given},
+        **(
+            {"DefinitionString": json.dumps(TEMPLATED_DEFINITION)}
+            if text
+            else {"Definition": TEMPLATED_DEFINITION}
+        ),
+        "DefinitionSubstitutions": {"Shop": substitution},
     }
     kind = "AWS::StepFunctions::StateMachine"
-    life.record("Machine", kind, machine.arn, template, observed=False, **fields)
-    life.forget_calls()
+    sandbox.record("Machine", kind, machine.arn, template, observed=False, **fields)
+    sandbox.clear_calls()
     return machine
 
 
@@ -160,23 +170,23 @@ each_form = pytest.mark.parametrize("text", [True, False], ids=["text", "object"
 
 
 @each_form
-def test_unchanged_definition_with_secret_is_clean(life: Life, text: bool) -> None:
-    with_a_secret(life, REFERENCE, text=text, live=f"for {SECRET}")
-    assert life.drift() == {}
-    assert life.revert() == []
-    assert life.calls == []
+def test_unchanged_definition_with_secret_is_clean(sandbox: Sandbox, text: bool) -> None:
+    create_machine_with_secret(sandbox, REFERENCE, text=text, live=f"for {SECRET}")
+    assert sandbox.find_drift() == {}
+    assert sandbox.revert() == []
+    assert sandbox.calls == []
 
 
 @each_form
-def test_revert_resolves_secret_in_definition(life: Life, text: bool) -> None:
-    machine = with_a_secret(life, REFERENCE, text=text, live=f"for {SECRET}")
+def test_revert_resolves_secret_in_definition(sandbox: Sandbox, text: bool) -> None:
+    machine = create_machine_with_secret(sandbox, REFERENCE, text=text, live=f"for {SECRET}")
     machine.update(definition=json.dumps(OTHER))
-    life.forget_calls()
-    (result,) = life.revert()
-    assert result.status is Status.REVERTED
-    ((_, params),) = life.calls
-    assert json.loads(params["definition"]) == {**HIDDEN, "Comment": f"for {SECRET}"}
-    assert life.drift() == {}
+    sandbox.clear_calls()
+    (result,) = sandbox.revert()
+    assert result.status is RevertStatus.REVERTED
+    ((_, params),) = sandbox.calls
+    assert json.loads(params["definition"]) == {**TEMPLATED_DEFINITION, "Comment": f"for {SECRET}"}
+    assert sandbox.find_drift() == {}
 
 
 MASKED = [["DefinitionSubstitutions", "Shop"]]
@@ -184,32 +194,36 @@ MASKED = [["DefinitionSubstitutions", "Shop"]]
 
 @each_form
 @pytest.mark.parametrize(
-    ("given", "leaves"),
+    ("substitution", "leaves"),
     [("***", MASKED), ("***", []), ("{{resolve:ssm-secure:/db}}", []), ("x{{resolve:ssm-secure:/db}}y", [])],
 )
 def test_unresolvable_definition_is_never_written(
-    life: Life, text: bool, given: str, leaves: list[Any]
+    sandbox: Sandbox, text: bool, substitution: str, leaves: list[Any]
 ) -> None:
-    machine = with_a_secret(life, given, text=text, live="for a live value", noEchoLeaves=leaves)
-    (finding,) = life.scan().findings
-    assert (finding.outcome, finding.cause) == (Outcome.NOT_COMPARED, Cause.UNRESOLVED_TOKEN)
+    machine = create_machine_with_secret(
+        sandbox, substitution, text=text, live="for a live value", noEchoLeaves=leaves
+    )
+    (finding,) = sandbox.scan().findings
+    assert (finding.outcome, finding.cause) == (Outcome.NOT_COMPARED, NotComparedCause.UNRESOLVED_TOKEN)
     assert "a live value" not in repr(finding)
-    assert life.revert() == []
-    machine.update(definition=json.dumps({**HIDDEN, "Comment": "for a live value", "StartAt": "No"}))
+    assert sandbox.revert() == []
+    machine.update(
+        definition=json.dumps({**TEMPLATED_DEFINITION, "Comment": "for a live value", "StartAt": "No"})
+    )
     machine.update(roleArn=f"{ROLE}-x")
-    life.forget_calls()
-    plan = life.plan()
-    assert [refusal.kind for refusal in plan.refused] == [Refusal.UNRESOLVABLE]
+    sandbox.clear_calls()
+    plan = sandbox.plan()
+    assert [refusal.kind for refusal in plan.refused] == [RefusalKind.UNRESOLVABLE]
     assert [step.properties for step in plan.resources] == [("RoleArn",)]
     assert "a live value" not in repr(plan)
-    (result,) = life.revert(plan)
-    assert result.status is Status.REVERTED
-    assert [set(params) for _, params in life.calls] == [{"stateMachineArn", "roleArn"}]
+    (result,) = sandbox.revert(plan)
+    assert result.status is RevertStatus.REVERTED
+    assert [set(params) for _, params in sandbox.calls] == [{"stateMachineArn", "roleArn"}]
 
 
 ARN = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:orders"
-RECORD = a_record("AWS::StepFunctions::StateMachine", ARN)
-NOW = {
+RECORD = make_resource_state("AWS::StepFunctions::StateMachine", ARN)
+LIVE_RESPONSES = {
     "DescribeStateMachine": {
         "stateMachineArn": ARN,
         "roleArn": ROLE,
@@ -222,7 +236,7 @@ NOW = {
 
 
 @pytest.mark.parametrize(
-    ("wanted", "member", "value"),
+    ("desired", "field", "value"),
     [
         (
             {"LoggingConfiguration": {}},
@@ -246,6 +260,6 @@ NOW = {
         ),
     ],
 )
-def test_configuration_is_sent_in_api_format(wanted: dict[str, Any], member: str, value: Any) -> None:
-    ((_, params),) = sent(RECORD, NOW, wanted)
-    assert params == {"stateMachineArn": ARN, "roleArn": ROLE, member: value}
+def test_configuration_is_sent_in_api_format(desired: dict[str, Any], field: str, value: Any) -> None:
+    ((_, params),) = capture_writes(RECORD, LIVE_RESPONSES, desired)
+    assert params == {"stateMachineArn": ARN, "roleArn": ROLE, field: value}

@@ -7,11 +7,11 @@ import json
 import pytest
 
 from driftwarden.clients import Clients
-from driftwarden.model import Gone, Live, ReadResult, Unreadable, Unsupported
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
-from tests.recordings.conftest import REGION, Answers, record_of
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
+from tests.recordings.conftest import REGION, StubResponses, make_record
 
 GET = "cloudcontrol:GetResource"
 WORKSPACE = "AWS::APS::Workspace"
@@ -19,57 +19,59 @@ QUEUE = "AWS::SQS::Queue"
 
 
 def _read(resource_type: str, provisioned_by: str) -> ReadResult:
-    record = record_of("Subject", resource_type, "the-id", provisioned_by=provisioned_by)
-    return read_record(record, Access(region=REGION, clients=Clients(region=REGION), limits=Limits()), {})
+    record = make_record("Subject", resource_type, "the-id", provisioned_by=provisioned_by)
+    return read_resource(
+        record, ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter()), {}
+    )
 
 
-def _answer(**properties: object) -> dict[str, object]:
+def _build_response(**properties: object) -> dict[str, object]:
     return {"ResourceDescription": {"Identifier": "the-id", "Properties": json.dumps(properties)}}
 
 
 @pytest.mark.parametrize(
-    ("resource_type", "by"), [(WORKSPACE, "sdk"), (WORKSPACE, "cc-api"), (QUEUE, "cc-api")]
+    ("resource_type", "provisioned_by"), [(WORKSPACE, "sdk"), (WORKSPACE, "cc-api"), (QUEUE, "cc-api")]
 )
 def test_cloud_control_is_used_for_fallback_and_cc_api_resources(
-    answers: Answers, resource_type: str, by: str
+    responses: StubResponses, resource_type: str, provisioned_by: str
 ) -> None:
-    answers[GET] = _answer(Alias="metrics")
-    assert _read(resource_type, by) == Live({"Alias": "metrics"})
-    assert answers.asked(GET) == [{"TypeName": resource_type, "Identifier": "the-id"}]
+    responses[GET] = _build_response(Alias="metrics")
+    assert _read(resource_type, provisioned_by) == LiveResource({"Alias": "metrics"})
+    assert responses.get_requests(GET) == [{"TypeName": resource_type, "Identifier": "the-id"}]
 
 
-def test_tags_are_normalized(answers: Answers) -> None:
+def test_tags_are_normalized(responses: StubResponses) -> None:
     tags = [{"Key": "b", "Value": "2"}, {"Key": "aws:cdk:path", "Value": "x"}, {"Key": "a", "Value": "1"}]
-    answers[GET] = _answer(Tags=tags)
-    assert _read(WORKSPACE, "cc-api") == Live(
+    responses[GET] = _build_response(Tags=tags)
+    assert _read(WORKSPACE, "cc-api") == LiveResource(
         {"Tags": [{"Key": "a", "Value": "1"}, {"Key": "b", "Value": "2"}]}
     )
 
 
-def test_not_found_means_deleted_only_for_cc_api_resources(answers: Answers) -> None:
-    answers.fails(GET, "ResourceNotFoundException")
-    assert _read(WORKSPACE, "cc-api") == Gone()
-    assert isinstance(_read(WORKSPACE, "sdk"), Unsupported)
+def test_not_found_means_deleted_only_for_cc_api_resources(responses: StubResponses) -> None:
+    responses.add_error(GET, "ResourceNotFoundException")
+    assert _read(WORKSPACE, "cc-api") == DeletedResource()
+    assert isinstance(_read(WORKSPACE, "sdk"), UnsupportedResource)
 
 
 def test_invalid_id_is_failure_only_for_cc_api_resources(
-    answers: Answers,
+    responses: StubResponses,
 ) -> None:
-    answers.fails(GET, "ValidationException")
-    assert isinstance(_read(WORKSPACE, "sdk"), Unsupported)
-    assert isinstance(_read(WORKSPACE, "cc-api"), Unreadable)
+    responses.add_error(GET, "ValidationException")
+    assert isinstance(_read(WORKSPACE, "sdk"), UnsupportedResource)
+    assert isinstance(_read(WORKSPACE, "cc-api"), ReadFailure)
 
 
 @pytest.mark.parametrize("code", ["UnsupportedActionException", "TypeNotFoundException"])
-def test_unreadable_type_is_unsupported(answers: Answers, code: str) -> None:
-    answers.fails(GET, code)
-    assert isinstance(_read(WORKSPACE, "cc-api"), Unsupported)
+def test_unreadable_type_is_unsupported(responses: StubResponses, code: str) -> None:
+    responses.add_error(GET, code)
+    assert isinstance(_read(WORKSPACE, "cc-api"), UnsupportedResource)
 
 
-def test_denied_read_names_action_and_is_never_deletion(answers: Answers) -> None:
-    answers.fails(GET, "AccessDeniedException", status=403)
+def test_denied_read_names_action_and_is_never_deletion(responses: StubResponses) -> None:
+    responses.add_error(GET, "AccessDeniedException", status=403)
     result = _read(WORKSPACE, "cc-api")
-    assert isinstance(result, Unreadable)
+    assert isinstance(result, ReadFailure)
     assert result.action == "cloudformation:GetResource"
     assert "Grant cloudformation:GetResource" in result.reason
 
@@ -77,21 +79,23 @@ def test_denied_read_names_action_and_is_never_deletion(answers: Answers) -> Non
 @pytest.mark.parametrize(
     "code", ["ThrottlingException", "HandlerInternalFailureException", "GeneralServiceException"]
 )
-def test_failing_handler_is_failed_read(answers: Answers, code: str) -> None:
-    answers.fails(GET, code)
+def test_failing_handler_is_failed_read(responses: StubResponses, code: str) -> None:
+    responses.add_error(GET, code)
     result = _read(WORKSPACE, "cc-api")
-    assert isinstance(result, Unreadable)
+    assert isinstance(result, ReadFailure)
     assert result.code == code
 
 
 @pytest.mark.parametrize(
-    "answer", [{}, {"ResourceDescription": {}}, {"ResourceDescription": {"Properties": "{"}}]
+    "response", [{}, {"ResourceDescription": {}}, {"ResourceDescription": {"Properties": "{"}}]
 )
-def test_response_without_resource_is_failed_read(answers: Answers, answer: dict[str, object]) -> None:
-    answers[GET] = answer
-    assert isinstance(_read(WORKSPACE, "cc-api"), Unreadable)
+def test_response_without_resource_is_failed_read(
+    responses: StubResponses, response: dict[str, object]
+) -> None:
+    responses[GET] = response
+    assert isinstance(_read(WORKSPACE, "cc-api"), ReadFailure)
 
 
-def test_nested_stack_is_never_compared(answers: Answers) -> None:
-    assert isinstance(_read("AWS::CloudFormation::Stack", "cc-api"), Unsupported)
-    assert answers.calls == []
+def test_nested_stack_is_never_compared(responses: StubResponses) -> None:
+    assert isinstance(_read("AWS::CloudFormation::Stack", "cc-api"), UnsupportedResource)
+    assert responses.calls == []

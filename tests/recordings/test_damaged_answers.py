@@ -25,13 +25,13 @@ from moto.core.serialize import get_serializer_class
 
 from driftwarden import clients as clients_module
 from driftwarden.clients import Clients
-from driftwarden.model import Gone, ReadResult, Record, Unreadable
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import DeletedResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from driftwarden.resources import registry
 from driftwarden.resources.spec import Call, ResourceType
-from tests.caller import from_nowhere
+from tests.caller import use_fake_credentials
 
 BESIDE = Path(__file__).parents[3] / "shared" / "golden" / "readers"
 OWN = Path(__file__).parent / "answers"
@@ -68,7 +68,7 @@ def recorded() -> dict[str, list[dict[str, Any]]]:
     found: dict[str, list[dict[str, Any]]] = {}
     for path in sorted((BESIDE if BESIDE.is_dir() else OWN).glob("*.json")):
         for case in json.loads(path.read_text(encoding="utf-8")):
-            if case["id"] == "full" and registry.find(case["resourceType"]):
+            if case["id"] == "full" and registry.find_service_reader(case["resourceType"]):
                 found.setdefault(case["resourceType"], []).append(case)
     return found
 
@@ -89,7 +89,9 @@ class Cloud:
 
     def __init__(self, case: dict[str, Any], target: Call | None = None, fault: str = "") -> None:
         self.calls, self.target, self.fault = case["calls"], target, fault
-        self.part = str(target.at).split(".")[0] if target and isinstance(target.at, str) else ""
+        self.part = (
+            str(target.result_path).split(".")[0] if target and isinstance(target.result_path, str) else ""
+        )
         self.travelled = False
         self._travelling: tuple[int, dict[str, str], bytes] | None = None
         self._original = BaseClient._make_api_call
@@ -168,7 +170,7 @@ def _moto_model(service: ServiceModel) -> MotoModel:
 def _right(type_name: str, number: int) -> ReadResult:
     """The verdict on the recorded answers as they are."""
     case = recorded()[type_name][number]
-    spec = registry.find(type_name)
+    spec = registry.find_service_reader(type_name)
     assert spec
     with pytest.MonkeyPatch.context() as patch:
         return verdict(spec, case, Cloud(case), patch)
@@ -176,7 +178,7 @@ def _right(type_name: str, number: int) -> ReadResult:
 
 @cache
 def _sts() -> OperationModel:
-    client = Clients(region="us-east-1").reader("sts")
+    client = Clients(region="us-east-1").retrying_client("sts")
     return client.meta.service_model.operation_model("GetCallerIdentity")
 
 
@@ -209,7 +211,7 @@ def verdict(
 ) -> ReadResult:
     """What the type's reader makes of the cloud."""
     siblings = {
-        name: Record(
+        name: ResourceState(
             logical_id=name,
             resource_type=row.get("resourceType", ""),
             physical_id=row.get("physicalId", ""),
@@ -218,7 +220,7 @@ def verdict(
         )
         for name, row in (case.get("siblings") or {}).items()
     }
-    record = Record(
+    record = ResourceState(
         logical_id=case["logicalId"],
         resource_type=spec.name,
         physical_id=case["physicalId"],
@@ -234,11 +236,11 @@ def verdict(
 
         patch.setattr(BaseClient, "_make_api_call", call)
         patch.setattr("botocore.httpsession.URLLib3Session.send", send)
-        access = Access(region=case["region"], clients=_clients(case["region"]), limits=Unlimited())
-        return read_record(record, access, siblings)
+        access = ReadAccess(region=case["region"], clients=_clients(case["region"]), rate_limiter=Unlimited())
+        return read_resource(record, access, siblings)
 
 
-class Unlimited(Limits):
+class Unlimited(RateLimiter):
     def wait(self, *_: object, **__: object) -> None:
         """Nobody is asked."""
 
@@ -251,16 +253,16 @@ def _clients(region: str) -> Clients:
 @pytest.fixture(autouse=True)
 def asked_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Credentials that nobody checks, and reads that are not repeated."""
-    from_nowhere(monkeypatch)
-    monkeypatch.setitem(clients_module._ATTEMPTS, "read", 1)
-    monkeypatch.setitem(clients_module._ATTEMPTS, "identity", 1)
+    use_fake_credentials(monkeypatch)
+    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "read", 1)
+    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "identity", 1)
 
 
 PAIRS = [
     (spec, call)
-    for spec in registry.all_types()
+    for spec in registry.list_types()
     if spec.name in recorded()
-    for call in {c.operation: c for c in (*spec.calls, *spec.more)}.values()
+    for call in {c.operation: c for c in (*spec.calls, *spec.extra_read_calls)}.values()
 ]
 SERVICES = sorted({spec.service for spec, _ in PAIRS})
 
@@ -274,7 +276,7 @@ def sweep(service: str, fault: str, monkeypatch: pytest.MonkeyPatch) -> list[str
             right = _right(spec.name, number)
             cloud = Cloud(case, call, fault)
             result = verdict(spec, case, cloud, monkeypatch)
-            told = isinstance(result, Unreadable) and name in result.reason
+            told = isinstance(result, ReadFailure) and name in result.reason
             if cloud.travelled and result != right and not told:
                 wrong.append(f"{spec.name} {name}: {result}"[:300])
     return wrong
@@ -295,7 +297,7 @@ def test_a_whole_answer_passes(service: str, monkeypatch: pytest.MonkeyPatch) ->
         for number, case in enumerate(recorded()[spec.name]):
             right = _right(spec.name, number)
             result = verdict(spec, case, Cloud(case, call), monkeypatch)
-            if isinstance(result, Unreadable) and not isinstance(right, Unreadable):
+            if isinstance(result, ReadFailure) and not isinstance(right, ReadFailure):
                 wrong.append(f"{spec.name} {call.operation}: {result.reason}")
     assert wrong == []
 
@@ -305,4 +307,7 @@ def test_omitted_field_is_never_read_as_deleted(service: str, monkeypatch: pytes
     for spec, call in (pair for pair in PAIRS if pair[0].service == service):
         for number, case in enumerate(recorded()[spec.name]):
             result = verdict(spec, case, Cloud(case, call, "without the part that is read"), monkeypatch)
-            assert result != Gone() or result == _right(spec.name, number), (spec.name, call.operation)
+            assert result != DeletedResource() or result == _right(spec.name, number), (
+                spec.name,
+                call.operation,
+            )

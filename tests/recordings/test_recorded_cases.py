@@ -22,8 +22,8 @@ import pytest
 import driftwarden
 from driftwarden import read_back
 from driftwarden.model import ABSENT
-from driftwarden.resources.registry import all_types, declared
-from tests.caller import command_line, from_nowhere
+from driftwarden.resources.registry import get_declaration, list_types
+from tests.caller import invoke_cli, use_fake_credentials
 
 ROOT = Path(__file__).parents[2]
 SHARED = ROOT.parent / "shared"
@@ -32,19 +32,19 @@ DRIFTWARDEN = Path(sys.executable).parent / "driftwarden"
 EMULATOR = ROOT / ".emulator" / "bin" / "ministack"
 
 RECORDINGS = sorted((GOLDEN / "readers").glob("*.json"))
-DECLARED = tuple(sorted(declared.name for declared in all_types() if declared.has_reader))
+DECLARED = tuple(sorted(declared.name for declared in list_types() if declared.has_reader))
 
 EDITS = ("none", "a", "b", "c", "d")
 
-OURS_IS_RIGHT = {
+KNOWN_RECORDING_ERRORS = {
     "differ RdsAuroraStack/SecurityCluster (AWS::RDS::DBCluster)": "the response includes the managed secret",
 }
 """Resources whose recorded result is wrong, with the reason."""
 
-EDITS_SHOWN = {"a": 300, "b": 199, "c": 75, "d": 30}
+MIN_EDITS_DETECTED = {"a": 300, "b": 199, "c": 75, "d": 30}
 """Minimum number of edits that the report must show, per edit set."""
 
-ASKED_BESIDES: frozenset[str] = frozenset(
+UNRECORDED_CALLS: frozenset[str] = frozenset(
     {"ec2.DescribeAddresses", "ecr.GetRepositoryPolicy", "s3tables.GetNamespace"}
 )
 """Calls (`service.Operation`) that cdkd never makes, so no recording has their responses.
@@ -58,89 +58,97 @@ pytestmark = [
 ]
 
 
-def measure(*command: str | Path) -> list[str]:
+def run_scorer(*command: str | Path) -> list[str]:
     """Run a scorer and return its output lines. The last line has the metrics."""
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, *command],
         capture_output=True,
         text=True,
         check=False,
         env={**os.environ, "MINISTACK": str(EMULATOR)},
     )
-    assert done.returncode == 0, done.stderr[-2000:]
-    print(done.stdout)
-    return done.stdout.splitlines()
+    assert process.returncode == 0, process.stderr[-2000:]
+    print(process.stdout)
+    return process.stdout.splitlines()
 
 
-def figures(pattern: str, line: str) -> tuple[int, ...]:
-    found = re.search(pattern, line)
-    assert found, f"no {pattern!r} in {line!r}"
-    return tuple(int(number) for number in found.groups())
+def parse_metrics(pattern: str, line: str) -> tuple[int, ...]:
+    result = re.search(pattern, line)
+    assert result, f"no {pattern!r} in {line!r}"
+    return tuple(int(number) for number in result.groups())
 
 
 @cache
-def reader_scorer() -> dict[str, Any]:
+def load_reader_scorer() -> dict[str, Any]:
     """Return the globals of the reader scoring script."""
     return runpy.run_path(str(TOOLS / "score_readers.py"))
 
 
 @pytest.mark.parametrize("file", RECORDINGS, ids=lambda file: file.stem)
 def test_reader_returns_everything_cdkd_read(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    scorer = reader_scorer()
+    scorer = load_reader_scorer()
     cases = [case for case in json.loads(file.read_text()) if case["resourceType"] in DECLARED]
-    told = [(case["id"], verdict) for case in cases if (verdict := _verdict(scorer, case, monkeypatch))]
-    assert told == []
+    lines = [(case["id"], verdict) for case in cases if (verdict := _score_case(scorer, case, monkeypatch))]
+    assert lines == []
 
 
 @pytest.mark.parametrize("file", RECORDINGS, ids=lambda file: file.stem)
 def test_empty_values_match_cdkd_recordings(file: Path) -> None:
     cases = json.loads(file.read_text())
-    known = declared(cases[0]["resourceType"])
+    known = get_declaration(cases[0]["resourceType"])
     recorded = [case["expected"] for case in cases if case["expected"]]
     unfounded = {
         name: prop.empty
         for name, prop in (known.properties if known else {}).items()
         if prop.empty is not ABSENT and not prop.evidence
-        if not any(one.get(name, ABSENT) == prop.empty for one in recorded)
+        if not any(item.get(name, ABSENT) == prop.empty for item in recorded)
     }
     assert unfounded == {}, "cite a source for these `empty` values in `evidence`"
 
 
-def _verdict(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> str:
+def _score_case(scorer: dict[str, Any], case: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> str:
     """Return the scorer's failure message, or an empty string. Extra properties are ignored."""
 
-    def read(*given: Any, **named: Any) -> Any:
-        found, expected = read_back(*given, **named), case["expected"]
-        if found is None or expected is None:
-            return found
-        return {name: common(value, expected[name]) for name, value in found.items() if name in expected}
+    def read(*args: Any, **kwargs: Any) -> Any:
+        result, expected = read_back(*args, **kwargs), case["expected"]
+        if result is None or expected is None:
+            return result
+        return {
+            name: keep_recorded_fields(value, expected[name])
+            for name, value in result.items()
+            if name in expected
+        }
 
     monkeypatch.setattr(driftwarden, "read_back", read)
     verdict: str = scorer["judge"](case)
     _, _, unrecorded = verdict.partition("calls what was not recorded: ")
     # Secondary calls run concurrently, so the others are still made when one is denied.
     failed = isinstance(case["expected"], dict) and "throws" in case["expected"]
-    return "" if unrecorded in ASKED_BESIDES or (unrecorded and failed) else verdict
+    return "" if unrecorded in UNRECORDED_CALLS or (unrecorded and failed) else verdict
 
 
-def common(ours: Any, theirs: Any) -> Any:
+def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
     """Recursively drop the fields that cdkd's recording does not have."""
-    if isinstance(ours, dict) and isinstance(theirs, dict) and theirs:
-        return {key: common(value, theirs[key]) for key, value in ours.items() if key in theirs}
-    if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
-        return [common(one, other) for one, other in zip(ours, theirs, strict=True)]
-    return ours
+    if isinstance(actual, dict) and isinstance(recorded, dict) and recorded:
+        return {
+            key: keep_recorded_fields(value, recorded[key])
+            for key, value in actual.items()
+            if key in recorded
+        }
+    if isinstance(actual, list) and isinstance(recorded, list) and len(actual) == len(recorded):
+        return [keep_recorded_fields(item, other) for item, other in zip(actual, recorded, strict=True)]
+    return actual
 
 
 @pytest.mark.parametrize("corpus", sorted(file.stem for file in CORPUS.glob("*.jsonl")))
 def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     command = f"{DRIFTWARDEN} compare --jsonl"
-    line = measure(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)[-1]
-    assert figures(r"unanswered (\d+)", line) == (0,)
-    assert figures(r"false alarms (\d+)", line) == (0,)
-    assert figures(r"  misses (\d+)", line) == (0,)
-    assert figures(r"leaks (\d+)", line) == (0,)
-    assert figures(r"mutation misses (\d+)", line) == (0,)
+    line = run_scorer(TOOLS / "score_compare.py", CORPUS / f"{corpus}.jsonl", "--command", command)[-1]
+    assert parse_metrics(r"unanswered (\d+)", line) == (0,)
+    assert parse_metrics(r"false alarms (\d+)", line) == (0,)
+    assert parse_metrics(r"  misses (\d+)", line) == (0,)
+    assert parse_metrics(r"leaks (\d+)", line) == (0,)
+    assert parse_metrics(r"mutation misses (\d+)", line) == (0,)
 
 
 @pytest.mark.parametrize("edits", EDITS)
@@ -148,36 +156,36 @@ def test_frozen_cloud_matches_recording_and_detects_edits(
     edits: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     report, log = tmp_path / "report.json", tmp_path / "edits.jsonl"
-    chosen = () if edits == "none" else ("--edits", edits)
-    with frozen_cloud(*chosen, "--edits-log", log) as (endpoint, bucket):
-        from_nowhere(monkeypatch, "us-east-1")
+    edit_args = () if edits == "none" else ("--edits", edits)
+    with start_frozen_cloud(*edit_args, "--edits-log", log) as (endpoint, bucket):
+        use_fake_credentials(monkeypatch, "us-east-1")
         monkeypatch.setenv("AWS_ENDPOINT_URL", endpoint)
         monkeypatch.setenv("CDKD_STATE_BUCKET", bucket)
-        done = command_line(capsys, "drift", "--all", "--json")
-    assert done.status in (0, 1, 2), done.err[-2000:]
-    report.write_text(done.out)
-    told = measure(GOLDEN / "cloud.py", "check", *chosen, "--types", ",".join(DECLARED), report)
-    assert "STACK MISSING" not in told[-1]
-    edits_made = log.read_text().splitlines() if chosen else []
-    known = {_edited(json.loads(line)) for line in edits_made} | OURS_IS_RIGHT.keys()
-    differing = [line for line in told if line.startswith("differ ")]
+        process = invoke_cli(capsys, "drift", "--all", "--json")
+    assert process.status in (0, 1, 2), process.err[-2000:]
+    report.write_text(process.out)
+    lines = run_scorer(GOLDEN / "cloud.py", "check", *edit_args, "--types", ",".join(DECLARED), report)
+    assert "STACK MISSING" not in lines[-1]
+    edits_made = log.read_text().splitlines() if edit_args else []
+    known = {_format_difference(json.loads(line)) for line in edits_made} | KNOWN_RECORDING_ERRORS.keys()
+    differing = [line for line in lines if line.startswith("differ ")]
     assert [line for line in differing if line.split(": recorded")[0] not in known] == []
-    if chosen:
-        shown = measure(GOLDEN / "cloud.py", "seen", "--edits-log", log, report)[-1]
-        assert figures(r"edits shown (\d+)", shown)[0] >= EDITS_SHOWN[edits]
+    if edit_args:
+        summary = run_scorer(GOLDEN / "cloud.py", "seen", "--edits-log", log, report)[-1]
+        assert parse_metrics(r"edits shown (\d+)", summary)[0] >= MIN_EDITS_DETECTED[edits]
 
 
-def _edited(row: dict[str, str]) -> str:
+def _format_difference(row: dict[str, str]) -> str:
     """Return the checker's line prefix for an edited resource, whose edit cdkd may not detect."""
     return f"differ {row['stack']}/{row['logicalId']} ({row['type']})"
 
 
 @contextmanager
-def frozen_cloud(*edits: str | Path) -> Iterator[tuple[str, str]]:
+def start_frozen_cloud(*edits: str | Path) -> Iterator[tuple[str, str]]:
     """Start a copy of the frozen cloud, apply the edits, and yield (endpoint, state bucket)."""
-    tell_and_wait = 'echo "$AWS_ENDPOINT_URL" "$CDKD_STATE_BUCKET"; cat'
+    print_and_wait = 'echo "$AWS_ENDPOINT_URL" "$CDKD_STATE_BUCKET"; cat'
     with subprocess.Popen(
-        [sys.executable, GOLDEN / "cloud.py", "run", *edits, "--", "sh", "-c", tell_and_wait],
+        [sys.executable, GOLDEN / "cloud.py", "run", *edits, "--", "sh", "-c", print_and_wait],
         stdin=subprocess.PIPE,  # closing stdin at the end of the block stops the cloud
         stdout=subprocess.PIPE,
         text=True,

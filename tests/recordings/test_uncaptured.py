@@ -5,50 +5,52 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare import Context, compare
+from driftwarden.compare import ComparisonContext, compare
 from driftwarden.model import Change
 from driftwarden.resources.autoscaling import AUTO_SCALING_GROUP
 from driftwarden.resources.s3.bucket import BUCKET
-from tests.recordings.conftest import live, record_of
+from tests.recordings.conftest import assert_live, make_record
 
 BACKUP = {"RoleARN": "r", "BucketARN": "arn:aws:s3:::backup", "CompressionFormat": "GZIP"}
 
-ASKED = [call.operation for call in BUCKET.calls]
+BUCKET_OPERATIONS = [call.operation for call in BUCKET.calls]
 
 
-def changes(read: Any, kind: str, template: Mapping[str, Any]) -> tuple[Change, ...]:
-    record = record_of("Subject", kind, "subject", template)
-    context = Context(region="eu-west-1", account_id="111122223333", siblings={"Subject": record})
-    return compare(record, template, live(read(kind, "subject", template, captured=False)), context).changes
+def find_changes(read: Any, kind: str, template: Mapping[str, Any]) -> tuple[Change, ...]:
+    record = make_record("Subject", kind, "subject", template)
+    context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"Subject": record})
+    return compare(
+        record, template, assert_live(read(kind, "subject", template, captured=False)), context
+    ).changes
 
 
-def test_lifecycle_conditions_use_template_format(answers: Any, read: Any) -> None:
+def test_lifecycle_conditions_use_template_format(responses: Any, read: Any) -> None:
     def bucket(**conditions: Any) -> dict[str, Any]:
         rule = {"Id": "old", "Status": "Enabled", "ExpirationInDays": 30, **conditions}
         return {"LifecycleConfiguration": {"Rules": [rule]}}
 
-    answers.update({f"s3:{operation}": {} for operation in ASKED})
+    responses.update({f"s3:{operation}": {} for operation in BUCKET_OPERATIONS})
 
-    def holds(**conditions: Any) -> None:
+    def stub_filter(**conditions: Any) -> None:
         rule = {"ID": "old", "Status": "Enabled", "Expiration": {"Days": 30}, "Filter": conditions}
-        answers["s3:GetBucketLifecycleConfiguration"] = {"Rules": [rule]}
+        responses["s3:GetBucketLifecycleConfiguration"] = {"Rules": [rule]}
 
     tag = {"Key": "keep", "Value": "no"}
-    holds(Prefix="tmp/")
-    assert changes(read, "AWS::S3::Bucket", bucket(Prefix="tmp/")) == ()
-    assert changes(read, "AWS::S3::Bucket", bucket(Prefix="logs/"))
-    holds(And={"Tags": [tag], "ObjectSizeGreaterThan": 5})
-    assert changes(read, "AWS::S3::Bucket", bucket(TagFilters=[tag], ObjectSizeGreaterThan="5")) == ()
-    assert changes(read, "AWS::S3::Bucket", bucket(TagFilters=[{**tag, "Value": "yes"}]))
+    stub_filter(Prefix="tmp/")
+    assert find_changes(read, "AWS::S3::Bucket", bucket(Prefix="tmp/")) == ()
+    assert find_changes(read, "AWS::S3::Bucket", bucket(Prefix="logs/"))
+    stub_filter(And={"Tags": [tag], "ObjectSizeGreaterThan": 5})
+    assert find_changes(read, "AWS::S3::Bucket", bucket(TagFilters=[tag], ObjectSizeGreaterThan="5")) == ()
+    assert find_changes(read, "AWS::S3::Bucket", bucket(TagFilters=[{**tag, "Value": "yes"}]))
 
 
-def test_firehose_backup_is_compared(answers: Any, read: Any) -> None:
+def test_firehose_backup_is_compared(responses: Any, read: Any) -> None:
     kind = "AWS::KinesisFirehose::DeliveryStream"
-    answers["firehose:ListTagsForDeliveryStream"] = {"Tags": [], "HasMoreTags": False}
+    responses["firehose:ListTagsForDeliveryStream"] = {"Tags": [], "HasMoreTags": False}
     for destination in ("HttpEndpoint", "Splunk", "Amazonopensearchservice"):
         description = {"S3BackupMode": "AllDocuments", "S3DestinationDescription": BACKUP}
         described = {"DestinationId": "1", f"{destination}DestinationDescription": description}
-        answers["firehose:DescribeDeliveryStream"] = {
+        responses["firehose:DescribeDeliveryStream"] = {
             "DeliveryStreamDescription": {"DeliveryStreamName": "subject", "Destinations": [described]}
         }
 
@@ -58,16 +60,16 @@ def test_firehose_backup_is_compared(answers: Any, read: Any) -> None:
                 f"{name}DestinationConfiguration": {"S3BackupMode": "AllDocuments", "S3Configuration": backup}
             }
 
-        assert changes(read, kind, stream(destination, "backup")) == ()
-        assert changes(read, kind, stream(destination, "elsewhere"))
+        assert find_changes(read, kind, stream(destination, "backup")) == ()
+        assert find_changes(read, kind, stream(destination, "elsewhere"))
 
 
-def test_uncaptured_fields_are_compared_with_template(answers: Any, read: Any) -> None:
-    def tagged(spread: bool) -> dict[str, Any]:
-        return {"Tags": [{"Key": "team", "Value": "shop", "PropagateAtLaunch": spread}]}
+def test_uncaptured_fields_are_compared_with_template(responses: Any, read: Any) -> None:
+    def build_tags(propagate: bool) -> dict[str, Any]:
+        return {"Tags": [{"Key": "team", "Value": "shop", "PropagateAtLaunch": propagate}]}
 
-    group = {"AutoScalingGroupName": "subject", "MinSize": 0, "MaxSize": 1, **tagged(True)}
-    answers.update({f"autoscaling:{call.operation}": {} for call in AUTO_SCALING_GROUP.calls})
-    answers["autoscaling:DescribeAutoScalingGroups"] = {"AutoScalingGroups": [group]}
-    assert changes(read, "AWS::AutoScaling::AutoScalingGroup", tagged(True)) == ()
-    assert changes(read, "AWS::AutoScaling::AutoScalingGroup", tagged(False))
+    group = {"AutoScalingGroupName": "subject", "MinSize": 0, "MaxSize": 1, **build_tags(True)}
+    responses.update({f"autoscaling:{call.operation}": {} for call in AUTO_SCALING_GROUP.calls})
+    responses["autoscaling:DescribeAutoScalingGroups"] = {"AutoScalingGroups": [group]}
+    assert find_changes(read, "AWS::AutoScaling::AutoScalingGroup", build_tags(True)) == ()
+    assert find_changes(read, "AWS::AutoScaling::AutoScalingGroup", build_tags(False))

@@ -10,109 +10,133 @@ from botocore.model import ListShape, Shape, StructureShape
 
 from driftwarden.model import ABSENT
 from driftwarden.resources import registry
-from driftwarden.resources.actions import action_for
-from driftwarden.resources.answers import dig
+from driftwarden.resources.actions import get_iam_action
+from driftwarden.resources.answers import get_path
 from driftwarden.resources.spec import ResourceType
-from driftwarden.resources.together import Batch
+from driftwarden.resources.together import BatchRead
 from tests.checks import Checks
-from tests.registry.service_models import full_answer, operation_model, shape_at
-from tests.registry.test_declarations import iam_actions, kept_shape, unknown_members
+from tests.registry.service_models import build_full_response, find_shape, get_operation_model
+from tests.registry.test_declarations import find_unknown_fields, get_result_shape, load_iam_actions
 
-EACH = [(spec, batch) for spec in registry.all_types() for batch in spec.batches]
+BATCHES = [(spec, batch) for spec in registry.list_types() for batch in spec.batches]
 
 each_batch = Checks()
 
 
-def service_of(spec: ResourceType, batch: Batch) -> str:
+def get_service(spec: ResourceType, batch: BatchRead) -> str:
     return batch.service or spec.service
 
 
-def item_shape(spec: ResourceType, batch: Batch) -> Shape:
-    shape = shape_at(operation_model(service_of(spec, batch), batch.operation).output_shape, batch.at)
-    if not batch.at:
+def get_item_shape(spec: ResourceType, batch: BatchRead) -> Shape:
+    shape = find_shape(
+        get_operation_model(get_service(spec, batch), batch.operation).output_shape, batch.items_path
+    )
+    if not batch.items_path:
         assert shape is not None
         return shape
-    assert isinstance(shape, ListShape), f"{batch.operation} lists nothing at {batch.at}"
+    assert isinstance(shape, ListShape), f"{batch.operation} lists nothing at {batch.items_path}"
     return shape.member
 
 
-def strangers(shape: Shape | None, answer: Any) -> list[str]:
-    if isinstance(answer, Mapping) and isinstance(shape, StructureShape):
-        unknown = [name for name in answer if name not in shape.members]
-        known = [name for name in answer if name in shape.members]
-        return unknown + [bad for name in known for bad in strangers(shape.members[name], answer[name])]
-    if isinstance(answer, list) and isinstance(shape, ListShape):
-        return [bad for value in answer for bad in strangers(shape.member, value)]
+def find_unknown_response_fields(shape: Shape | None, response: Any) -> list[str]:
+    if isinstance(response, Mapping) and isinstance(shape, StructureShape):
+        unknown = [name for name in response if name not in shape.members]
+        known = [name for name in response if name in shape.members]
+        return unknown + [
+            bad for name in known for bad in find_unknown_response_fields(shape.members[name], response[name])
+        ]
+    if isinstance(response, list) and isinstance(shape, ListShape):
+        return [bad for value in response for bad in find_unknown_response_fields(shape.member, value)]
     return []
 
 
-def members(shape: Shape | None) -> tuple[str, ...]:
+def list_field_names(shape: Shape | None) -> tuple[str, ...]:
     element = shape.member if isinstance(shape, ListShape) else shape
     assert isinstance(element, StructureShape)
     return tuple(element.members)
 
 
 @each_batch
-def test_request_matches_service_model(spec: ResourceType, batch: Batch) -> None:
-    shape = operation_model(service_of(spec, batch), batch.operation).input_shape
-    assert unknown_members(shape, batch.params) == []
+def test_request_matches_service_model(spec: ResourceType, batch: BatchRead) -> None:
+    shape = get_operation_model(get_service(spec, batch), batch.operation).input_shape
+    assert find_unknown_fields(shape, batch.params) == []
     assert shape is not None
     assert set(shape.required_members) <= set(batch.params)
 
 
 @each_batch
-def test_item_name_path_exists(spec: ResourceType, batch: Batch) -> None:
-    if isinstance(batch.named, str):
-        assert shape_at(item_shape(spec, batch), batch.named) is not None
+def test_item_name_path_exists(spec: ResourceType, batch: BatchRead) -> None:
+    if isinstance(batch.item_name, str):
+        assert find_shape(get_item_shape(spec, batch), batch.item_name) is not None
 
 
 @each_batch
-def test_prefetched_operations_are_declared_once(spec: ResourceType, batch: Batch) -> None:
-    made = Counter(call.operation for call in (*spec.calls, *spec.more))
-    assert {made[operation] for operation in batch.answers or (batch.operation,)} == {1}
+def test_prefetched_operations_are_declared_once(spec: ResourceType, batch: BatchRead) -> None:
+    call_counts = Counter(call.operation for call in (*spec.calls, *spec.extra_read_calls))
+    assert {call_counts[operation] for operation in batch.response_builders or (batch.operation,)} == {1}
 
 
 @each_batch
-def test_built_response_matches_service_model(spec: ResourceType, batch: Batch) -> None:
-    item = full_answer(item_shape(spec, batch), "name")
-    services = {call.operation: call.service or spec.service for call in (*spec.calls, *spec.more)}
-    for operation, answer in batch.answers.items():
-        request = dict.fromkeys(operation_model(services[operation], operation).input_shape.members, "name")
-        said = answer(item, request)
-        assert said is not ABSENT
-        assert strangers(operation_model(services[operation], operation).output_shape, said) == []
+def test_built_response_matches_service_model(spec: ResourceType, batch: BatchRead) -> None:
+    item = build_full_response(get_item_shape(spec, batch), "name")
+    services = {
+        call.operation: call.service or spec.service for call in (*spec.calls, *spec.extra_read_calls)
+    }
+    for operation, response in batch.response_builders.items():
+        request = dict.fromkeys(
+            get_operation_model(services[operation], operation).input_shape.members, "name"
+        )
+        built = response(item, request)
+        assert built is not ABSENT
+        assert (
+            find_unknown_response_fields(
+                get_operation_model(services[operation], operation).output_shape, built
+            )
+            == []
+        )
 
 
 @each_batch
-def test_built_response_covers_every_property(spec: ResourceType, batch: Batch) -> None:
+def test_built_response_covers_every_property(spec: ResourceType, batch: BatchRead) -> None:
     """Drift in a property that the batch omits would go undetected."""
-    item = full_answer(item_shape(spec, batch), "name")
-    calls = {call.into or "main": call for call in spec.calls}
-    for name, prop in spec.sourced.items():
-        head, _, rest = spec.source(name).partition(".")
-        call, rest = (calls[head], rest) if head in calls else (calls["main"], spec.source(name))
-        if prop.read or head in ("id", "props") or callable(call.at) or call.operation not in batch.answers:
+    item = build_full_response(get_item_shape(spec, batch), "name")
+    calls = {call.result_key or "main": call for call in spec.calls}
+    for name, prop in spec.readable_properties.items():
+        head, _, rest = spec.get_response_path(name).partition(".")
+        call, rest = (calls[head], rest) if head in calls else (calls["main"], spec.get_response_path(name))
+        if (
+            prop.read
+            or head in ("id", "props")
+            or callable(call.result_path)
+            or call.operation not in batch.response_builders
+        ):
             continue
-        part = dig(batch.answers[call.operation](item, {}), call.at)
-        assert dig(part, rest) is not ABSENT, f"{name} is at {spec.source(name)}"
+        part = get_path(batch.response_builders[call.operation](item, {}), call.result_path)
+        assert get_path(part, rest) is not ABSENT, f"{name} is at {spec.get_response_path(name)}"
 
 
 @each_batch
-def test_iam_action_exists(spec: ResourceType, batch: Batch) -> None:
-    action = batch.action or action_for(service_of(spec, batch), batch.operation)
-    assert action.lower() in iam_actions()
+def test_iam_action_exists(spec: ResourceType, batch: BatchRead) -> None:
+    action = batch.action or get_iam_action(get_service(spec, batch), batch.operation)
+    assert action.lower() in load_iam_actions()
 
 
 def test_cached_path_has_same_shape_as_call_result() -> None:
-    held = [(spec, call) for spec in registry.all_types() for call in spec.calls if call.held]
-    assert held
-    for spec, call in held:
-        head, _, rest = call.held.partition(".")
+    cached_calls = [(spec, call) for spec in registry.list_types() for call in spec.calls if call.cached_path]
+    assert cached_calls
+    for spec, call in cached_calls:
+        head, _, rest = call.cached_path.partition(".")
         assert head == "main"
         main = spec.calls[0]
-        answer = operation_model(main.service or spec.service, main.operation).output_shape
-        there = shape_at(answer if callable(main.at) else kept_shape(spec, main), rest)
-        assert members(kept_shape(spec, call)) == members(there), f"{spec.name}: {call.held}"
+        response = get_operation_model(main.service or spec.service, main.operation).output_shape
+        cached_shape = find_shape(
+            response if callable(main.result_path) else get_result_shape(spec, main), rest
+        )
+        assert list_field_names(get_result_shape(spec, call)) == list_field_names(cached_shape), (
+            f"{spec.name}: {call.cached_path}"
+        )
 
 
-test_each_batch = each_batch.over({f"{spec.name}-{batch.operation}": (spec, batch) for spec, batch in EACH})
+test_each_batch = each_batch.over(
+    {f"{spec.name}-{batch.operation}": (spec, batch) for spec, batch in BATCHES}
+)

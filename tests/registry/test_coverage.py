@@ -12,16 +12,18 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 from driftwarden.resources import registry
 from driftwarden.resources.spec import ResourceType
-from driftwarden.schema import SchemaPath, Shape, schema_of
-from tests.registry.service_models import some_answer
-from tests.registry.test_failures import physical_id_for, properties_for, read_when
+from driftwarden.schema import SchemaPath, Shape, get_schema
+from tests.registry.service_models import build_random_response
+from tests.registry.test_failures import build_physical_id, build_properties, read_with_stub
 
-READ = tuple(spec for spec in registry.all_types() if spec.has_reader and schema_of(spec.name) is not None)
+READABLE_TYPES = tuple(
+    spec for spec in registry.list_types() if spec.has_reader and get_schema(spec.name) is not None
+)
 
-OTHERWISE: Mapping[str, Mapping[str, str]] = {
+EXEMPT_FIELDS: Mapping[str, Mapping[str, str]] = {
     "AWS::ApiGateway::Method": {"AuthorizerId": "only with the kinds of authorization that have one"},
     "AWS::ApiGateway::Stage": {"MethodSettings": "by keys that hold a path and a method"},
     "AWS::AutoScaling::AutoScalingGroup": {
@@ -62,7 +64,7 @@ OTHERWISE: Mapping[str, Mapping[str, str]] = {
 }
 """Fields that generated responses cannot reach, and how they are read. Service tests cover them."""
 
-NO_CALL_READS = "AWS::IAM::UserToGroupAddition"
+TYPE_WITHOUT_READ_CALLS = "AWS::IAM::UserToGroupAddition"
 
 _STATEMENT = {
     "Sid": "x",
@@ -85,95 +87,104 @@ SPECIAL_TEXTS = {
 }
 """Extra strings for types whose properties are parsed from a string."""
 
-ANSWERS = 10_000
+MAX_RESPONSES = 10_000
 """Limit on generated responses per type. Most types need only a few."""
 
 TEXTS = ("x", "1", "true", "a/GET", '{"a": {"b": "c"}}', "2030-01-01T00:00:00Z", "Allow")
 _TOKEN = re.compile("(?i)token|marker|truncated")
 
 
-def readable(spec: ResourceType, root: Shape) -> set[SchemaPath]:
+def list_readable_paths(spec: ResourceType, root: Shape) -> set[SchemaPath]:
     """Return the schema's leaf paths, except read-only, write-only and exempt ones."""
-    schema = schema_of(spec.name)
+    schema = get_schema(spec.name)
     assert schema is not None
-    unread = [path for path, prop in spec.properties.items() if prop.unread]
-    explained = {tuple(path.split(".")) for path in (*unread, *OTHERWISE.get(spec.name, ()))}
+    unread = [path for path, prop in spec.properties.items() if prop.unreadable_reason]
+    explained = {tuple(path.split(".")) for path in (*unread, *EXEMPT_FIELDS.get(spec.name, ()))}
     hidden = explained | {*schema.read_only} | {*schema.write_only}
-    return {path for path in innermost(root) if not any(path[: len(one)] == one for one in hidden)}
+    return {
+        path for path in iter_leaf_paths(root) if not any(path[: len(prefix)] == prefix for prefix in hidden)
+    }
 
 
-def innermost(shape: Shape, path: SchemaPath = (), around: tuple[int, ...] = ()) -> Iterator[SchemaPath]:
+def iter_leaf_paths(
+    shape: Shape, path: SchemaPath = (), ancestors: tuple[int, ...] = ()
+) -> Iterator[SchemaPath]:
     """Yield every leaf path, visiting recursive shapes once."""
-    members = shape.properties
-    if id(members) in around:
+    fields = shape.properties
+    if id(fields) in ancestors:
         return
-    if members:
-        for name in members:
-            yield from innermost(shape.member(name), (*path, name), (*around, id(members)))
-    elif "array" in shape.kinds and shape.element.known:
-        yield from innermost(shape.element, (*path, "*"), around)
-    elif shape.free_map:
-        yield from innermost(shape.member("*"), (*path, "*"), around)
+    if fields:
+        for name in fields:
+            yield from iter_leaf_paths(shape.get_field(name), (*path, name), (*ancestors, id(fields)))
+    elif "array" in shape.json_types and shape.element.known:
+        yield from iter_leaf_paths(shape.element, (*path, "*"), ancestors)
+    elif shape.is_map:
+        yield from iter_leaf_paths(shape.get_field("*"), (*path, "*"), ancestors)
     else:
         yield path
 
 
-def held(value: Any, shape: Shape, path: SchemaPath = ()) -> Iterator[SchemaPath]:
+def iter_present_paths(value: Any, shape: Shape, path: SchemaPath = ()) -> Iterator[SchemaPath]:
     if value is not None:
         yield path
     if isinstance(value, Mapping):
         for name, inner in value.items():
-            step = "*" if shape.free_map and name not in shape.properties else name
-            yield from held(inner, shape.member(name), (*path, step))
+            step = "*" if shape.is_map and name not in shape.properties else name
+            yield from iter_present_paths(inner, shape.get_field(name), (*path, step))
     elif isinstance(value, list):
         for inner in value:
-            yield from held(inner, shape.element, (*path, "*"))
+            yield from iter_present_paths(inner, shape.element, (*path, "*"))
 
 
-def declaring_all(shape: Shape, text: str, around: tuple[int, ...] = ()) -> Any:
+def build_full_template(shape: Shape, text: str, ancestors: tuple[int, ...] = ()) -> Any:
     """Build a template with every field, since some are read only if declared."""
-    members = shape.properties
-    if id(members) in around:
+    fields = shape.properties
+    if id(fields) in ancestors:
         return {}
-    if members:
-        return {name: declaring_all(shape.member(name), text, (*around, id(members))) for name in members}
-    if "array" in shape.kinds:
-        return [declaring_all(shape.element, text, around) if shape.element.known else text]
+    if fields:
+        return {
+            name: build_full_template(shape.get_field(name), text, (*ancestors, id(fields)))
+            for name in fields
+        }
+    if "array" in shape.json_types:
+        return [build_full_template(shape.element, text, ancestors) if shape.element.known else text]
     simple = {"boolean": True, "integer": 1, "number": 1, "object": {text: text}}
-    return next((simple[kind] for kind in shape.kinds if kind in simple), text)
+    return next((simple[kind] for kind in shape.json_types if kind in simple), text)
 
 
-@pytest.mark.parametrize("spec", [s for s in READ if s.name != NO_CALL_READS], ids=lambda spec: spec.name)
+@pytest.mark.parametrize(
+    "spec", [s for s in READABLE_TYPES if s.name != TYPE_WITHOUT_READ_CALLS], ids=lambda spec: spec.name
+)
 def test_every_readable_field_is_read_or_exempt(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
-    schema = schema_of(spec.name)
+    schema = get_schema(spec.name)
     assert schema is not None
-    pick = Random(spec.name)  # noqa: S311 - seeded for repeatability
-    first = (physical_id_for(spec), *TEXTS, *SPECIAL_TEXTS.get(spec.name, ()))
+    rng = Random(spec.name)  # noqa: S311 - seeded for repeatability
+    first = (build_physical_id(spec), *TEXTS, *SPECIAL_TEXTS.get(spec.name, ()))
     texts = (*first, *schema.root.properties)
 
-    def answer(client: Any, operation: str, params: dict[str, Any]) -> Any:
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> Any:
         model = client.meta.service_model.operation_model(operation)
-        made = some_answer(model.output_shape, pick, texts) or {}
+        result = build_random_response(model.output_shape, rng, texts) or {}
         if model.has_streaming_output:
-            made[model.output_shape.serialization["payload"]] = BytesIO(texts[0].encode())
-        return {name: value for name, value in made.items() if not _TOKEN.search(name)}
+            result[model.output_shape.serialization["payload"]] = BytesIO(texts[0].encode())
+        return {name: value for name, value in result.items() if not _TOKEN.search(name)}
 
-    declaring = cache(partial(declaring_all, schema.root))
-    missing = readable(spec, schema.root)
-    for _ in range(ANSWERS):
+    build_template = cache(partial(build_full_template, schema.root))
+    missing = list_readable_paths(spec, schema.root)
+    for _ in range(MAX_RESPONSES):
         if not missing:
             break
-        texts = (pick.choice(first), *texts[1:])
-        template = pick.choice((properties_for(spec.name), {}, declaring(texts[0])))
-        result = read_when(spec, monkeypatch, answer, template)
-        if isinstance(result, Live):
-            missing -= set(held(result.properties, schema.root))
+        texts = (rng.choice(first), *texts[1:])
+        template = rng.choice((build_properties(spec.name), {}, build_template(texts[0])))
+        result = read_with_stub(spec, monkeypatch, respond, template)
+        if isinstance(result, LiveResource):
+            missing -= set(iter_present_paths(result.properties, schema.root))
     assert missing == set()
 
 
 def test_every_exempt_field_exists() -> None:
-    for name, members in OTHERWISE.items():
-        schema = schema_of(name)
+    for name, fields in EXEMPT_FIELDS.items():
+        schema = get_schema(name)
         assert schema is not None
-        places = {path[:depth] for path in innermost(schema.root) for depth in range(1, len(path) + 1)}
-        assert {tuple(member.split(".")) for member in members} <= places
+        paths = {path[:depth] for path in iter_leaf_paths(schema.root) for depth in range(1, len(path) + 1)}
+        assert {tuple(field.split(".")) for field in fields} <= paths

@@ -13,17 +13,17 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError, ReadTimeoutError
 
 from driftwarden.clients import Clients
-from driftwarden.model import Gone, Live, ReadResult, Record, Unreadable
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from driftwarden.resources import registry
 from driftwarden.resources.spec import ResourceType
 from tests.checks import Checks
-from tests.registry.service_models import full_answer
+from tests.registry.service_models import build_full_response
 
-TYPES = tuple(spec for spec in registry.all_types() if spec.has_reader)
-CALLING = tuple(spec for spec in TYPES if spec.calls or spec.more)
+TYPES = tuple(spec for spec in registry.list_types() if spec.has_reader)
+TYPES_WITH_CALLS = tuple(spec for spec in TYPES if spec.calls or spec.extra_read_calls)
 
 each_type = Checks()
 
@@ -42,7 +42,7 @@ PHYSICAL_IDS = {
 }
 """Physical ids for types that need a specific format. Generated responses use the id for every string."""
 
-LOOKS_INSIDE = {
+NESTED_TYPES = {
     "AWS::AppSync::ApiKey": "it must be among the API's keys",
     "AWS::EC2::Route": "its destination must be among the table's routes",
     "AWS::EC2::SecurityGroupIngress": "its ports must be among the group's permissions",
@@ -53,7 +53,7 @@ LOOKS_INSIDE = {
 }
 """Types that a generated response does not contain, with reasons."""
 
-ASKED_SOMETIMES = {
+CONDITIONAL_CALLS = {
     ("AWS::DynamoDB::GlobalTable", "GetResourcePolicy"): "only where a replica declares a policy",
     ("AWS::DynamoDB::GlobalTable", "ListTagsOfResource"): "only with the table's ARN",
     ("AWS::DynamoDB::GlobalTable", "DescribeScalableTargets"): "only where capacity is provisioned",
@@ -69,7 +69,7 @@ ASKED_SOMETIMES = {
 }
 """Calls that generated responses do not trigger. Service tests cover them."""
 
-NOTHING_MEANS_GONE = {
+DELETED_ON_EMPTY_RESPONSE = {
     "AWS::SQS::QueuePolicy": "SQS leaves the attributes out where a queue has no policy",
 }
 """Types for which an empty response means that the resource does not exist."""
@@ -79,23 +79,23 @@ _TOKEN = re.compile("(?i)token|marker|truncated")
 _ARN = "arn:aws:example:eu-west-1:123456789012:one"
 _clients = Clients(region="eu-central-1")
 
-Answer = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
+ApiStub = Callable[[Any, str, dict[str, Any]], dict[str, Any]]
 
 
 @cache
-def properties_for(type_name: str) -> dict[str, Any]:
+def build_properties(type_name: str) -> dict[str, Any]:
     """Build a value for every property, so that readers can always identify the resource."""
     from cfnlint.schema.manager import PROVIDER_SCHEMA_MANAGER  # slow to import
 
     properties = PROVIDER_SCHEMA_MANAGER.get_resource_schema("us-east-1", type_name).schema["properties"]
-    return {name: sample(shape) for name, shape in properties.items()}
+    return {name: build_sample(shape) for name, shape in properties.items()}
 
 
-def physical_id_for(spec: ResourceType) -> str:
+def build_physical_id(spec: ResourceType) -> str:
     return PHYSICAL_IDS.get(spec.name, "|".join([_ARN, "two", "3", "4"][: spec.id_parts or 4]))
 
 
-def sample(shape: dict[str, Any]) -> Any:
+def build_sample(shape: dict[str, Any]) -> Any:
     kinds = shape.get("type", "string")
     kind = kinds if isinstance(kinds, str) else kinds[0]
     texts = ["x"] if shape.get("items", {}).get("type") == "string" else []
@@ -103,53 +103,53 @@ def sample(shape: dict[str, Any]) -> Any:
     return samples.get(kind, "x")
 
 
-def read_when(
+def read_with_stub(
     spec: ResourceType,
     monkeypatch: pytest.MonkeyPatch,
-    answer: Answer,
+    stub: ApiStub,
     properties: dict[str, Any] | None = None,
 ) -> ReadResult:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "test")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "test")
-    monkeypatch.setattr(BaseClient, "_make_api_call", answer)
-    record = Record(
+    monkeypatch.setattr(BaseClient, "_make_api_call", stub)
+    record = ResourceState(
         logical_id="Subject",
         resource_type=spec.name,
-        physical_id=physical_id_for(spec),
-        properties=properties_for(spec.name) if properties is None else properties,
+        physical_id=build_physical_id(spec),
+        properties=build_properties(spec.name) if properties is None else properties,
     )
-    access = Access(region="eu-central-1", clients=_clients, limits=Limits())
-    return read_record(record, access, {"Subject": record})
+    access = ReadAccess(region="eu-central-1", clients=_clients, rate_limiter=RateLimiter())
+    return read_resource(record, access, {"Subject": record})
 
 
-def failing_with(code: str) -> Answer:
-    def answer(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+def fail_with(code: str) -> ApiStub:
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
         raise ClientError({"Error": {"Code": code, "Message": "no"}}, operation)
 
-    return answer
+    return respond
 
 
-def denying_only(denied: str, text: str, asked: list[str]) -> Answer:
+def deny_only(denied: str, text: str, requested: list[str]) -> ApiStub:
     """Build a stub that denies one operation and returns a full, single-page response for the rest."""
 
-    def answer(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
-        asked.append(operation)
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+        requested.append(operation)
         if operation == denied:
             raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
         model = client.meta.service_model.operation_model(operation)
-        full = full_answer(model.output_shape, text)
+        full = build_full_response(model.output_shape, text)
         if model.has_streaming_output:
             full[model.output_shape.serialization["payload"]] = BytesIO(text.encode())
         return {name: value for name, value in full.items() if not _TOKEN.search(name)}
 
-    return answer
+    return respond
 
 
-def timing_out(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+def raise_timeout(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
     raise ReadTimeoutError(endpoint_url="https://example.invalid")
 
 
-def answering_nothing(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+def respond_empty(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
     return {}
 
 
@@ -158,8 +158,8 @@ def test_a_denied_read_is_unreadable_and_names_the_permission(
     spec: ResourceType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for code in ("AccessDenied", "AccessDeniedException"):
-        result = read_when(spec, monkeypatch, failing_with(code))
-        assert isinstance(result, Unreadable), code
+        result = read_with_stub(spec, monkeypatch, fail_with(code))
+        assert isinstance(result, ReadFailure), code
         assert result.code == code
         assert result.action
         assert result.action in result.reason
@@ -170,8 +170,8 @@ def test_a_throttled_or_broken_service_leaves_the_resource_unreadable(
     spec: ResourceType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for code in ("Throttling", "ThrottlingException", "InternalFailure", ""):
-        result = read_when(spec, monkeypatch, failing_with(code))
-        assert isinstance(result, Unreadable), code
+        result = read_with_stub(spec, monkeypatch, fail_with(code))
+        assert isinstance(result, ReadFailure), code
         assert result.code == code
 
 
@@ -179,46 +179,50 @@ def test_a_throttled_or_broken_service_leaves_the_resource_unreadable(
 def test_a_lost_connection_leaves_the_resource_unreadable(
     spec: ResourceType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert isinstance(read_when(spec, monkeypatch, timing_out), Unreadable)
+    assert isinstance(read_with_stub(spec, monkeypatch, raise_timeout), ReadFailure)
 
 
 @each_type
 def test_a_single_denied_call_leaves_the_resource_unreadable(
     spec: ResourceType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for operation in dict.fromkeys(call.operation for call in (*spec.calls, *spec.more)):
-        if (spec.name, operation) in ASKED_SOMETIMES:
+    for operation in dict.fromkeys(call.operation for call in (*spec.calls, *spec.extra_read_calls)):
+        if (spec.name, operation) in CONDITIONAL_CALLS:
             continue
-        asked: list[str] = []
-        result = read_when(spec, monkeypatch, denying_only(operation, physical_id_for(spec), asked))
-        assert operation in asked
-        assert isinstance(result, Unreadable), operation
+        requested: list[str] = []
+        result = read_with_stub(spec, monkeypatch, deny_only(operation, build_physical_id(spec), requested))
+        assert operation in requested
+        assert isinstance(result, ReadFailure), operation
         assert result.operation.endswith(f":{operation}")
         assert result.action
 
 
 @each_type
 def test_reads_full_response(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
-    result = read_when(spec, monkeypatch, denying_only("", physical_id_for(spec), []))
-    assert isinstance(result, Live) is (spec.name not in LOOKS_INSIDE), result
+    result = read_with_stub(spec, monkeypatch, deny_only("", build_physical_id(spec), []))
+    assert isinstance(result, LiveResource) is (spec.name not in NESTED_TYPES), result
 
 
 @each_type
 def test_empty_response_is_not_deletion(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
-    result = read_when(spec, monkeypatch, answering_nothing)
-    assert isinstance(result, Gone) is (spec.name in NOTHING_MEANS_GONE)
+    result = read_with_stub(spec, monkeypatch, respond_empty)
+    assert isinstance(result, DeletedResource) is (spec.name in DELETED_ON_EMPTY_RESPONSE)
 
 
 @each_type
 def test_not_found_code_is_deletion(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
     results = {
-        code: read_when(spec, monkeypatch, failing_with(code)) for code in spec.gone if ": " not in code
+        code: read_with_stub(spec, monkeypatch, fail_with(code))
+        for code in spec.not_found_codes
+        if ": " not in code
     }
-    assert {code for code, result in results.items() if isinstance(result, Live | Unreadable)} == set()
+    assert {
+        code for code, result in results.items() if isinstance(result, LiveResource | ReadFailure)
+    } == set()
 
 
-test_each_type = each_type.over({spec.name: (spec,) for spec in CALLING})
+test_each_type = each_type.over({spec.name: (spec,) for spec in TYPES_WITH_CALLS})
 
 
 def test_type_without_calls_has_no_not_found_codes() -> None:
-    assert [spec.name for spec in TYPES if spec.gone and spec not in CALLING] == []
+    assert [spec.name for spec in TYPES if spec.not_found_codes and spec not in TYPES_WITH_CALLS] == []

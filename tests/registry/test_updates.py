@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from driftwarden.resources.registry import all_types
+from driftwarden.resources.registry import list_types
 
 NO_UPDATE: Final = {
     "AWS::ApiGateway::Deployment": "a snapshot of an API: stages point at another one",
@@ -28,7 +28,7 @@ NO_UPDATE: Final = {
 
 
 def test_readable_types_are_updatable_or_exempt() -> None:
-    without = {spec.name for spec in all_types() if spec.has_reader and not spec.writes}
+    without = {spec.name for spec in list_types() if spec.has_reader and not spec.writes}
     assert without == NO_UPDATE.keys()
 
 

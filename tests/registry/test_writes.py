@@ -7,35 +7,40 @@ from collections.abc import Iterator, Mapping
 
 from botocore.model import Shape, StructureShape
 
-from driftwarden.compare.rules import rules_of
-from driftwarden.remedy.update import operations_of
-from driftwarden.remedy.writes import members, places_value, removed_by, written_by
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.remedy.update import list_write_operations
+from driftwarden.remedy.writes import (
+    get_removed_paths,
+    get_written_properties,
+    has_value_placeholder,
+    map_request_fields,
+)
 from driftwarden.resources import registry
-from driftwarden.resources.actions import action_for
-from driftwarden.resources.spec import By, Items, ResourceType, Tags, Write
-from driftwarden.schema import schema_of
+from driftwarden.resources.actions import get_iam_action
+from driftwarden.resources.spec import CustomWrite, ListWrite, ResourceType, TagWrite, Write
+from driftwarden.schema import get_schema
 from tests.checks import Checks
-from tests.registry.service_models import operation_model, shape_at
+from tests.registry.service_models import find_shape, get_operation_model
 from tests.registry.test_declarations import (
-    NEWER_THAN_THE_LIST,
-    iam_actions,
+    UNLISTED_IAM_ACTIONS,
+    find_unknown_fields,
+    iter_strings,
+    load_iam_actions,
+    load_schema_properties,
     resolves,
-    schema_properties,
-    texts_in,
-    unknown_members,
 )
 
-WRITABLE = tuple(spec for spec in registry.all_types() if spec.has_reader and spec.writes)
+WRITABLE = tuple(spec for spec in registry.list_types() if spec.has_reader and spec.writes)
 
 each_writable = Checks()
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
-_OF_THE_MOMENT = {"member", "value"}
+_PER_PROPERTY_PLACEHOLDERS = {"member", "value"}
 
 ADDRESSED_BY_PROPERTY: Mapping[tuple[str, str], str] = {}
 """Mutable properties that identify the resource in a request, and why that is safe."""
 
-READ_IN_ANOTHER_WAY: Mapping[tuple[str, str], str] = {
+INDIRECTLY_READ: Mapping[tuple[str, str], str] = {
     ("AWS::DynamoDB::GlobalTable", "DeletionProtectionEnabled"): "its custom reader returns it for the table",
     ("AWS::DynamoDB::GlobalTable", "TableClass"): "its custom reader returns it for the table",
     ("AWS::StepFunctions::StateMachine", "DefinitionString"): "it is compared with the Definition",
@@ -43,78 +48,92 @@ READ_IN_ANOTHER_WAY: Mapping[tuple[str, str], str] = {
 """Written properties that no declaration reads, and how their revert is verified."""
 
 
-def requests_of(spec: ResourceType) -> Iterator[tuple[Write | Tags | Items, str, str]]:
+def iter_requests(spec: ResourceType) -> Iterator[tuple[Write | TagWrite | ListWrite, str, str]]:
     """Yield (declaration, service, operation) for every write that sends declared fields."""
     for write in spec.writes:
-        service = (write.service if isinstance(write, Write | Tags) else "") or spec.service
+        service = (write.service if isinstance(write, Write | TagWrite) else "") or spec.service
         if isinstance(write, Write):
             yield write, service, write.operation
-        elif isinstance(write, Tags):
+        elif isinstance(write, TagWrite):
             yield write, service, write.tag
             yield write, service, write.untag
-        elif isinstance(write, Items):
-            yield from ((write, service, one.operation) for one in operations_of(write))
+        elif isinstance(write, ListWrite):
+            yield from ((write, service, entry.operation) for entry in list_write_operations(write))
 
 
-def input_of(service: str, operation: str) -> Shape | None:
-    shape: Shape | None = operation_model(service, operation).input_shape
+def get_input_shape(service: str, operation: str) -> Shape | None:
+    shape: Shape | None = get_operation_model(service, operation).input_shape
     return shape
 
 
-def members_of(spec: ResourceType, write: Write | Tags | Items, operation: str) -> list[str]:
-    if isinstance(write, Items):
-        removal = write.remove_at or write.key or write.at
-        named = {write.add: write.at}, {write.remove: removal}
-        return [one[operation] for one in named if one.get(operation)]
-    if isinstance(write, Tags):
-        return [write.keys_at] if operation == write.untag and operation != write.tag else [write.pairs_at]
+def list_request_fields(spec: ResourceType, write: Write | TagWrite | ListWrite, operation: str) -> list[str]:
+    if isinstance(write, ListWrite):
+        removal = write.remove_path or write.key or write.add_path
+        named = {write.add: write.add_path}, {write.remove: removal}
+        return [entry[operation] for entry in named if entry.get(operation)]
+    if isinstance(write, TagWrite):
+        return [write.keys_path] if operation == write.untag and operation != write.tag else [write.tags_path]
     if write.style == "changes":
-        return [write.under]
-    return [] if places_value(write.params) else [member for member, _ in members(spec, write).values()]
+        return [write.request_path]
+    return (
+        []
+        if has_value_placeholder(write.params)
+        else [field for field, _ in map_request_fields(spec, write).values()]
+    )
 
 
 @each_writable
 def test_operations_and_iam_actions_exist(spec: ResourceType) -> None:
     for write in spec.writes:
-        for one in operations_of(write):
-            service = one.service or spec.service
-            operation_model(service, one.operation)
-            action = one.action or action_for(service, one.operation)
-            listed = action.lower() in iam_actions() or action in NEWER_THAN_THE_LIST
-            assert listed, f"{one.operation}: there is no IAM action {action}"
+        for entry in list_write_operations(write):
+            service = entry.service or spec.service
+            get_operation_model(service, entry.operation)
+            action = entry.action or get_iam_action(service, entry.operation)
+            listed = action.lower() in load_iam_actions() or action in UNLISTED_IAM_ACTIONS
+            assert listed, f"{entry.operation}: there is no IAM action {action}"
 
 
 @each_writable
 def test_request_fields_exist(spec: ResourceType) -> None:
-    for write, service, operation in requests_of(spec):
-        shape = input_of(service, operation)
+    for write, service, operation in iter_requests(spec):
+        shape = get_input_shape(service, operation)
         if not callable(write.params):
-            assert unknown_members(shape, write.params) == [], operation
-        for member in members_of(spec, write, operation):
-            assert shape_at(shape, member) is not None, f"{operation} has no {member}"
+            assert find_unknown_fields(shape, write.params) == [], operation
+        for field in list_request_fields(spec, write, operation):
+            assert find_shape(shape, field) is not None, f"{operation} has no {field}"
 
 
 @each_writable
 def test_required_request_fields_are_sent(spec: ResourceType) -> None:
-    for write, service, operation in requests_of(spec):
-        shape = input_of(service, operation)
+    for write, service, operation in iter_requests(spec):
+        shape = get_input_shape(service, operation)
         if isinstance(shape, StructureShape) and not callable(write.params):
-            sent = {*write.params, *(m.partition(".")[0] for m in members_of(spec, write, operation))}
-            added = isinstance(write, Items) and operation == write.add and not write.at
-            completed = isinstance(write, Write) and write.style == "bare" and write.complete
+            sent = {
+                *write.params,
+                *(m.partition(".")[0] for m in list_request_fields(spec, write, operation)),
+            }
+            added = isinstance(write, ListWrite) and operation == write.add and not write.add_path
+            completed = isinstance(write, Write) and write.style == "bare" and write.finalize_request
             assert added or completed or set(shape.required_members) <= sent, operation
 
 
 @each_writable
 def test_written_properties_are_readable_and_serializable(spec: ResourceType) -> None:
-    known = set(spec.sourced) if spec.custom is None else set(schema_properties(spec.name))
-    known |= set(rules_of(spec.name).alternates)
+    known = (
+        set(spec.readable_properties)
+        if spec.custom_reader is None
+        else set(load_schema_properties(spec.name))
+    )
+    known |= set(get_type_rules(spec.name).alternates)
     for write in spec.writes:
-        tops = {path.partition(".")[0] for path in (*written_by(spec, write), *removed_by(spec, write))}
-        tops = {top for top in tops if (spec.name, top) not in READ_IN_ANOTHER_WAY}
-        assert tops <= known, "a revert can only be verified for properties that are read"
+        top_level = {
+            path.partition(".")[0]
+            for path in (*get_written_properties(spec, write), *get_removed_paths(spec, write))
+        }
+        top_level = {top for top in top_level if (spec.name, top) not in INDIRECTLY_READ}
+        assert top_level <= known, "a revert can only be verified for properties that are read"
         if isinstance(write, Write):
-            members(spec, write)
+            map_request_fields(spec, write)
 
 
 @each_writable
@@ -122,38 +141,42 @@ def test_writes_match_property_references(
     spec: ResourceType,
 ) -> None:
     referred = {w for prop in spec.properties.values() for w in (*prop.writes, prop.remove) if w is not None}
-    sending = [write for write in spec.writes if not (isinstance(write, By) and write.every)]
+    sending = [
+        write for write in spec.writes if not (isinstance(write, CustomWrite) and write.writes_all_properties)
+    ]
     assert set(sending) == referred
     assert len(sending) == len(referred)
     for write in sending:
-        assert not (written_by(spec, write) and removed_by(spec, write)), "a delete call sends nothing"
-        assert not isinstance(write, Tags) or len(written_by(spec, write)) == 1
+        assert not (get_written_properties(spec, write) and get_removed_paths(spec, write)), (
+            "a delete call sends nothing"
+        )
+        assert not isinstance(write, TagWrite) or len(get_written_properties(spec, write)) == 1
 
 
 @each_writable
 def test_writes_identify_resource_by_immutable_values(spec: ResourceType) -> None:
-    schema = schema_of(spec.name)
-    fixed = {path[0] for path in schema.create_only} if schema else set()
+    schema = get_schema(spec.name)
+    create_only = {path[0] for path in schema.create_only} if schema else set()
     for write in spec.writes:
-        if isinstance(write, By):
+        if isinstance(write, CustomWrite):
             continue
-        for text in texts_in(write.params):
+        for text in iter_strings(write.params):
             for path in _PLACEHOLDER.findall(text):
                 head, _, rest = path.partition(".")
-                if head in _OF_THE_MOMENT:
+                if head in _PER_PROPERTY_PLACEHOLDERS:
                     continue
                 assert resolves(spec, path), f"{text} does not resolve"
                 if head == "props":
                     name = rest.partition(".")[0]
-                    assert name in fixed or (spec.name, name) in ADDRESSED_BY_PROPERTY
+                    assert name in create_only or (spec.name, name) in ADDRESSED_BY_PROPERTY
 
 
 @each_writable
 def test_writes_never_send_create_only_properties(spec: ResourceType) -> None:
-    schema = schema_of(spec.name)
-    fixed = set(schema.create_only) if schema else set()
+    schema = get_schema(spec.name)
+    create_only = set(schema.create_only) if schema else set()
     written = {path for path, prop in spec.properties.items() if prop.writes or prop.remove}
-    assert {path for path in written if tuple(path.split(".")) in fixed} == set()
+    assert {path for path in written if tuple(path.split(".")) in create_only} == set()
 
 
 test_each_writable_type = each_writable.over({spec.name: (spec,) for spec in WRITABLE})

@@ -15,16 +15,24 @@ from pydantic import ValidationError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, StateUnreadable
-from driftwarden.gate.documents import Approval, Decision, PlanDocument, RunOutcome
+from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
 from driftwarden.ignore import parse_rules
-from driftwarden.model import Gone, Live, Record, StackRef, StateOrigin, Unreadable, Unsupported
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import (
+    DeletedResource,
+    LiveResource,
+    ReadFailure,
+    ResourceState,
+    StackRef,
+    StateOrigin,
+    UnsupportedResource,
+)
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from driftwarden.state.lock import LockBody, read_lock
 from driftwarden.state.schema import parse_state
 from driftwarden.wording.json_model import StoredModel
-from tests.unit.state.memory import Memory
+from tests.unit.state.memory import FakeStateBucket
 
 REF = StackRef("Shop", "eu-west-1")
 ORIGIN = StateOrigin(bucket="state", key="k", etag='"e"')
@@ -56,7 +64,7 @@ STATE: Mapping[str, Any] = {
     "outputReads": [{"sourceStack": "a", "sourceRegion": "b", "outputName": "c"}],
 }
 
-BROKEN = (
+MALFORMED = (
     b"",
     b"null",
     b"[]",
@@ -76,10 +84,10 @@ BROKEN = (
 )
 
 
-def parents(value: Any) -> list[tuple[Any, Any]]:
+def list_slots(value: Any) -> list[tuple[Any, Any]]:
     """Return (container, key or index) for every nested value."""
     keys = list(value) if isinstance(value, dict) else range(len(value)) if isinstance(value, list) else []
-    return [(value, key) for key in keys] + [place for key in keys for place in parents(value[key])]
+    return [(value, key) for key in keys] + [slot for key in keys for slot in list_slots(value[key])]
 
 
 @st.composite
@@ -87,17 +95,17 @@ def broken_states(draw: st.DrawFn) -> dict[str, Any]:
     """Generate a state with some values replaced or deleted."""
     state: dict[str, Any] = json.loads(json.dumps(STATE))
     for _ in range(draw(st.integers(1, 4))):
-        container, key = draw(st.sampled_from(parents(state)))
+        container, key = draw(st.sampled_from(list_slots(state)))
         if isinstance(container, dict) and draw(st.booleans()):
             container.pop(key, None)
         elif isinstance(container, dict) or key < len(container):
             container[key] = draw(json_values)
-        if not parents(state):
+        if not list_slots(state):
             break
     return state
 
 
-def read_state(body: bytes) -> None:
+def check_state_parsing(body: bytes) -> None:
     try:
         state = parse_state(body, REF, ORIGIN)
     except StateUnreadable as error:
@@ -108,42 +116,42 @@ def read_state(body: bytes) -> None:
     assert not isinstance(rows, dict) or named == set(rows), "a row is read, or named as unreadable"
 
 
-@pytest.mark.parametrize("body", BROKEN, ids=range(len(BROKEN)))
+@pytest.mark.parametrize("body", MALFORMED, ids=range(len(MALFORMED)))
 def test_malformed_state_is_rejected_or_lists_bad_entries(body: bytes) -> None:
-    read_state(body)
+    check_state_parsing(body)
 
 
 @settings(max_examples=150, deadline=None)
 @given(broken_states())
 def test_arbitrary_state_values_parse_or_fail_clearly(state: dict[str, Any]) -> None:
-    read_state(json.dumps(state).encode())
+    check_state_parsing(json.dumps(state).encode())
 
 
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200) | json_values.map(lambda value: json.dumps(value).encode()))
 def test_arbitrary_state_bytes_parse_or_fail_clearly(body: bytes) -> None:
-    read_state(body)
+    check_state_parsing(body)
 
 
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=100) | json_values.map(lambda value: json.dumps(value).encode()))
 def test_arbitrary_lock_bytes_count_as_a_lock(body: bytes) -> None:
-    bucket: Any = Memory()
+    bucket: Any = FakeStateBucket()
     bucket.create("lock", body)
     found = read_lock(bucket, "lock")
     assert found
     assert found.body is None or isinstance(found.body, LockBody)
 
 
-@pytest.mark.parametrize("model", [PlanDocument, Approval, Decision, RunOutcome])
-@pytest.mark.parametrize("body", BROKEN, ids=range(len(BROKEN)))
+@pytest.mark.parametrize("model", [PlanDocument, ApprovalRequest, Decision, RunOutcome])
+@pytest.mark.parametrize("body", MALFORMED, ids=range(len(MALFORMED)))
 def test_malformed_gate_document_is_rejected(model: type[StoredModel], body: bytes) -> None:
     with pytest.raises(ValidationError):
         model.model_validate_json(body)
 
 
 @settings(max_examples=100, deadline=None)
-@given(st.sampled_from([PlanDocument, Approval, Decision, RunOutcome]), json_values)
+@given(st.sampled_from([PlanDocument, ApprovalRequest, Decision, RunOutcome]), json_values)
 def test_arbitrary_json_is_not_a_gate_document(model: type[StoredModel], value: Any) -> None:
     with pytest.raises(ValidationError):
         model.model_validate_json(json.dumps(value))
@@ -161,9 +169,9 @@ until = 2030-01-01
 
 @settings(max_examples=150, deadline=None)
 @given(st.integers(0, len(RULES)), st.integers(0, 30), st.text(max_size=12))
-def test_corrupted_ignore_file_fails_clearly(at: int, gone: int, new: str) -> None:
+def test_corrupted_ignore_file_fails_clearly(offset: int, deleted: int, new: str) -> None:
     try:
-        parse_rules(RULES[:at] + new + RULES[at + gone :])
+        parse_rules(RULES[:offset] + new + RULES[offset + deleted :])
     except ConfigurationError as error:
         assert "the ignore file" in str(error)
 
@@ -200,10 +208,12 @@ def test_arbitrary_response_yields_a_read_result(
         return {name: data.draw(json_values) for name in members}
 
     monkeypatch.setattr(BaseClient, "_make_api_call", answer)
-    record = Record(logical_id="It", resource_type=type_name, physical_id="it", properties={})
+    record = ResourceState(logical_id="It", resource_type=type_name, physical_id="it", properties={})
     clients = Clients(region="eu-west-1")
     clients.__dict__["account_id"] = "123456789012"
-    result = read_record(record, Access(region="eu-west-1", clients=clients, limits=Limits()), {})
-    assert isinstance(result, Live | Gone | Unreadable | Unsupported)
-    if isinstance(result, Unreadable):
+    result = read_resource(
+        record, ReadAccess(region="eu-west-1", clients=clients, rate_limiter=RateLimiter()), {}
+    )
+    assert isinstance(result, LiveResource | DeletedResource | ReadFailure | UnsupportedResource)
+    if isinstance(result, ReadFailure):
         assert ":" in result.reason

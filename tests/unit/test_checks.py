@@ -10,23 +10,23 @@ from tests.checks import Checks
 
 
 def test_all_that_fail_are_named_and_nothing_that_they_patch_stays() -> None:
-    each = Checks()
+    item = Checks()
 
-    @each
+    @item
     def test_it_is_odd(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("DRIFTWARDEN_SEEN", str(number))
         assert number % 2, "it is even"
 
-    @each
+    @item
     def test_it_is_small(number: int) -> None:
         assert "DRIFTWARDEN_SEEN" not in os.environ
         assert number < 10, "it is large"
 
-    @each
+    @item
     def test_it_divides(number: int) -> None:
         assert 1 / number
 
-    test = each.over({"one": (1,), "twelve": (12,), "nothing": (0,)})
+    test = item.over({"one": (1,), "twelve": (12,), "nothing": (0,)})
     test((1,))
     with pytest.raises(pytest.fail.Exception) as failed:
         test((12,))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.exit_status import detection_status
-from driftwarden.model import Cause, Finding, Outcome, StackRef, StackReport
+from driftwarden.exit_status import compute_exit_code
+from driftwarden.model import Finding, NotComparedCause, Outcome, StackRef, StackReport
 
 
-def _status(*verdicts: tuple[Outcome, Cause | None]) -> int:
+def _status(*verdicts: tuple[Outcome, NotComparedCause | None]) -> int:
     """Compute the exit code for one stack per (outcome, cause)."""
-    return detection_status(
+    return compute_exit_code(
         StackReport(
             ref=StackRef("Shop", "us-east-1"),
             findings=(Finding(logical_id="A", resource_type="T", outcome=outcome, cause=cause),),
@@ -21,7 +21,7 @@ def _status(*verdicts: tuple[Outcome, Cause | None]) -> int:
 
 CLEAN = (Outcome.CLEAN, None)
 DRIFTED = (Outcome.DRIFTED, None)
-FAILED = (Outcome.NOT_COMPARED, Cause.READ_FAILED)
+FAILED = (Outcome.NOT_COMPARED, NotComparedCause.READ_FAILED)
 
 
 def test_no_stack_at_all_is_clean() -> None:
@@ -38,18 +38,20 @@ def test_clean_unsupported_and_skipped_are_status_0(outcome: Outcome) -> None:
     assert _status((outcome, None)) == 0
 
 
-@pytest.mark.parametrize("cause", [cause for cause in Cause if cause is not Cause.UNRESOLVED_TOKEN])
-def test_fixable_cause_is_status_2(cause: Cause) -> None:
+@pytest.mark.parametrize(
+    "cause", [cause for cause in NotComparedCause if cause is not NotComparedCause.UNRESOLVED_TOKEN]
+)
+def test_fixable_cause_is_status_2(cause: NotComparedCause) -> None:
     assert _status((Outcome.NOT_COMPARED, cause)) == 2
 
 
 def test_unresolved_token_is_status_0() -> None:
-    assert _status((Outcome.NOT_COMPARED, Cause.UNRESOLVED_TOKEN)) == 0
+    assert _status((Outcome.NOT_COMPARED, NotComparedCause.UNRESOLVED_TOKEN)) == 0
 
 
 @pytest.mark.parametrize("verdicts", [(FAILED, DRIFTED), (DRIFTED, FAILED)])
 def test_drift_outranks_an_incomplete_comparison_in_any_order(
-    verdicts: tuple[tuple[Outcome, Cause | None], ...],
+    verdicts: tuple[tuple[Outcome, NotComparedCause | None], ...],
 ) -> None:
     assert _status(*verdicts) == 1
 

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.errors import ConfigurationError
 from driftwarden.ignore import apply_rules, parse_rules
-from driftwarden.model import Cause, Change, Finding, Outcome, StackRef, StackReport
+from driftwarden.model import Change, Finding, NotComparedCause, Outcome, StackRef, StackReport
 
 TODAY = date(2026, 3, 1)
 RULE = """
@@ -23,7 +23,7 @@ expires = 2026-03-31
 """
 
 
-def report(*changes: Any, stack: str = "Shop", appeared: tuple[Change, ...] = (), **fields: Any) -> Any:
+def make_report(*changes: Any, stack: str = "Shop", appeared: tuple[Change, ...] = (), **fields: Any) -> Any:
     finding = Finding(
         logical_id="Params",
         resource_type="AWS::RDS::DBParameterGroup",
@@ -35,21 +35,21 @@ def report(*changes: Any, stack: str = "Shop", appeared: tuple[Change, ...] = ()
     return StackReport(ref=StackRef(stack, "eu-west-1"), findings=(finding,))
 
 
-def change(*path: Any) -> Any:
+def make_change(*path: Any) -> Any:
     return Change(path=path, state="1", aws="0")
 
 
-def applied(text: str, *reports: StackReport, today: date = TODAY) -> Any:
+def apply_rule_file(text: str, *reports: StackReport, today: date = TODAY) -> Any:
     return apply_rules(reports, parse_rules(text), today)
 
 
-def only(found: tuple[StackReport, ...]) -> Any:
-    (one,) = found
-    return one.findings[0]
+def get_only_finding(reports: tuple[StackReport, ...]) -> Any:
+    (stack_report,) = reports
+    return stack_report.findings[0]
 
 
 def test_a_match_moves_to_ignored_with_the_reason_and_the_resource_is_clean() -> None:
-    finding = only(applied(RULE, report(change("Parameters", "rds.force_ssl"))))
+    finding = get_only_finding(apply_rule_file(RULE, make_report(make_change("Parameters", "rds.force_ssl"))))
     assert finding.outcome is Outcome.CLEAN
     assert finding.changes == ()
     assert [(entry.change.path, entry.reason) for entry in finding.ignored] == [
@@ -58,18 +58,20 @@ def test_a_match_moves_to_ignored_with_the_reason_and_the_resource_is_clean() ->
 
 
 def test_other_changes_of_the_resource_stay() -> None:
-    finding = only(applied(RULE, report(change("Parameters", "a"), change("Family"))))
+    finding = get_only_finding(
+        apply_rule_file(RULE, make_report(make_change("Parameters", "a"), make_change("Family")))
+    )
     assert finding.outcome is Outcome.DRIFTED
     assert [entry.path for entry in finding.changes] == [("Family",)]
 
 
 def test_a_partly_compared_resource_does_not_become_clean() -> None:
-    partly = report(change("Parameters", "a"), cause=Cause.UNRESOLVED_TOKEN)
-    assert only(applied(RULE, partly)).outcome is Outcome.NOT_COMPARED
+    partly = make_report(make_change("Parameters", "a"), cause=NotComparedCause.UNRESOLVED_TOKEN)
+    assert get_only_finding(apply_rule_file(RULE, partly)).outcome is Outcome.NOT_COMPARED
 
 
 def test_undeclared_values_are_ignored_too() -> None:
-    finding = only(applied(RULE, report(appeared=(change("Parameters"),))))
+    finding = get_only_finding(apply_rule_file(RULE, make_report(appeared=(make_change("Parameters"),))))
     assert finding.appeared == ()
     assert finding.ignored
 
@@ -109,40 +111,46 @@ def test_paths_match_by_segment_and_include_nested_paths(pattern: str, path: Any
 )
 def test_resources_are_named_by_logical_id_or_type(line: Any, hides: bool) -> None:
     text = RULE.replace('logical_id = "Params"', line)
-    assert bool(only(applied(text, report(change("Parameters")))).ignored) is hides
+    assert (
+        bool(get_only_finding(apply_rule_file(text, make_report(make_change("Parameters")))).ignored) is hides
+    )
 
 
 def test_a_rule_for_another_stack_hides_nothing() -> None:
-    found = applied(RULE, report(change("Parameters"), stack="Billing"))
-    assert only(found).outcome is Outcome.DRIFTED
-    assert found[0].warnings == ()
+    reports = apply_rule_file(RULE, make_report(make_change("Parameters"), stack="Billing"))
+    assert get_only_finding(reports).outcome is Outcome.DRIFTED
+    assert reports[0].warnings == ()
 
 
 def test_unused_rule_warns_once_with_its_owner() -> None:
-    found = applied(RULE, report(change("Family")), report(change("Family"), stack="Shop2"))
-    (warning,) = found[0].warnings
+    reports = apply_rule_file(
+        RULE, make_report(make_change("Family")), make_report(make_change("Family"), stack="Shop2")
+    )
+    (warning,) = reports[0].warnings
     assert "matches nothing" in warning
     assert "team-data" in warning
-    assert found[1].warnings == ()
+    assert reports[1].warnings == ()
 
 
 def test_rule_applies_through_its_expiry_date() -> None:
-    subject = report(change("Parameters"))
-    assert only(applied(RULE, subject, today=date(2026, 3, 31))).outcome is Outcome.CLEAN
-    late = applied(RULE, subject, today=date(2026, 4, 1))
-    assert only(late).outcome is Outcome.DRIFTED
+    subject = make_report(make_change("Parameters"))
+    assert get_only_finding(apply_rule_file(RULE, subject, today=date(2026, 3, 31))).outcome is Outcome.CLEAN
+    late = apply_rule_file(RULE, subject, today=date(2026, 4, 1))
+    assert get_only_finding(late).outcome is Outcome.DRIFTED
     (warning,) = late[0].warnings
     assert "expired on 2026-03-31" in warning
     assert "team-data" in warning
 
 
 def test_rule_that_matches_in_any_stack_is_used() -> None:
-    found = applied(RULE, report(change("Family")), report(change("Parameters"), stack="Shop2"))
-    assert found[0].warnings == found[1].warnings == ()
+    reports = apply_rule_file(
+        RULE, make_report(make_change("Family")), make_report(make_change("Parameters"), stack="Shop2")
+    )
+    assert reports[0].warnings == reports[1].warnings == ()
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "message"),
     [
         ("[[ignore]\n", "line 1"),
         ("[ignore]\npath = 'A'\n", r"\[\[ignore\]\]"),
@@ -158,8 +166,8 @@ def test_rule_that_matches_in_any_stack_is_used() -> None:
         (RULE + RULE.replace('"Shop*"', "5"), r"rule 2, line 11: stack"),
     ],
 )
-def test_a_bad_rule_is_an_error_that_names_file_rule_and_line(text: str, said: str) -> None:
-    with pytest.raises(ConfigurationError, match=said) as raised:
+def test_a_bad_rule_is_an_error_that_names_file_rule_and_line(text: str, message: str) -> None:
+    with pytest.raises(ConfigurationError, match=message) as raised:
         parse_rules(text, source="rules.toml")
     assert str(raised.value).startswith("rules.toml")
 

@@ -21,14 +21,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from driftwarden.clients import Clients
-from driftwarden.tls import share_context
+from driftwarden.tls import share_tls_context
 
 LOCALHOST = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
-ELSEWHERE = x509.DNSName("elsewhere.example")
+OTHER_HOST = x509.DNSName("elsewhere.example")
 
 
 @dataclass(frozen=True)
-class Authority:
+class CertificateAuthority:
     """A certificate authority; `bundle` is the file that trusts it."""
 
     certificate: x509.Certificate
@@ -36,21 +36,21 @@ class Authority:
     bundle: Path
 
     @classmethod
-    def found(cls, folder: Path, name: str) -> Authority:
+    def create(cls, folder: Path, name: str) -> CertificateAuthority:
         key = ec.generate_private_key(ec.SECP256R1())
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-        unsigned = _certificate(subject, subject, key).add_extension(
+        unsigned = _build_certificate(subject, subject, key).add_extension(
             x509.BasicConstraints(ca=True, path_length=None), critical=True
         )
-        made = unsigned.sign(key, hashes.SHA256())
+        certificate = unsigned.sign(key, hashes.SHA256())
         bundle = folder / f"{name}.pem"
-        bundle.write_bytes(made.public_bytes(serialization.Encoding.PEM))
-        return cls(made, key, bundle)
+        bundle.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
+        return cls(certificate, key, bundle)
 
     def issue(self, name: x509.GeneralName) -> Path:
         """Write a server key and certificate for `name` and return the file."""
         key = ec.generate_private_key(ec.SECP256R1())
-        unsigned = _certificate(x509.Name([]), self.certificate.subject, key).add_extension(
+        unsigned = _build_certificate(x509.Name([]), self.certificate.subject, key).add_extension(
             x509.SubjectAlternativeName([name]), critical=True
         )
         path = self.bundle.with_suffix(".server")
@@ -65,7 +65,7 @@ class Authority:
         return path
 
 
-def _certificate(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey) -> Any:
+def _build_certificate(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey) -> Any:
     now = datetime.datetime.now(datetime.UTC)
     return (
         x509.CertificateBuilder()
@@ -78,7 +78,7 @@ def _certificate(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePri
     )
 
 
-class _Identity(BaseHTTPRequestHandler):
+class _IdentityHandler(BaseHTTPRequestHandler):
     """Serves GetCallerIdentity and closes the connection after each request."""
 
     def do_POST(self) -> None:
@@ -107,7 +107,7 @@ class Servers:
     def start(self, certificate: Path) -> str:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate)
-        server = HTTPServer(("127.0.0.1", 0), _Identity)
+        server = HTTPServer(("127.0.0.1", 0), _IdentityHandler)
         server.socket = context.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.running.append(server)
@@ -116,15 +116,15 @@ class Servers:
 
 @pytest.fixture
 def servers() -> Iterator[Servers]:
-    made = Servers([])
-    yield made
-    for server in made.running:
+    pool = Servers([])
+    yield pool
+    for server in pool.running:
         server.shutdown()
         server.server_close()
 
 
 @pytest.fixture
-def client_of(monkeypatch: pytest.MonkeyPatch) -> Any:
+def make_client(monkeypatch: pytest.MonkeyPatch) -> Any:
     for name, value in {
         "AWS_ACCESS_KEY_ID": "a",
         "AWS_SECRET_ACCESS_KEY": "b",
@@ -132,20 +132,20 @@ def client_of(monkeypatch: pytest.MonkeyPatch) -> Any:
     }.items():
         monkeypatch.setenv(name, value)
 
-    def make(endpoint: str, trusted: Authority) -> Any:
+    def make(endpoint: str, trusted: CertificateAuthority) -> Any:
         monkeypatch.setenv("AWS_ENDPOINT_URL", endpoint)
         monkeypatch.setenv("AWS_CA_BUNDLE", str(trusted.bundle))
-        return Clients(region="us-east-1").writer("sts")
+        return Clients(region="us-east-1").single_attempt_client("sts")
 
     return make
 
 
-def context_of(client: Any) -> Any:
+def get_tls_context(client: Any) -> Any:
     return client._endpoint.http_session._manager.connection_pool_kw["ssl_context"]
 
 
 def test_ca_bundle_is_loaded_once(
-    tmp_path: Path, servers: Servers, client_of: Any, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, servers: Servers, make_client: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     loads: list[str] = []
     load = ssl.SSLContext.load_verify_locations
@@ -155,36 +155,44 @@ def test_ca_bundle_is_loaded_once(
         load(context, *bundle)
 
     monkeypatch.setattr(ssl.SSLContext, "load_verify_locations", counted)
-    authority = Authority.found(tmp_path, "trusted")
+    authority = CertificateAuthority.create(tmp_path, "trusted")
     endpoint = servers.start(authority.issue(LOCALHOST))
-    clients = [client_of(endpoint, authority) for _ in range(2)]
-    answers = [client.get_caller_identity()["Account"] for client in clients for _ in range(3)]
-    assert answers == ["123456789012"] * 6
+    clients = [make_client(endpoint, authority) for _ in range(2)]
+    responses = [client.get_caller_identity()["Account"] for client in clients for _ in range(3)]
+    assert responses == ["123456789012"] * 6
     assert loads == [str(authority.bundle)]
-    assert context_of(clients[0]) is context_of(clients[1])
+    assert get_tls_context(clients[0]) is get_tls_context(clients[1])
 
 
 def test_untrusted_server_is_rejected_after_trusted_one(
-    tmp_path: Path, servers: Servers, client_of: Any
+    tmp_path: Path, servers: Servers, make_client: Any
 ) -> None:
-    trusted, stranger = Authority.found(tmp_path, "trusted"), Authority.found(tmp_path, "stranger")
-    client_of(servers.start(trusted.issue(LOCALHOST)), trusted).get_caller_identity()
-    client = client_of(servers.start(stranger.issue(LOCALHOST)), trusted)
+    trusted, untrusted = (
+        CertificateAuthority.create(tmp_path, "trusted"),
+        CertificateAuthority.create(tmp_path, "stranger"),
+    )
+    make_client(servers.start(trusted.issue(LOCALHOST)), trusted).get_caller_identity()
+    client = make_client(servers.start(untrusted.issue(LOCALHOST)), trusted)
     with pytest.raises(SSLError, match="CERTIFICATE_VERIFY_FAILED"):
         client.get_caller_identity()
 
 
-def test_different_bundles_use_different_contexts(tmp_path: Path, servers: Servers, client_of: Any) -> None:
-    first, second = Authority.found(tmp_path, "first"), Authority.found(tmp_path, "second")
+def test_different_bundles_use_different_contexts(tmp_path: Path, servers: Servers, make_client: Any) -> None:
+    first, second = (
+        CertificateAuthority.create(tmp_path, "first"),
+        CertificateAuthority.create(tmp_path, "second"),
+    )
     endpoint = servers.start(first.issue(LOCALHOST))
-    assert client_of(endpoint, first).get_caller_identity()
+    assert make_client(endpoint, first).get_caller_identity()
     with pytest.raises(SSLError):
-        client_of(endpoint, second).get_caller_identity()
+        make_client(endpoint, second).get_caller_identity()
 
 
-def test_a_certificate_for_another_host_is_refused(tmp_path: Path, servers: Servers, client_of: Any) -> None:
-    authority = Authority.found(tmp_path, "trusted")
-    client = client_of(servers.start(authority.issue(ELSEWHERE)), authority)
+def test_a_certificate_for_another_host_is_refused(
+    tmp_path: Path, servers: Servers, make_client: Any
+) -> None:
+    authority = CertificateAuthority.create(tmp_path, "trusted")
+    client = make_client(servers.start(authority.issue(OTHER_HOST)), authority)
     with pytest.raises(SSLError, match=r"doesn't match|not match"):
         client.get_caller_identity()
 
@@ -197,8 +205,8 @@ def test_a_certificate_for_another_host_is_refused(tmp_path: Path, servers: Serv
     ],
 )
 def test_unexpected_client_internals_are_left_unchanged(session: Any) -> None:
-    assert not share_context(SimpleNamespace(_endpoint=SimpleNamespace(http_session=session)))
-    assert not share_context(SimpleNamespace())
+    assert not share_tls_context(SimpleNamespace(_endpoint=SimpleNamespace(http_session=session)))
+    assert not share_tls_context(SimpleNamespace())
 
 
 @pytest.mark.parametrize(
@@ -208,9 +216,9 @@ def test_unexpected_client_internals_are_left_unchanged(session: Any) -> None:
 def test_custom_tls_settings_disable_sharing(session: dict[str, Any]) -> None:
     context = ssl.create_default_context()
     manager = SimpleNamespace(connection_pool_kw={"ssl_context": context})
-    usual = {"_verify": True, "_cert_file": None, "_proxy_config": SimpleNamespace(settings={})}
+    defaults = {"_verify": True, "_cert_file": None, "_proxy_config": SimpleNamespace(settings={})}
     client = SimpleNamespace(
-        _endpoint=SimpleNamespace(http_session=SimpleNamespace(_manager=manager, **{**usual, **session}))
+        _endpoint=SimpleNamespace(http_session=SimpleNamespace(_manager=manager, **{**defaults, **session}))
     )
-    assert not share_context(client)
+    assert not share_tls_context(client)
     assert manager.connection_pool_kw["ssl_context"] is context

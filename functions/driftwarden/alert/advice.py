@@ -7,25 +7,26 @@ import shlex
 from typing import Final
 
 from driftwarden.exit_status import CLEAN
-from driftwarden.model import Cause
-from driftwarden.report.document import Document
+from driftwarden.model import NotComparedCause
+from driftwarden.report.document import ScanReport
 
-_BY_CAUSE: Final = {
-    Cause.READ_FAILED: "Failed reads: grant the scanner the action listed with the resource; "
+_ADVICE_BY_CAUSE: Final = {
+    NotComparedCause.READ_FAILED: "Failed reads: grant the scanner the action listed with the resource; "
     "after throttling or a timeout, scan again.",
-    Cause.REFUSED: "Unresolved secret references: grant the scanner the action listed with the "
+    NotComparedCause.REFUSED: "Unresolved secret references: grant the scanner the action listed with the "
     "resource, or write the reference as a full ARN, which includes its region.",
-    Cause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
-    Cause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, or restore an earlier ",
+    NotComparedCause.BASELINE_REFUSED: "Resources without a baseline: deploy the stack to record one.",
+    NotComparedCause.UNREADABLE_RECORD: "Malformed state records: deploy the stack again, "
+    "or restore an earlier ",
 }
-_SAME_AS: Final = {Cause.UNREADABLE_MAP: Cause.UNREADABLE_RECORD}
+_CAUSE_ALIASES: Final = {NotComparedCause.UNREADABLE_MAP: NotComparedCause.UNREADABLE_RECORD}
 
 
-def meaning(document: Document) -> str:
+def explain_outcome(document: ScanReport) -> str:
     """Summarize the scan outcome and any coverage gaps in one or two sentences."""
     if document.error:
         return "The scan did not finish, so the drift status of this stack is unknown."
-    if document.exit_status == CLEAN and document.is_part:
+    if document.exit_status == CLEAN and document.is_partial:
         return "Drift is resolved on the scanned resources. The rest of the stack was not scanned."
     if document.exit_status == CLEAN:
         return "Drift is resolved. All supported resources were compared."
@@ -40,7 +41,7 @@ def meaning(document: Document) -> str:
     )
 
 
-def next_steps(document: Document) -> list[str]:
+def list_next_steps(document: ScanReport) -> list[str]:
     """List the recommended actions, most useful first. Names in commands are shell-quoted."""
     if document.error:
         return [
@@ -50,28 +51,28 @@ def next_steps(document: Document) -> list[str]:
         ]
     if document.exit_status == CLEAN:
         return ["No action is needed."]
-    return [*_drift_steps(document), *_coverage_steps(document)]
+    return [*_list_drift_steps(document), *_list_coverage_steps(document)]
 
 
-def _drift_steps(document: Document) -> list[str]:
+def _list_drift_steps(document: ScanReport) -> list[str]:
     steps = []
     if document.summary.drifted:
         command = (
             f"driftwarden drift {shlex.quote(document.stack)} --stack-region {shlex.quote(document.region)}"
         )
-        order = json.dumps({"stack": document.stack, "region": document.region, "reason": "why"})
+        revert_input = json.dumps({"stack": document.stack, "region": document.region, "reason": "why"})
         steps = [
             "Open the full report and find out who made the change (CloudTrail, by resource name).",
             f"To keep the change, add it to the template and deploy, or record it: {command} --accept",
             "To undo the change, request a revert by starting the `revert` state machine "
-            f"with {order}, or revert it yourself: {command} --revert",
+            f"with {revert_input}, or revert it yourself: {command} --revert",
         ]
     if document.summary.deleted:
         steps.append("To recreate a deleted resource, deploy the stack again.")
     return steps
 
 
-def _coverage_steps(document: Document) -> list[str]:
+def _list_coverage_steps(document: ScanReport) -> list[str]:
     entries = document.report.not_compared if document.report else []
-    causes = {_SAME_AS.get(entry.cause, entry.cause) for entry in entries}
-    return [text for cause, text in _BY_CAUSE.items() if cause in causes]
+    causes = {_CAUSE_ALIASES.get(entry.cause, entry.cause) for entry in entries}
+    return [text for cause, text in _ADVICE_BY_CAUSE.items() if cause in causes]

@@ -5,27 +5,27 @@ from __future__ import annotations
 import shlex
 from typing import Any, Final, Literal, TypeAlias
 
-from driftwarden.alert.advice import meaning, next_steps
-from driftwarden.alert.judgements import Judgements
+from driftwarden.alert.advice import explain_outcome, list_next_steps
+from driftwarden.alert.judgements import SeverityIndex
 from driftwarden.exit_status import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import Life
-from driftwarden.life.news import News
-from driftwarden.report.document import ChangeEntry, Document, ResourceEntry
+from driftwarden.life.findings import TrackedFinding
+from driftwarden.life.news import AlertableChanges
+from driftwarden.report.document import ChangeEntry, ResourceEntry, ScanReport
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.message_change import change_entry
+from driftwarden.wording.message_change import summarize_change
 
 AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved"]
 
-_NAME: Final = 255
-_PROSE: Final = 600
-_ELEMENTS: Final = 5
-_OVER: Final = 20
+_MAX_NAME_LENGTH: Final = 255
+_MAX_TEXT_LENGTH: Final = 600
+_MAX_LIST_ELEMENTS: Final = 5
+_MAX_SUMMARY_ENTRIES: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Circumstances:
+class AlertContext:
     """Inputs to an alert that are not part of the scan report.
 
     Attributes:
@@ -39,19 +39,19 @@ class Circumstances:
 
     location: ReportLocation | None = None
     unchanged_since: str | None = None
-    problem: str = ""
-    news: News | None = None
-    elsewhere: tuple[Life, ...] = ()
+    storage_error: str = ""
+    changes: AlertableChanges | None = None
+    unscanned_findings: tuple[TrackedFinding, ...] = ()
     owner: str = ""
 
 
-def known_status(document: Document, circumstances: Circumstances) -> int:
+def get_stack_exit_status(document: ScanReport, context: AlertContext) -> int:
     """Combine the scan's exit status with that of open findings outside its scope."""
-    open_beside = {DRIFTED if life.type else INCOMPLETE for life in circumstances.elsewhere}
-    return min((status for status in (document.exit_status, *open_beside) if status), default=CLEAN)
+    unscanned_statuses = {DRIFTED if finding.type else INCOMPLETE for finding in context.unscanned_findings}
+    return min((status for status in (document.exit_status, *unscanned_statuses) if status), default=CLEAN)
 
 
-def kind_of(document: Document, status: int) -> AlertKind:
+def get_alert_kind(document: ScanReport, status: int) -> AlertKind:
     """Map a scan outcome to the value of the `kind` message attribute."""
     if document.error:
         return "failed"
@@ -60,169 +60,180 @@ def kind_of(document: Document, status: int) -> AlertKind:
     return "incomplete" if status == INCOMPLETE else "drift"
 
 
-def content(document: Document, circumstances: Circumstances, *, limit: int) -> dict[str, Any]:
+def build_alert_content(document: ScanReport, context: AlertContext, *, limit: int) -> dict[str, Any]:
     """Build the alert payload with at most `limit` entries per list; `omitted` counts the rest."""
-    lists, omitted = _lists(document, limit)
-    status = known_status(document, circumstances)
+    lists, omitted = _build_finding_lists(document, limit)
+    status = get_stack_exit_status(document, context)
     return {
         "schemaVersion": document.schema_version,
-        "kind": kind_of(document, status),
-        "stack": shorten(document.stack, _NAME),
-        "region": shorten(document.region, _NAME),
+        "kind": get_alert_kind(document, status),
+        "stack": shorten(document.stack, _MAX_NAME_LENGTH),
+        "region": shorten(document.region, _MAX_NAME_LENGTH),
         "account": document.account,
-        **({"owner": shorten(circumstances.owner, _NAME)} if circumstances.owner else {}),
+        **({"owner": shorten(context.owner, _MAX_NAME_LENGTH)} if context.owner else {}),
         "scanId": document.scan_id,
         "startedAt": document.started_at,
         "finishedAt": document.finished_at,
         "exitStatus": status,
-        **_severity(document),
-        **_part(document, circumstances),
-        **_repeat(circumstances),
-        **_news(circumstances),
+        **_build_severity_fields(document),
+        **_build_partial_scan_fields(document, context),
+        **_build_repeat_fields(context),
+        **_build_history_fields(context),
         **({"duringDeployment": document.during_deployment} if document.during_deployment else {}),
         "summary": document.summary.model_dump(by_alias=True),
-        **_error(document),
+        **_build_error_fields(document),
         **lists,
         "omitted": omitted,
-        "meaning": meaning(document),
-        "nextSteps": [shorten(step, 2 * _PROSE) for step in next_steps(document)],
-        "report": _report(circumstances),
-        **_page(document, circumstances),
+        "meaning": explain_outcome(document),
+        "nextSteps": [shorten(step, 2 * _MAX_TEXT_LENGTH) for step in list_next_steps(document)],
+        "report": _build_report_links(context),
+        **_build_html_links(document, context),
     }
 
 
-def _severity(document: Document) -> dict[str, Any]:
+def _build_severity_fields(document: ScanReport) -> dict[str, Any]:
     if document.level is None:
         return {}
     return {
         "severity": document.level.value,
-        "levels": {level.value: number for level, number in document.levels.items() if number},
+        "levels": {level.value: count for level, count in document.levels.items() if count},
     }
 
 
-def _part(document: Document, circumstances: Circumstances) -> dict[str, Any]:
-    if not document.is_part:
+def _build_partial_scan_fields(document: ScanReport, context: AlertContext) -> dict[str, Any]:
+    if not document.is_partial:
         return {}
     return {
-        "lookedAt": [shorten(name, _NAME) for name in document.looked_at[:_OVER]],
+        "lookedAt": [shorten(name, _MAX_NAME_LENGTH) for name in document.looked_at[:_MAX_SUMMARY_ENTRIES]],
         "lookedAtCount": len(document.looked_at),
-        "openElsewhere": len(circumstances.elsewhere),
+        "openElsewhere": len(context.unscanned_findings),
     }
 
 
-def _repeat(circumstances: Circumstances) -> dict[str, Any]:
-    since = circumstances.unchanged_since
+def _build_repeat_fields(context: AlertContext) -> dict[str, Any]:
+    since = context.unchanged_since
     return {"repeat": True, "unchangedSince": since} if since else {"repeat": False}
 
 
-def _news(circumstances: Circumstances) -> dict[str, Any]:
-    found = circumstances.news
-    if found is None:
+def _build_history_fields(context: AlertContext) -> dict[str, Any]:
+    changes = context.changes
+    if changes is None:
         return {}
     counts = {
-        name: len(getattr(found, name)) for name in ("new", "changed", "raised", "over", "flapping", "held")
+        name: len(getattr(changes, name)) for name in ("new", "changed", "raised", "over", "flapping", "held")
     }
     return {
-        "change": found.change,
-        "news": {name: number for name, number in counts.items() if number},
+        "change": changes.change,
+        "news": {name: count for name, count in counts.items() if count},
         "over": [
             {
-                "logicalId": shorten(life.logical_id, _NAME),
-                "type": shorten(life.type, _NAME),
-                "path": shorten(life.path, _NAME),
-                "state": life.state.value,
-                "firstSeen": life.first_seen,
+                "logicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
+                "type": shorten(finding.type, _MAX_NAME_LENGTH),
+                "path": shorten(finding.path, _MAX_NAME_LENGTH),
+                "state": finding.state.value,
+                "firstSeen": finding.first_seen,
             }
-            for life in found.over[:_OVER]
+            for finding in changes.over[:_MAX_SUMMARY_ENTRIES]
         ],
     }
 
 
-def _error(document: Document) -> dict[str, Any]:
+def _build_error_fields(document: ScanReport) -> dict[str, Any]:
     if document.error is None:
         return {}
     return {
         "error": {
-            "class": shorten(document.error.error_class, _NAME),
-            "message": shorten(document.error.message, 2 * _PROSE),
+            "class": shorten(document.error.error_class, _MAX_NAME_LENGTH),
+            "message": shorten(document.error.message, 2 * _MAX_TEXT_LENGTH),
         }
     }
 
 
-def _report(circumstances: Circumstances) -> dict[str, str]:
-    if circumstances.location is None:
-        return {"problem": shorten(circumstances.problem, _PROSE)}
-    return {"uri": circumstances.location.uri, "console": circumstances.location.console_url}
+def _build_report_links(context: AlertContext) -> dict[str, str]:
+    if context.location is None:
+        return {"problem": shorten(context.storage_error, _MAX_TEXT_LENGTH)}
+    return {"uri": context.location.uri, "console": context.location.console_url}
 
 
-def _page(document: Document, circumstances: Circumstances) -> dict[str, str]:
+def _build_html_links(document: ScanReport, context: AlertContext) -> dict[str, str]:
     """Return the HTML report's URI and a download command, because the bucket is private."""
-    if circumstances.location is None or document.report is None:
+    if context.location is None or document.report is None:
         return {}
-    uri = circumstances.location.page_uri
+    uri = context.location.page_uri
     return {"page": uri, "openPage": f"aws s3 cp {shlex.quote(uri)} report.html"}
 
 
-def _lists(document: Document, limit: int) -> tuple[dict[str, Any], dict[str, int]]:
+def _build_finding_lists(document: ScanReport, limit: int) -> tuple[dict[str, Any], dict[str, int]]:
     if document.report is None:
         return {}, {}
     report = document.report
-    judged = Judgements(report)
+    severities = SeverityIndex(report)
     reasons = {reason.logical_id: reason.reason for reason in document.reasons}
     changes: list[tuple[ResourceEntry, ChangeEntry]] = sorted(
         (
             *((entry, change) for entry in report.drifted for change in entry.changes),
             *((entry, change) for entry in report.appeared for change in entry.changes),
         ),
-        key=lambda pair: judged.rank(pair[0], pair[1].path),
+        key=lambda pair: severities.get_rank(pair[0], pair[1].path),
     )
-    deleted = sorted(report.deleted, key=judged.rank)
-    not_compared = sorted(report.not_compared, key=judged.rank_hidden)
+    deleted = sorted(report.deleted, key=severities.get_rank)
+    not_compared = sorted(report.not_compared, key=severities.get_potential_rank)
     lists = {
-        "changes": [{**_head(entry), **_change(change)} for entry, change in changes[:limit]],
-        "deleted": [_head(entry) for entry in deleted[:limit]],
+        "changes": [
+            {**_build_resource_fields(entry), **_build_change_fields(change)}
+            for entry, change in changes[:limit]
+        ],
+        "deleted": [_build_resource_fields(entry) for entry in deleted[:limit]],
         "notCompared": [
             {
-                **_head(entry),
+                **_build_resource_fields(entry),
                 "cause": entry.cause.value,
-                "reason": shorten(reasons.get(entry.logical_id, ""), _PROSE),
+                "reason": shorten(reasons.get(entry.logical_id, ""), _MAX_TEXT_LENGTH),
             }
             for entry in not_compared[:limit]
         ],
     }
     if report.partly_compared:
         lists["partlyCompared"] = [
-            {**_head(entry), "paths": [each.model_dump() for each in entry.paths[:_ELEMENTS]]}
+            {
+                **_build_resource_fields(entry),
+                "paths": [path.model_dump() for path in entry.paths[:_MAX_LIST_ELEMENTS]],
+            }
             for entry in report.partly_compared[:limit]
         ]
     lists["severities"] = [
-        *judged.entries((_head(entry), change.path) for entry, change in changes[:limit]),
-        *judged.entries((_head(entry), None) for entry in deleted[:limit]),
-        *judged.hidden_entries(map(_head, not_compared[:limit])),
+        *severities.build_entries(
+            (_build_resource_fields(entry), change.path) for entry, change in changes[:limit]
+        ),
+        *severities.build_entries((_build_resource_fields(entry), None) for entry in deleted[:limit]),
+        *severities.build_potential_entries(map(_build_resource_fields, not_compared[:limit])),
     ]
-    lives = {(life.logical_id, life.path): life for life in document.lives}
-    for told in lists["severities"]:
-        if life := lives.get((told["logicalId"], told.get("path", ""))):
-            told |= {"state": life.state, "since": life.since, "count": life.count}
-            if life.who:
-                told["who"] = life.who.model_dump(by_alias=True)
+    findings = {(finding.logical_id, finding.path): finding for finding in document.lives}
+    for severity_entry in lists["severities"]:
+        if finding := findings.get((severity_entry["logicalId"], severity_entry.get("path", ""))):
+            severity_entry |= {"state": finding.state, "since": finding.since, "count": finding.count}
+            if finding.who:
+                severity_entry["who"] = finding.who.model_dump(by_alias=True)
     totals = {
         "changes": len(changes),
         "deleted": len(report.deleted),
         "notCompared": len(report.not_compared),
     }
-    left_out = {name: total - len(lists[name]) for name, total in totals.items()}
-    return lists, {name: number for name, number in left_out.items() if number}
+    omitted = {name: total - len(lists[name]) for name, total in totals.items()}
+    return lists, {name: count for name, count in omitted.items() if count}
 
 
-def _head(entry: ResourceEntry) -> dict[str, str]:
-    return {"logicalId": shorten(entry.logical_id, _NAME), "type": shorten(entry.type, _NAME)}
+def _build_resource_fields(entry: ResourceEntry) -> dict[str, str]:
+    return {
+        "logicalId": shorten(entry.logical_id, _MAX_NAME_LENGTH),
+        "type": shorten(entry.type, _MAX_NAME_LENGTH),
+    }
 
 
-def _change(change: ChangeEntry) -> dict[str, Any]:
+def _build_change_fields(change: ChangeEntry) -> dict[str, Any]:
     sides = {
         name: getattr(change, field)
         for name, field in (("from", "state_value"), ("to", "aws_value"))
         if field in change.model_fields_set
     }
-    return change_entry(change.path, sides, most=_ELEMENTS)
+    return summarize_change(change.path, sides, max_elements=_MAX_LIST_ELEMENTS)

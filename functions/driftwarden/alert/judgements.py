@@ -5,60 +5,62 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.report.document import ResourceEntry, SeverityEntry, StackObject
 from driftwarden.wording.excerpt import shorten
 
-_WORDS: Final = 255
-_LAST: Final = len(Level)
+_MAX_TEXT_LENGTH: Final = 255
+_UNCLASSIFIED_RANK: Final = len(SeverityLevel)
 
 
-class Judgements:
+class SeverityIndex:
     """The severities in a report, indexed by logical id and dotted property path."""
 
     def __init__(self, report: StackObject) -> None:
-        self._found: dict[tuple[str, str | None], SeverityEntry] = {}
-        self._hidden: dict[str, Level] = {}
+        self._severities: dict[tuple[str, str | None], SeverityEntry] = {}
+        self._potential_levels: dict[str, SeverityLevel] = {}
         for entry in report.severities:
             if entry.may_hide is not None:
-                self._hidden[entry.logical_id] = entry.may_hide
+                self._potential_levels[entry.logical_id] = entry.may_hide
             else:
-                self._found.setdefault((entry.logical_id, entry.path), entry)
+                self._severities.setdefault((entry.logical_id, entry.path), entry)
 
-    def on(self, entry: ResourceEntry, path: str | None = None) -> SeverityEntry | None:
+    def get(self, entry: ResourceEntry, path: str | None = None) -> SeverityEntry | None:
         """Return the severity of a change (or of a deletion, without `path`), or None if unclassified."""
-        return self._found.get((entry.logical_id, path))
+        return self._severities.get((entry.logical_id, path))
 
-    def may_hide(self, entry: ResourceEntry) -> Level | None:
+    def get_potential_level(self, entry: ResourceEntry) -> SeverityLevel | None:
         """Return the highest severity that drift on an uncompared resource could have."""
-        return self._hidden.get(entry.logical_id)
+        return self._potential_levels.get(entry.logical_id)
 
-    def rank(self, entry: ResourceEntry, path: str | None = None) -> int:
+    def get_rank(self, entry: ResourceEntry, path: str | None = None) -> int:
         """Return a sort key that puts the most severe finding first."""
-        found = self.on(entry, path)
-        return found.level.rank if found and found.level else _LAST
+        severity = self.get(entry, path)
+        return severity.level.rank if severity and severity.level else _UNCLASSIFIED_RANK
 
-    def rank_hidden(self, entry: ResourceEntry) -> int:
+    def get_potential_rank(self, entry: ResourceEntry) -> int:
         """Return a sort key that puts the highest potential severity first."""
-        found = self.may_hide(entry)
-        return found.rank if found else _LAST
+        severity = self.get_potential_level(entry)
+        return severity.rank if severity else _UNCLASSIFIED_RANK
 
-    def entries(self, places: Iterable[tuple[Mapping[str, str], str | None]]) -> Iterator[dict[str, Any]]:
+    def build_entries(
+        self, locations: Iterable[tuple[Mapping[str, str], str | None]]
+    ) -> Iterator[dict[str, Any]]:
         """Yield the alert's `severities` entries for `({logicalId, type}, path)` pairs."""
-        for head, path in places:
-            found = self._found.get((head["logicalId"], path))
-            if found is not None and found.level is not None:
+        for resource, path in locations:
+            severity = self._severities.get((resource["logicalId"], path))
+            if severity is not None and severity.level is not None:
                 yield {
-                    **head,
-                    **({"path": shorten(path, _WORDS)} if path is not None else {}),
-                    "severity": found.level.value,
-                    "why": shorten(found.reason, _WORDS),
-                    "rule": found.rule,
-                    **({"controls": found.controls} if found.controls else {}),
+                    **resource,
+                    **({"path": shorten(path, _MAX_TEXT_LENGTH)} if path is not None else {}),
+                    "severity": severity.level.value,
+                    "why": shorten(severity.reason, _MAX_TEXT_LENGTH),
+                    "rule": severity.rule,
+                    **({"controls": severity.controls} if severity.controls else {}),
                 }
 
-    def hidden_entries(self, heads: Iterable[Mapping[str, str]]) -> Iterator[dict[str, str]]:
+    def build_potential_entries(self, resources: Iterable[Mapping[str, str]]) -> Iterator[dict[str, str]]:
         """Yield the alert's potential-severity entries for uncompared resources."""
-        for head in heads:
-            if (found := self._hidden.get(head["logicalId"])) is not None:
-                yield {**head, "mayHide": found.value}
+        for resource in resources:
+            if (severity := self._potential_levels.get(resource["logicalId"])) is not None:
+                yield {**resource, "mayHide": severity.value}

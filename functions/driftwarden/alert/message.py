@@ -6,18 +6,18 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.alert.content import Circumstances, content
-from driftwarden.alert.text import alert_text, counts
+from driftwarden.alert.content import AlertContext, build_alert_content
+from driftwarden.alert.text import format_alert_text, format_counts
 from driftwarden.exit_status import CLEAN
 from driftwarden.frozen import dataclass
-from driftwarden.report.document import Document
+from driftwarden.report.document import ScanReport
 from driftwarden.wording.plain_json import dumps
 
-__all__ = ["MAX_BYTES", "MAX_SUBJECT", "Alert", "Circumstances", "alert"]
+__all__ = ["MAX_BYTES", "MAX_SUBJECT_LENGTH", "Alert", "AlertContext", "build_alert"]
 
 MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes, which includes message attributes."""
-MAX_SUBJECT: Final = 100
+MAX_SUBJECT_LENGTH: Final = 100
 _LIST_LIMITS: Final = (60, 20, 5, 0)
 
 
@@ -30,24 +30,26 @@ class Alert:
     json: str
     attributes: Mapping[str, str]
 
-    def message(self) -> str:
+    def to_sns_message(self) -> str:
         """Return the `MessageStructure=json` body: text for email, JSON for application endpoints."""
-        programs = dict.fromkeys(("sqs", "lambda", "http", "https", "firehose"), self.json)
-        return json.dumps({"default": self.text, "email": self.text, "sms": self.subject, **programs})
+        json_by_protocol = dict.fromkeys(("sqs", "lambda", "http", "https", "firehose"), self.json)
+        return json.dumps({"default": self.text, "email": self.text, "sms": self.subject, **json_by_protocol})
 
 
-def alert(document: Document, circumstances: Circumstances) -> Alert | None:
+def build_alert(document: ScanReport, context: AlertContext) -> Alert | None:
     """Build the alert for a scan, truncating its lists to fit the SNS size limit.
 
     Returns:
         The alert, or None if the scan is clean and resolved no findings.
     """
-    if document.exit_status == CLEAN and not (circumstances.news and circumstances.news.over):
+    if document.exit_status == CLEAN and not (context.changes and context.changes.over):
         return None
-    return fitting(lambda limit: _alert(content(document, circumstances, limit=limit)), _LIST_LIMITS)
+    return fit_to_sns_limit(
+        lambda limit: _build_from_payload(build_alert_content(document, context, limit=limit)), _LIST_LIMITS
+    )
 
 
-def fitting(make: Callable[[int], Alert], limits: Sequence[int]) -> Alert:
+def fit_to_sns_limit(build: Callable[[int], Alert], limits: Sequence[int]) -> Alert:
     """Build the largest alert that fits in `MAX_BYTES`.
 
     Args:
@@ -55,42 +57,42 @@ def fitting(make: Callable[[int], Alert], limits: Sequence[int]) -> Alert:
         limits: List sizes to try, in descending order. The last is used if none fits.
     """
     for limit in limits:
-        made = make(limit)
-        if len(made.message()) <= MAX_BYTES:
+        candidate = build(limit)
+        if len(candidate.to_sns_message()) <= MAX_BYTES:
             break
-    return made
+    return candidate
 
 
-def _alert(told: dict[str, Any]) -> Alert:
+def _build_from_payload(payload: dict[str, Any]) -> Alert:
     return Alert(
-        subject=_subject(told),
-        text=alert_text(told),
-        json=dumps(told).decode(),
+        subject=_format_subject(payload),
+        text=format_alert_text(payload),
+        json=dumps(payload).decode(),
         attributes={
-            "stack": told["stack"],
-            "region": told["region"],
-            **{name: told[name] for name in ("account", "owner") if told.get(name)},
-            "exitStatus": str(told["exitStatus"]),
-            "kind": told["kind"],
-            **({"severity": told["severity"]} if "severity" in told else {}),
-            "repeat": "true" if told["repeat"] else "false",
-            **({"change": told["change"]} if "change" in told else {}),
+            "stack": payload["stack"],
+            "region": payload["region"],
+            **{name: payload[name] for name in ("account", "owner") if payload.get(name)},
+            "exitStatus": str(payload["exitStatus"]),
+            "kind": payload["kind"],
+            **({"severity": payload["severity"]} if "severity" in payload else {}),
+            "repeat": "true" if payload["repeat"] else "false",
+            **({"change": payload["change"]} if "change" in payload else {}),
         },
     )
 
 
-def _subject(told: dict[str, Any]) -> str:
+def _format_subject(payload: dict[str, Any]) -> str:
     """Format `[drift] MyStack us-east-1: 2 drifted, 1 deleted`, truncating the stack name first."""
-    facts = told["error"]["class"] if "error" in told else counts(told["summary"])
-    facts = facts or f"{told.get('news', {}).get('over', 0):,} resolved"
-    tail = f" {told['region']}: {facts}" + (" (unchanged)" if told["repeat"] else "")
-    head = f"[{told['kind']}] "
-    stack, tail = _ascii(told["stack"]), _ascii(tail)
-    room = max(MAX_SUBJECT - len(head) - len(tail), 0)
-    if len(stack) > room:
-        stack = f"{stack[: max(room - 3, 0)]}..."
-    return f"{head}{stack}{tail}"[:MAX_SUBJECT]
+    summary = payload["error"]["class"] if "error" in payload else format_counts(payload["summary"])
+    summary = summary or f"{payload.get('news', {}).get('over', 0):,} resolved"
+    tail = f" {payload['region']}: {summary}" + (" (unchanged)" if payload["repeat"] else "")
+    head = f"[{payload['kind']}] "
+    stack, tail = _to_ascii(payload["stack"]), _to_ascii(tail)
+    available = max(MAX_SUBJECT_LENGTH - len(head) - len(tail), 0)
+    if len(stack) > available:
+        stack = f"{stack[: max(available - 3, 0)]}..."
+    return f"{head}{stack}{tail}"[:MAX_SUBJECT_LENGTH]
 
 
-def _ascii(text: str) -> str:
+def _to_ascii(text: str) -> str:
     return text.encode("ascii", "replace").decode()

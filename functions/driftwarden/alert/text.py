@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.report.document import Who
-from driftwarden.wording.message_change import change_text
+from driftwarden.report.document import ChangeActor
+from driftwarden.wording.message_change import format_change_summary
 
-_NEWS: Final = {
+_CHANGE_LABELS: Final = {
     "new": "new",
     "changed": "changed again",
     "raised": "increased in severity",
@@ -18,29 +18,37 @@ _NEWS: Final = {
 }
 
 
-def alert_text(content: dict[str, Any]) -> str:
+def format_alert_text(content: dict[str, Any]) -> str:
     """Render the payload from `build_alert_content` as plain text."""
-    parts = (opening, _changes, _deleted, _over, _not_compared, _partly, _closing)
+    parts = (
+        format_alert_header,
+        _format_changes,
+        _format_deleted,
+        _format_resolved,
+        _format_not_compared,
+        _format_partly_compared,
+        _format_footer,
+    )
     return "\n".join(line for part in parts for line in part(content))
 
 
-def counts(summary: dict[str, int]) -> str:
+def format_counts(summary: dict[str, int]) -> str:
     """Format the non-zero counts, for example `2 drifted, 1 deleted, 3 not compared`."""
-    named = (("drifted", "drifted"), ("deleted", "deleted"), ("notCompared", "not compared"))
-    return ", ".join(f"{summary[key]:,} {word}" for key, word in named if summary[key])
+    labels = (("drifted", "drifted"), ("deleted", "deleted"), ("notCompared", "not compared"))
+    return ", ".join(f"{summary[key]:,} {word}" for key, word in labels if summary[key])
 
 
-def opening(content: Mapping[str, Any]) -> Iterator[str]:
+def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
     """Yield the summary lines: stack, counts, highest severity and changes since the last alert."""
-    place = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
+    label = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
     if "error" in content:
-        yield f"{place}: the scan failed."
+        yield f"{label}: the scan failed."
         yield ""
         yield f"{content['error']['class']}: {content['error']['message']}"
     else:
         summary = content["summary"]
-        yield f"{place}: {counts(summary) or 'drift resolved'}."
-        yield from _part(content)
+        yield f"{label}: {format_counts(summary) or 'drift resolved'}."
+        yield from _format_partial_scope(content)
         if "levels" in content:
             levels = ", ".join(f"{number:,} {level}" for level, number in content["levels"].items())
             yield f"Highest severity: {content['severity'].upper()} ({levels})."
@@ -49,25 +57,25 @@ def opening(content: Mapping[str, Any]) -> Iterator[str]:
     yield f"Scanned {content['startedAt']} to {content['finishedAt']}."
     if content["repeat"]:
         yield f"Unchanged since {content['unchangedSince']}: this repeats an earlier alert."
-    if news := content.get("news"):
-        told = ", ".join(f"{number:,} {_NEWS[name]}" for name, number in news.items())
-        yield f"Since the last alert: {told}."
+    if changes := content.get("news"):
+        change_counts = ", ".join(f"{number:,} {_CHANGE_LABELS[name]}" for name, number in changes.items())
+        yield f"Since the last alert: {change_counts}."
     if "duringDeployment" in content:
         yield f"During a deployment: {content['duringDeployment']}."
 
 
-def _part(content: Mapping[str, Any]) -> Iterator[str]:
+def _format_partial_scope(content: Mapping[str, Any]) -> Iterator[str]:
     if "lookedAt" not in content:
         return
     names = ", ".join(content["lookedAt"])
-    left_out = content["lookedAtCount"] - len(content["lookedAt"])
-    more = f" and {left_out:,} more" if left_out else ""
+    omitted = content["lookedAtCount"] - len(content["lookedAt"])
+    more = f" and {omitted:,} more" if omitted else ""
     yield f"Only recently modified resources were scanned: {names}{more}."
     if number := content["openElsewhere"]:
         yield f"{number:,} other findings from earlier scans are still open and were not rescanned."
 
 
-def _changes(content: dict[str, Any]) -> Iterator[str]:
+def _format_changes(content: dict[str, Any]) -> Iterator[str]:
     if not content.get("changes") and "changes" not in content["omitted"]:
         return
     yield from ("", "WHAT CHANGED (recorded -> live)")
@@ -75,74 +83,76 @@ def _changes(content: dict[str, Any]) -> Iterator[str]:
     for entry in content["changes"]:
         if resource != (resource := entry["logicalId"]):
             yield f"  {resource} ({entry['type']})"
-        yield from change_text(entry)
-        yield from _why(content, entry, "      ")
-    yield from _omitted(content, "changes", "changes")
+        yield from format_change_summary(entry)
+        yield from _format_severity(content, entry, "      ")
+    yield from _format_omitted(content, "changes", "changes")
 
 
-def _why(content: dict[str, Any], entry: dict[str, Any], indent: str) -> Iterator[str]:
-    for judgement in _judgements(content, entry, "severity"):
-        by = ", ".join((judgement["rule"], *judgement.get("controls", ())))
-        yield f"{indent}{judgement['severity'].upper()}: {judgement['why']} [{by}]"
-        if judgement.get("state") not in (None, "new"):
-            seen = f"seen {judgement['count']:,} times"
-            yield f"{indent}{judgement['state']} since {judgement['since']}, {seen}"
-        if who := judgement.get("who"):
-            yield f"{indent}By {Who.model_validate(who).sentence}"
+def _format_severity(content: dict[str, Any], entry: dict[str, Any], indent: str) -> Iterator[str]:
+    for severity in _find_severity(content, entry, "severity"):
+        rule_ids = ", ".join((severity["rule"], *severity.get("controls", ())))
+        yield f"{indent}{severity['severity'].upper()}: {severity['why']} [{rule_ids}]"
+        if severity.get("state") not in (None, "new"):
+            seen = f"seen {severity['count']:,} times"
+            yield f"{indent}{severity['state']} since {severity['since']}, {seen}"
+        if actor := severity.get("who"):
+            yield f"{indent}By {ChangeActor.model_validate(actor).description}"
 
 
-def _judgements(content: dict[str, Any], entry: dict[str, Any], kind: str) -> list[dict[str, Any]]:
+def _find_severity(content: dict[str, Any], entry: dict[str, Any], kind: str) -> list[dict[str, Any]]:
     """Return the severity entry that matches `entry`, as a list of at most one."""
     return [
-        one
-        for one in content.get("severities", [])
-        if kind in one and one["logicalId"] == entry["logicalId"] and one.get("path") == entry.get("path")
+        severity
+        for severity in content.get("severities", [])
+        if kind in severity
+        and severity["logicalId"] == entry["logicalId"]
+        and severity.get("path") == entry.get("path")
     ][:1]
 
 
-def _deleted(content: dict[str, Any]) -> Iterator[str]:
+def _format_deleted(content: dict[str, Any]) -> Iterator[str]:
     if not content["summary"]["deleted"]:
         return
     yield from ("", "DELETED (not found in AWS)")
     for entry in content["deleted"]:
         yield f"  {entry['logicalId']} ({entry['type']})"
-        yield from _why(content, entry, "    ")
-    yield from _omitted(content, "deleted", "deleted resources")
+        yield from _format_severity(content, entry, "    ")
+    yield from _format_omitted(content, "deleted", "deleted resources")
 
 
-def _over(content: dict[str, Any]) -> Iterator[str]:
+def _format_resolved(content: dict[str, Any]) -> Iterator[str]:
     if not content.get("over"):
         return
     yield from ("", "RESOLVED")
     for entry in content["over"]:
-        place = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
+        label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
         path = f" {entry['path']}" if entry["path"] else ""
-        yield f"  {place}{path}: {entry['state']}, first seen {entry['firstSeen']}"
+        yield f"  {label}{path}: {entry['state']}, first seen {entry['firstSeen']}"
     if (more := content["news"]["over"] - len(content["over"])) > 0:
         yield f"  ... and {more:,} more."
 
 
-def _not_compared(content: dict[str, Any]) -> Iterator[str]:
+def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
     if not content["summary"]["notCompared"]:
         return
     yield from ("", "NOT FULLY COMPARED")
     for entry in content["notCompared"]:
         reason = f": {entry['reason']}" if entry["reason"] else ""
         yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
-        for judgement in _judgements(content, entry, "mayHide"):
-            yield f"    Potential severity of undetected drift: {judgement['mayHide']}."
-    yield from _omitted(content, "notCompared", "resources")
+        for severity in _find_severity(content, entry, "mayHide"):
+            yield f"    Potential severity of undetected drift: {severity['mayHide']}."
+    yield from _format_omitted(content, "notCompared", "resources")
 
 
-def _partly(content: dict[str, Any]) -> Iterator[str]:
+def _format_partly_compared(content: dict[str, Any]) -> Iterator[str]:
     if content.get("partlyCompared"):
         yield from ("", "DECLARED PROPERTIES THAT AWS DOES NOT RETURN")
     for entry in content.get("partlyCompared", []):
-        for each in entry["paths"]:
-            yield f"  {entry['logicalId']} ({entry['type']}) {each['path']}: {each['reason']}"
+        for unreturned in entry["paths"]:
+            yield f"  {entry['logicalId']} ({entry['type']}) {unreturned['path']}: {unreturned['reason']}"
 
 
-def _closing(content: dict[str, Any]) -> Iterator[str]:
+def _format_footer(content: dict[str, Any]) -> Iterator[str]:
     yield from ("", "WHAT IT MEANS", f"  {content['meaning']}")
     yield from ("", "NEXT STEP", *(f"  - {step}" for step in content["nextSteps"]))
     yield from ("", "FULL REPORT")
@@ -157,6 +167,6 @@ def _closing(content: dict[str, Any]) -> Iterator[str]:
         yield f"  For details, search the scanner's log for {content['scanId']}."
 
 
-def _omitted(content: dict[str, Any], name: str, what: str) -> Iterator[str]:
+def _format_omitted(content: dict[str, Any], name: str, noun: str) -> Iterator[str]:
     if name in content["omitted"]:
-        yield f"  ... and {content['omitted'][name]:,} more {what}; see the full report."
+        yield f"  ... and {content['omitted'][name]:,} more {noun}; see the full report."

@@ -17,8 +17,8 @@ from driftwarden.model import Change
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
 
 CERTAINTIES: Final[tuple[Certainty, ...]] = ("exact", "operation", "resource only")
-_DEEPEST: Final = 20
-_TOOLS: Final = (
+_MAX_DEPTH: Final = 20
+_USER_AGENT_TOOLS: Final = (
     ("console.", "console"),
     ("AWS Internal", "console"),
     ("signin.amazonaws.com", "console"),
@@ -33,7 +33,7 @@ _TOOLS: Final = (
     ("aws-sdk-", "an AWS SDK"),
 )
 # Event sources that are not the service's name in lower case.
-_SOURCES: Final = {
+_EVENT_SOURCES: Final = {
     "CertificateManager": "acm",
     "CloudWatch": "monitoring",
     "Cognito": "cognito-idp",
@@ -46,18 +46,18 @@ _SOURCES: Final = {
     "StepFunctions": "states",
     "ApplicationAutoScaling": "application-autoscaling",
 }
-_GLOBAL: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets"})
-_UNNAMED: Final = {
+_GLOBAL_SERVICES: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets"})
+_IDENTITY_LABELS: Final = {
     "Root": ("the account's root user", ""),
     "AWSService": ("AWS service", "invokedBy"),
     "AWSAccount": ("account", "accountId"),
 }
-_ENDING: Final = ("Delete", "Terminate", "Remove", "Schedule")
+_DELETE_VERBS: Final = ("Delete", "Terminate", "Remove", "Schedule")
 GLOBAL_REGION: Final = "us-east-1"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Deed:
+class WriteEvent:
     """The reportable fields of a CloudTrail write event. `person` is the most specific identity in it."""
 
     event_id: str
@@ -78,42 +78,42 @@ class Deed:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Suspect:
+class Attribution:
     """The CloudTrail event that most likely caused a change.
 
     `certainty` is `exact` if the event sets the property to its live value, `operation` if it sets the
     property to any value, and `resource only` for any other write to the resource.
     """
 
-    deed: Deed
+    event: WriteEvent
     certainty: Certainty
 
 
-def event_source(resource_type: str) -> str:
+def get_event_source(resource_type: str) -> str:
     """Return the CloudTrail `eventSource` of a resource type, such as `sqs.amazonaws.com`."""
-    service = _service(resource_type)
-    return f"{_SOURCES.get(service, service.lower())}.amazonaws.com"
+    service = _get_service(resource_type)
+    return f"{_EVENT_SOURCES.get(service, service.lower())}.amazonaws.com"
 
 
-def event_region(resource_type: str, region: str) -> str:
+def get_event_region(resource_type: str, region: str) -> str:
     """Return the region in which CloudTrail logs a resource type's events."""
-    return GLOBAL_REGION if _service(resource_type) in _GLOBAL else region
+    return GLOBAL_REGION if _get_service(resource_type) in _GLOBAL_SERVICES else region
 
 
-def _service(resource_type: str) -> str:
+def _get_service(resource_type: str) -> str:
     return resource_type.removeprefix("AWS::").partition("::")[0]
 
 
-def spellings(physical_id: str) -> tuple[str, ...]:
+def get_resource_names(physical_id: str) -> tuple[str, ...]:
     """Return the names that events may use: the physical id and, for an ARN or URL, its last segment."""
     if physical_id.startswith(("arn:", "https://")):
         return (physical_id, re.split(r"[:/]", physical_id)[-1])
     return (physical_id,)
 
 
-def suspect(
+def find_attribution(
     records: list[Mapping[str, Any]], changes: tuple[Change, ...], physical_id: str, resource_type: str
-) -> Suspect | None:
+) -> Attribution | None:
     """Select the most certain event that explains the changes, preferring the newest.
 
     Args:
@@ -125,109 +125,115 @@ def suspect(
     Returns:
         The attribution, or None if no record matches.
     """
-    source, ids = event_source(resource_type), frozenset(spellings(physical_id))
-    found = [
-        Suspect(deed=deed_of(record), certainty=_certainty(record, changes))
+    source, ids = get_event_source(resource_type), frozenset(get_resource_names(physical_id))
+    candidates = [
+        Attribution(event=parse_write_event(record), certainty=_rate_certainty(record, changes))
         for record in records
-        if _counts(record, source) and ids & set(texts(named(record)))
+        if _is_write_to_service(record, source) and ids & set(walk_strings(get_resource_references(record)))
     ]
-    newest_first = sorted(found, key=lambda one: one.deed.time, reverse=True)
-    return min(newest_first, key=lambda one: CERTAINTIES.index(one.certainty), default=None)
+    newest_first = sorted(candidates, key=lambda candidate: candidate.event.time, reverse=True)
+    return min(newest_first, key=lambda candidate: CERTAINTIES.index(candidate.certainty), default=None)
 
 
-def deed_of(record: Mapping[str, Any]) -> Deed:
+def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
     """Extract the reportable fields from a CloudTrail record."""
-    identity = _map(record.get("userIdentity"))
-    return Deed(
-        event_id=_text(record.get("eventID")),
-        time=_text(record.get("eventTime")),
-        name=_text(record.get("eventName")),
-        source=_text(record.get("eventSource")),
-        region=_text(record.get("awsRegion")),
-        person=_person(identity),
-        role=_text(_map(_map(identity.get("sessionContext")).get("sessionIssuer")).get("userName")),
-        tool=_tool(record),
+    identity = _as_mapping(record.get("userIdentity"))
+    return WriteEvent(
+        event_id=_as_string(record.get("eventID")),
+        time=_as_string(record.get("eventTime")),
+        name=_as_string(record.get("eventName")),
+        source=_as_string(record.get("eventSource")),
+        region=_as_string(record.get("awsRegion")),
+        person=_describe_principal(identity),
+        role=_as_string(
+            _as_mapping(_as_mapping(identity.get("sessionContext")).get("sessionIssuer")).get("userName")
+        ),
+        tool=_detect_tool(record),
     )
 
 
-def wrote(record: Mapping[str, Any]) -> bool:
+def is_successful_write(record: Mapping[str, Any]) -> bool:
     """Return whether the record is a successful write. `readOnly` can be a boolean or a string."""
     return str(record.get("readOnly")).lower() != "true" and not record.get("errorCode")
 
 
-def _counts(record: Mapping[str, Any], source: str) -> bool:
-    return wrote(record) and record.get("eventSource") == source
+def _is_write_to_service(record: Mapping[str, Any], source: str) -> bool:
+    return is_successful_write(record) and record.get("eventSource") == source
 
 
-def named(record: Mapping[str, Any]) -> list[Any]:
+def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
     """Return the fields of a CloudTrail record that can name resources."""
     return [record.get("requestParameters"), record.get("resources")]
 
 
-def _certainty(record: Mapping[str, Any], changes: tuple[Change, ...]) -> Certainty:
+def _rate_certainty(record: Mapping[str, Any], changes: tuple[Change, ...]) -> Certainty:
     if not changes:
-        return "operation" if _text(record.get("eventName")).startswith(_ENDING) else "resource only"
-    members = dict(_members(record.get("requestParameters")))
+        return (
+            "operation" if _as_string(record.get("eventName")).startswith(_DELETE_VERBS) else "resource only"
+        )
+    fields = dict(_walk_fields(record.get("requestParameters")))
     best = len(CERTAINTIES) - 1
     for change in changes:
         words = [step.lower() for step in change.path if isinstance(step, str)]
         for word in {*words[:1], *words[-1:]}:
-            if word in members:
-                same = str(members[word]).lower() == str(change.aws).lower()
+            if word in fields:
+                same = str(fields[word]).lower() == str(change.aws).lower()
                 best = min(best, 0 if same else 1)
     return CERTAINTIES[best]
 
 
-def _members(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
+def _walk_fields(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
     """Yield `(lowercase name, value)` pairs, children first so that their parent wins in a dict."""
-    if depth > _DEEPEST:
+    if depth > _MAX_DEPTH:
         return
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _members(item, depth + 1)
+            yield from _walk_fields(item, depth + 1)
             yield str(key).lower(), item
     elif isinstance(value, list):
         for item in value:
-            yield from _members(item, depth + 1)
+            yield from _walk_fields(item, depth + 1)
 
 
-def texts(value: Any, depth: int = 0) -> Iterator[str]:
+def walk_strings(value: Any, depth: int = 0) -> Iterator[str]:
     """Yield every string in a JSON value, excluding object keys."""
     if isinstance(value, str):
         yield value
-    elif isinstance(value, Mapping | list) and depth <= _DEEPEST:
+    elif isinstance(value, Mapping | list) and depth <= _MAX_DEPTH:
         for item in value.values() if isinstance(value, Mapping) else value:
-            yield from texts(item, depth + 1)
+            yield from walk_strings(item, depth + 1)
 
 
-def _person(identity: Mapping[str, Any]) -> str:
-    session = _map(identity.get("sessionContext"))
-    if named := _text(session.get("sourceIdentity")):
-        return named
-    if user := _text(_map(identity.get("onBehalfOf")).get("userId")):
+def _describe_principal(identity: Mapping[str, Any]) -> str:
+    session = _as_mapping(identity.get("sessionContext"))
+    if source_identity := _as_string(session.get("sourceIdentity")):
+        return source_identity
+    if user := _as_string(_as_mapping(identity.get("onBehalfOf")).get("userId")):
         return f"Identity Center user {user}"
-    kind, arn = _text(identity.get("type")), _text(identity.get("arn"))
+    kind, arn = _as_string(identity.get("type")), _as_string(identity.get("arn"))
     if kind == "AssumedRole":
         # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
         return arn.rsplit("/", 1)[-1]
-    if kind in _UNNAMED:
-        word, member = _UNNAMED[kind]
-        return f"{word} {_text(identity.get(member))}".rstrip()
-    provider = _text(_map(session.get("webIdFederationData")).get("federatedProvider"))
-    name = _text(identity.get("userName")) or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
+    if kind in _IDENTITY_LABELS:
+        word, field_name = _IDENTITY_LABELS[kind]
+        return f"{word} {_as_string(identity.get(field_name))}".rstrip()
+    provider = _as_string(_as_mapping(session.get("webIdFederationData")).get("federatedProvider"))
+    name = _as_string(identity.get("userName")) or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
     return f"{name} ({provider})" if provider else name
 
 
-def _tool(record: Mapping[str, Any]) -> str:
+def _detect_tool(record: Mapping[str, Any]) -> str:
     if str(record.get("sessionCredentialFromConsole")).lower() == "true":
         return "console"
-    agent = _text(record.get("userAgent"))
-    return next((tool for word, tool in _TOOLS if word in agent), "another tool" if agent else "unknown")
+    agent = _as_string(record.get("userAgent"))
+    return next(
+        (tool for word, tool in _USER_AGENT_TOOLS if word in agent), "another tool" if agent else "unknown"
+    )
 
 
-def _map(value: Any) -> Mapping[str, Any]:
+def _as_mapping(value: Any) -> Mapping[str, Any]:
     return value if isinstance(value, Mapping) else {}
 
 
-def _text(value: Any) -> str:
+def _as_string(value: Any) -> str:
     return value if isinstance(value, str) else ""

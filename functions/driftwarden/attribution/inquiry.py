@@ -13,33 +13,33 @@ from driftwarden.frozen import dataclass
 from driftwarden.model import StackReport, StackState
 
 if TYPE_CHECKING:
-    from driftwarden.attribution.events import Suspect
+    from driftwarden.attribution.events import Attribution
 
-MOST_RESOURCES: Final = 12
+MAX_RESOURCES: Final = 12
 """Limit per scan. At CloudTrail's quota of two requests per second, this takes at most 30 seconds."""
-_PAUSE: Final = 0.5
+_REQUEST_INTERVAL_SECONDS: Final = 0.5
 
 log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Inquiry:
+class Attributor:
     """Looks up who changed the resources of a stack, using the scan's credentials.
 
     `scan_resources` returns a report that covers the given logical ids.
     """
 
     state: StackState
-    look: Callable[[Sequence[str]], StackReport]
+    scan_resources: Callable[[Sequence[str]], StackReport]
     clients: Clients
 
-    def ask(
+    def attribute(
         self,
         logical_ids: Sequence[str],
         now: datetime,
         *,
-        pause: Callable[[float], None] = time.sleep,
-    ) -> dict[str, Suspect]:
+        sleep: Callable[[float], None] = time.sleep,
+    ) -> dict[str, Attribution]:
         """Search cloudtrail:LookupEvents for the writes that caused drift.
 
         The search starts at the state's last modification, which excludes the deployment's own calls. The
@@ -54,30 +54,30 @@ class Inquiry:
             Attributions by logical id, for the resources with a matching event.
         """
         # Imported lazily: most scans find no drift.
-        from driftwarden.attribution.lookup import look_up
+        from driftwarden.attribution.lookup import look_up_attribution
 
         since = self.state.origin.last_modified
-        found: dict[str, Suspect] = {}
-        asked = [logical_id for logical_id in logical_ids if logical_id in self.state.records]
-        asked = asked[:MOST_RESOURCES]
-        findings = {f.logical_id: f for f in self.look(asked).findings} if asked else {}
-        asked = [logical_id for logical_id in asked if logical_id in findings]
-        for number, logical_id in enumerate(asked):
-            if number:
-                pause(_PAUSE)
+        attributions: dict[str, Attribution] = {}
+        requested = [logical_id for logical_id in logical_ids if logical_id in self.state.records]
+        requested = requested[:MAX_RESOURCES]
+        findings = {f.logical_id: f for f in self.scan_resources(requested).findings} if requested else {}
+        requested = [logical_id for logical_id in requested if logical_id in findings]
+        for index, logical_id in enumerate(requested):
+            if index:
+                sleep(_REQUEST_INTERVAL_SECONDS)
             finding = findings[logical_id]
-            answer = look_up(
+            result = look_up_attribution(
                 self.state.records[logical_id],
                 finding.changes + finding.appeared,
                 self.clients,
                 region=self.state.ref.region,
                 since=datetime.fromisoformat(since) if since else None,
                 now=now,
-                pause=pause,
+                sleep=sleep,
             )
-            if answer.problem:
-                log.warning("Could not attribute the changes: %s", answer.problem)
+            if result.error:
+                log.warning("Could not attribute the changes: %s", result.error)
                 break
-            if answer.suspect:
-                found[logical_id] = answer.suspect
-        return found
+            if result.attribution:
+                attributions[logical_id] = result.attribution
+        return attributions

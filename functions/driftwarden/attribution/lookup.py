@@ -10,37 +10,43 @@ from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from driftwarden.attribution.events import Suspect, event_region, event_source, spellings, suspect
+from driftwarden.attribution.events import (
+    Attribution,
+    find_attribution,
+    get_event_region,
+    get_event_source,
+    get_resource_names,
+)
 from driftwarden.clients import Clients
 from driftwarden.frozen import dataclass
-from driftwarden.model import Change, Record
-from driftwarden.refusals import code_of
+from driftwarden.model import Change, ResourceState
+from driftwarden.refusals import get_error_code
 
-MOST_CALLS: Final = 4
+MAX_CALLS: Final = 4
 """Limit per resource. All callers share a quota of two requests per second per account and region."""
-_PAUSE: Final = 0.5
-_KEPT: Final = timedelta(days=90)
+_REQUEST_INTERVAL_SECONDS: Final = 0.5
+_EVENT_RETENTION: Final = timedelta(days=90)
 _SECOND: Final = timedelta(seconds=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class LookupResult:
     """An attribution or a lookup error. Both are empty if no event matches yet."""
 
-    suspect: Suspect | None = None
-    problem: str = ""
+    attribution: Attribution | None = None
+    error: str = ""
 
 
-def look_up(
-    record: Record,
+def look_up_attribution(
+    record: ResourceState,
     changes: tuple[Change, ...],
     clients: Clients,
     *,
     region: str,
     since: datetime | None,
     now: datetime,
-    pause: Callable[[float], None] = time.sleep,
-) -> Answer:
+    sleep: Callable[[float], None] = time.sleep,
+) -> LookupResult:
     """Search cloudtrail:LookupEvents for the write that caused the changes.
 
     Args:
@@ -55,41 +61,42 @@ def look_up(
     Returns:
         The result. AWS errors are returned in `error` instead of being raised.
     """
-    start = max(since, now - _KEPT) if since else now - _KEPT
+    start = max(since, now - _EVENT_RETENTION) if since else now - _EVENT_RETENTION
     end = now + _SECOND  # EndTime is truncated to whole seconds, which would drop the latest events.
-    client = clients.reader("cloudtrail", event_region(record.resource_type, region))
-    found: list[Mapping[str, Any]] = []
+    client = clients.retrying_client("cloudtrail", get_event_region(record.resource_type, region))
+    events: list[Mapping[str, Any]] = []
     try:
-        for call, attribute in enumerate(_attributes(record)):
+        for call, attribute in enumerate(_build_lookup_attributes(record)):
             if call:
-                pause(_PAUSE)
-            answer = client.lookup_events(
+                sleep(_REQUEST_INTERVAL_SECONDS)
+            response = client.lookup_events(
                 LookupAttributes=[attribute], StartTime=start, EndTime=end, MaxResults=50
             )
-            found += _records(answer)
-            best = suspect(found, changes, record.physical_id, record.resource_type)
+            events += _parse_records(response)
+            best = find_attribution(events, changes, record.physical_id, record.resource_type)
             if best is not None:
-                return Answer(suspect=best)
+                return LookupResult(attribution=best)
     except ClientError as error:
-        code = code_of(error) or "no code"
-        return Answer(problem=f"CloudTrail lookup failed ({code}); allow cloudtrail:LookupEvents")
+        code = get_error_code(error) or "no code"
+        return LookupResult(error=f"CloudTrail lookup failed ({code}); allow cloudtrail:LookupEvents")
     except BotoCoreError as error:
-        return Answer(problem=f"CloudTrail lookup failed ({type(error).__name__})")
-    return Answer()
+        return LookupResult(error=f"CloudTrail lookup failed ({type(error).__name__})")
+    return LookupResult()
 
 
-def _attributes(record: Record) -> list[dict[str, str]]:
+def _build_lookup_attributes(record: ResourceState) -> list[dict[str, str]]:
     """Return a filter for each resource name, then one for the whole service."""
     names = [
-        {"AttributeKey": "ResourceName", "AttributeValue": name} for name in spellings(record.physical_id)
+        {"AttributeKey": "ResourceName", "AttributeValue": name}
+        for name in get_resource_names(record.physical_id)
     ]
-    source = {"AttributeKey": "EventSource", "AttributeValue": event_source(record.resource_type)}
-    return [*names, source][:MOST_CALLS]
+    source = {"AttributeKey": "EventSource", "AttributeValue": get_event_source(record.resource_type)}
+    return [*names, source][:MAX_CALLS]
 
 
-def _records(answer: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+def _parse_records(response: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     """Decode each `CloudTrailEvent` JSON string, skipping malformed ones."""
-    for event in answer.get("Events", []):
+    for event in response.get("Events", []):
         try:
             record = json.loads(event.get("CloudTrailEvent", ""))
         except ValueError:

@@ -39,12 +39,12 @@ EXAMPLES: Final[Mapping[str, tuple[str, ...]]] = {
 """Examples by command path; the empty key is the root command."""
 
 
-def show_examples(command: click.Command, words: str = "") -> None:
+def add_help_examples(command: click.Command, command_path: str = "") -> None:
     """Append examples to the help of a command and all its subcommands."""
-    command.epilog = "\n".join(["\b", "Examples:", *(f"  {example}" for example in EXAMPLES[words])])
+    command.epilog = "\n".join(["\b", "Examples:", *(f"  {example}" for example in EXAMPLES[command_path])])
     if isinstance(command, click.Group):
-        for name, below in command.commands.items():
-            show_examples(below, f"{words} {name}".strip())
+        for name, subcommand in command.commands.items():
+            add_help_examples(subcommand, f"{command_path} {name}".strip())
 
 
 @click.command()

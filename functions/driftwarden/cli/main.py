@@ -13,26 +13,26 @@ from typing import Any, Final, cast
 
 import click
 
-from driftwarden.choice import Choice
-from driftwarden.cli.commands.session import FAILED, Selection, ignore_rules
-from driftwarden.cli.console import Output, write_any_text
-from driftwarden.cli.examples import completion, show_examples
+from driftwarden.choice import ResourceSelector
+from driftwarden.cli.commands.session import FAILED, StackSelection, load_ignore_rules
+from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
+from driftwarden.cli.examples import add_help_examples, completion
 from driftwarden.cli.options import (
     connection_options,
+    create_session,
     detection_options,
-    fleet_of,
     fleet_option,
     json_option,
-    resolution_options,
-    session_of,
+    load_fleet,
+    remediation_options,
     stack_region_option,
 )
 from driftwarden.cli.revert import revert
 from driftwarden.cli.triage import explain, history, index
 from driftwarden.cli.types import types
-from driftwarden.errors import DriftwardenError, UsageError, in_words
-from driftwarden.examine import Undeclared
-from driftwarden.model import Level
+from driftwarden.errors import DriftwardenError, UsageError, summarize_error
+from driftwarden.examine import UndeclaredMode
+from driftwarden.model import SeverityLevel
 from driftwarden.scan import ScanSettings
 from driftwarden.secrets import Redactor
 from driftwarden.version import __version__
@@ -43,34 +43,34 @@ INTERRUPTED: Final = 130
 
 def main(arguments: Sequence[str] | None = None) -> None:
     """Run the CLI and exit. All errors, including usage errors, exit with status 1."""
-    given = list(sys.argv[1:] if arguments is None else arguments)
+    argv = list(sys.argv[1:] if arguments is None else arguments)
     redactor = Redactor()
-    write_any_text(sys.stdout, sys.stderr)
-    out = Output(json="--json" in given, redactor=redactor)
+    escape_unencodable_output(sys.stdout, sys.stderr)
+    out = ConsoleOutput(json="--json" in argv, redactor=redactor)
     try:
-        with _terminable(), out.library_warnings():
-            status = program(given, prog_name="driftwarden", standalone_mode=False, obj=redactor)
-    except click.exceptions.NoArgsIsHelpError as nothing:
-        click.echo(nothing.ctx.get_help() if nothing.ctx else nothing.message, err=True)
+        with _interrupt_on_sigterm(), out.redact_logged_warnings():
+            status = program(argv, prog_name="driftwarden", standalone_mode=False, obj=redactor)
+    except click.exceptions.NoArgsIsHelpError as no_args:
+        click.echo(no_args.ctx.get_help() if no_args.ctx else no_args.message, err=True)
         status = FAILED
     except (DriftwardenError, click.ClickException) as error:
-        out.fail(error.format_message() if isinstance(error, click.ClickException) else str(error))
+        out.print_error(error.format_message() if isinstance(error, click.ClickException) else str(error))
         status = FAILED
     except (KeyboardInterrupt, click.Abort):
-        out.fail("interrupted")
+        out.print_error("interrupted")
         status = INTERRUPTED
     except OSError as error:
-        out.fail(f"I/O error: {error.strerror or type(error).__name__}")
+        out.print_error(f"I/O error: {error.strerror or type(error).__name__}")
         status = FAILED
     except Exception as error:
         # Never print a traceback: it could contain a secret.
-        out.fail(f"Internal error ({in_words(error)}). Please report it.")
+        out.print_error(f"Internal error ({summarize_error(error)}). Please report it.")
         status = FAILED
     sys.exit(status or 0)
 
 
 @contextmanager
-def _terminable() -> Iterator[None]:
+def _interrupt_on_sigterm() -> Iterator[None]:
     """Raise KeyboardInterrupt on SIGTERM so that the stack unwinds and locks are released."""
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -79,11 +79,11 @@ def _terminable() -> Iterator[None]:
     def interrupt(number: int, frame: object) -> None:
         raise KeyboardInterrupt
 
-    before = signal.signal(signal.SIGTERM, interrupt)
+    previous_handler = signal.signal(signal.SIGTERM, interrupt)
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, before)
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 @click.group()
@@ -124,7 +124,7 @@ for command in (revert, history, explain, index, types, completion):
     help="Scan, accept or revert only this resource or property; may be repeated.",
 )
 @detection_options
-@resolution_options
+@remediation_options
 @connection_options
 @click.pass_obj
 def drift(
@@ -150,13 +150,13 @@ def drift(
     if options["remove_undeclared"] and not options["revert"]:
         raise UsageError("--remove-undeclared requires --revert.")
     if options["why"]:
-        return _why(redactor, stacks, stack_region, as_json=as_json, **options)
-    from driftwarden.cli.commands.detect import Presentation, detect
-    from driftwarden.cli.commands.keeping import Keeping
+        return _run_why(redactor, stacks, stack_region, as_json=as_json, **options)
+    from driftwarden.cli.commands.detect import ReportOptions, detect
+    from driftwarden.cli.commands.keeping import CheckpointOptions
 
     output_format, fail_on = options["output_format"], options["fail_on"]
-    detecting = ("fail_on", "output_format", "output_file", "keep", "resume", "since")
-    if any(options[name] for name in detecting) and (options["accept"] or options["revert"]):
+    detection_flags = ("fail_on", "output_format", "output_file", "keep", "resume", "since")
+    if any(options[name] for name in detection_flags) and (options["accept"] or options["revert"]):
         raise UsageError(
             "--fail-on, --format, --output, --keep, --resume and --since cannot be combined "
             "with --accept or --revert."
@@ -164,17 +164,17 @@ def drift(
     if as_json and output_format not in (None, "json"):
         raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
     as_json = as_json or output_format not in (None, "text")
-    session = session_of(redactor, options, as_json=as_json)
-    settings = ScanSettings(undeclared=cast(Undeclared, undeclared), only=Choice.of(only))
-    presentation = Presentation(
+    session = create_session(redactor, options, as_json=as_json)
+    settings = ScanSettings(undeclared=cast(UndeclaredMode, undeclared), only=ResourceSelector.parse(only))
+    presentation = ReportOptions(
         format=output_format or "",
         file=options["output_file"],
-        fail_on=Level(fail_on) if fail_on else None,
-        keeping=Keeping(
-            folder=options["keep"],
+        fail_on=SeverityLevel(fail_on) if fail_on else None,
+        checkpoint=CheckpointOptions(
+            directory=options["keep"],
             resume=options["resume"],
             since=options["since"],
-            reports=options["reports_bucket"],
+            reports_bucket=options["reports_bucket"],
         ),
     )
     if fleet_file := options["fleet_file"]:
@@ -183,40 +183,40 @@ def drift(
                 "--fleet requires either --all or stack names, and cannot be combined with "
                 "--only, --stack-region, --accept or --revert."
             )
-        from driftwarden.cli.commands.accounts import drift_fleet
+        from driftwarden.cli.commands.accounts import detect_fleet_drift
 
-        return drift_fleet(
-            fleet_of(fleet_file, options, session),
+        return detect_fleet_drift(
+            load_fleet(fleet_file, options, session),
             stacks,
             settings,
             ignore_file=ignore_file,
             presentation=presentation,
         )
-    selection = Selection(names=stacks, every=every, region=stack_region)
+    selection = StackSelection(names=stacks, all_stacks=every, region=stack_region)
     if not (options["accept"] or options["revert"]):
         return detect(session, selection, settings, presentation, ignore_file=ignore_file)
-    from driftwarden.cli.commands.remedy import Remedy, remedy
+    from driftwarden.cli.commands.remedy import RemediationOptions, remediate_stacks
 
-    settings = replace(settings, ignore=ignore_rules(session, ignore_file))
-    wanted = Remedy(
+    settings = replace(settings, ignore=load_ignore_rules(session, ignore_file))
+    remediation = RemediationOptions(
         direction="accept" if options["accept"] else "revert",
         dry_run=options["dry_run"],
-        yes=options["yes"],
+        skip_confirmation=options["yes"],
         concurrency=options["concurrency"],
         remove_undeclared=options["remove_undeclared"],
     )
-    return remedy(session, selection, settings, wanted)
+    return remediate_stacks(session, selection, settings, remediation)
 
 
-def _why(
+def _run_why(
     redactor: Redactor, stacks: tuple[str, ...], stack_region: str | None, *, as_json: bool, **options: Any
 ) -> int:
     if len(stacks) != 1 or options["accept"] or options["revert"]:
         raise UsageError("--why requires exactly one stack and cannot be combined with --accept or --revert.")
-    from driftwarden.cli.commands.inspect import why
+    from driftwarden.cli.commands.inspect import print_rule_traces
 
-    session = session_of(redactor, options, as_json=as_json)
-    return why(session, stacks[0], options["why"], stack_region=stack_region)
+    session = create_session(redactor, options, as_json=as_json)
+    return print_rule_traces(session, stacks[0], options["why"], stack_region=stack_region)
 
 
 @program.command(name="stacks")
@@ -237,14 +237,14 @@ def list_stacks(
     **options: Any,
 ) -> int:
     """List the stacks in the state bucket. Filter by name or pattern: 'Shop-*'."""
-    session = session_of(redactor, options, as_json=as_json)
+    session = create_session(redactor, options, as_json=as_json)
     if fleet_file is not None:
         from driftwarden.cli.commands.accounts import list_fleet
 
-        return list_fleet(fleet_of(fleet_file, options, session), names)
-    from driftwarden.cli.commands.listing import stacks
+        return list_fleet(load_fleet(fleet_file, options, session), names)
+    from driftwarden.cli.commands.listing import print_stacks
 
-    return stacks(session, Selection(names=names, region=stack_region))
+    return print_stacks(session, StackSelection(names=names, region=stack_region))
 
 
 @program.command()
@@ -259,7 +259,9 @@ def read(
     """Print the live properties of one recorded resource."""
     from driftwarden.cli.commands import inspect
 
-    return inspect.read(session_of(redactor, options), stack, logical_id, stack_region=stack_region)
+    return inspect.print_live_properties(
+        create_session(redactor, options), stack, logical_id, stack_region=stack_region
+    )
 
 
 @program.command()
@@ -274,8 +276,8 @@ def permissions(
     """Print the least-privilege IAM policy for scanning a stack."""
     from driftwarden.cli.commands import inspect
 
-    session = session_of(redactor, options)
-    return inspect.permissions(session, stack, stack_region=stack_region, revert=revert)
+    session = create_session(redactor, options)
+    return inspect.print_permissions(session, stack, stack_region=stack_region, revert=revert)
 
 
 @program.command()
@@ -285,9 +287,9 @@ def compare(*, jsonl: bool, why: bool) -> int:
     """Compare recorded and live properties offline."""
     from driftwarden.cli.compare_lines import compare_lines
 
-    for answer in compare_lines(sys.stdin.buffer, why=why):
-        sys.stdout.buffer.write(dumps(answer) + b"\n")
+    for verdict in compare_lines(sys.stdin.buffer, why=why):
+        sys.stdout.buffer.write(dumps(verdict) + b"\n")
     return 0
 
 
-show_examples(program)
+add_help_examples(program)

@@ -10,23 +10,23 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from driftwarden.cli.commands.session import Session
-from driftwarden.cli.console import Output
-from driftwarden.clients import Clients, session_name
-from driftwarden.model import Level
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.console import ConsoleOutput
+from driftwarden.clients import Clients, build_session_name
+from driftwarden.model import SeverityLevel
 from driftwarden.report.formats import FORMATS
 from driftwarden.secrets import Redactor
 from driftwarden.state.store import StateStore
 
 if TYPE_CHECKING:
-    from driftwarden.cli.commands.accounts import Fleet
+    from driftwarden.cli.commands.accounts import FleetContext
 
 _UNITS: Final = {"m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 
-def _options(*options: Callable[[F], F]) -> Callable[[F], F]:
+def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
 
     def decorate(function: F) -> F:
         for option in reversed(options):
@@ -48,17 +48,17 @@ reports_option = click.option(
 )
 
 
-def _moment(context: click.Context, parameter: click.Parameter, value: str | None) -> datetime | None:
+def _parse_since(context: click.Context, parameter: click.Parameter, value: str | None) -> datetime | None:
     """Parse an age such as `6h` or an ISO 8601 date. The default time zone is UTC."""
     if value is None:
         return None
     if age := re.fullmatch(r"(\d{1,6})([mhdw])", value):
         return datetime.now(UTC) - timedelta(**{_UNITS[age[2]]: int(age[1])})
     try:
-        moment = datetime.fromisoformat(value)
+        timestamp = datetime.fromisoformat(value)
     except ValueError as error:
         raise click.BadParameter("give an age (30m, 6h, 2d, 1w) or a date (2026-03-01).") from error
-    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+    return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)
 
 
 fleet_option = click.option(
@@ -70,7 +70,7 @@ fleet_option = click.option(
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout.")
 
-connection_options = _options(
+connection_options = _combine_options(
     click.option("--state-bucket", envvar="CDKD_STATE_BUCKET", help="S3 bucket with the cdkd state."),
     click.option("--state-prefix", default="cdkd", show_default=True, help="Key prefix of the state."),
     click.option("--profile", help="AWS profile."),
@@ -79,15 +79,15 @@ connection_options = _options(
     click.option("--verbose", is_flag=True, help="Print debug lines."),
 )
 
-_TOLD_AS: Final = ("text", "json", *FORMATS)
+_OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
 
-detection_options = _options(
+detection_options = _combine_options(
     click.option(
         "--format",
         "output_format",
-        type=click.Choice(_TOLD_AS),
+        type=click.Choice(_OUTPUT_FORMATS),
         metavar="NAME",
-        help=f"Output format: {', '.join(_TOLD_AS)}. --json is --format json.",
+        help=f"Output format: {', '.join(_OUTPUT_FORMATS)}. --json is --format json.",
     ),
     click.option(
         "-o",
@@ -98,7 +98,7 @@ detection_options = _options(
     ),
     click.option(
         "--fail-on",
-        type=click.Choice([level.value for level in Level]),
+        type=click.Choice([level.value for level in SeverityLevel]),
         help="Minimum severity that fails the run, undeclared values included.",
     ),
     click.option(
@@ -111,13 +111,13 @@ detection_options = _options(
     click.option(
         "--since",
         metavar="AGE",
-        callback=_moment,
+        callback=_parse_since,
         help="Skip stacks deployed or scanned within this age (6h, 2d) or since a date.",
     ),
     reports_option,
 )
 
-resolution_options = _options(
+remediation_options = _combine_options(
     click.option("--accept", is_flag=True, help="Write the live values to the state."),
     click.option("--revert", is_flag=True, help="Restore the recorded values in AWS."),
     click.option(
@@ -133,31 +133,31 @@ resolution_options = _options(
 )
 
 
-def fleet_of(file: Path, options: dict[str, Any], session: Session) -> Fleet:
+def load_fleet(file: Path, options: dict[str, Any], session: CommandSession) -> FleetContext:
     """Load a fleet file. Sources without a profile or role use those from the command line."""
-    from driftwarden.cli.commands.accounts import Fleet
-    from driftwarden.fleet.places import Place, read_places
+    from driftwarden.cli.commands.accounts import FleetContext
+    from driftwarden.fleet.places import StateSource, read_sources
 
-    def session_of_place(place: Place) -> Session:
+    def create_source_session(source: StateSource) -> CommandSession:
         clients = Clients(
             region=options["region"],
-            profile=place.profile or options["profile"],
-            role_arn=place.role_arn or options["role_arn"],
-            session_name=session_name("scan", place.fleet or "fleet"),
+            profile=source.profile or options["profile"],
+            role_arn=source.role_arn or options["role_arn"],
+            session_name=build_session_name("scan", source.fleet or "fleet"),
         )
-        store = StateStore(clients, bucket=place.state_bucket, prefix=place.state_prefix)
-        return Session(store=store, clients=clients, redactor=session.redactor, out=session.out)
+        store = StateStore(clients, bucket=source.state_bucket, prefix=source.state_prefix)
+        return CommandSession(store=store, clients=clients, redactor=session.redactor, out=session.out)
 
-    return Fleet(places=read_places(file), session=session, session_of=session_of_place)
+    return FleetContext(sources=read_sources(file), session=session, create_session=create_source_session)
 
 
-def session_of(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> Session:
+def create_session(redactor: Redactor, options: dict[str, Any], *, as_json: bool = False) -> CommandSession:
     """Create a session from the parsed `connection_options`."""
-    out = Output(json=as_json, redactor=redactor)
+    out = ConsoleOutput(json=as_json, redactor=redactor)
     if options["verbose"]:
-        out.log_to_humans()
+        out.enable_debug_logging()
     if options["region"]:
         out.warn("--region is deprecated; set AWS_REGION or use a profile.")
     clients = Clients(region=options["region"], profile=options["profile"], role_arn=options["role_arn"])
     store = StateStore(clients, bucket=options["state_bucket"], prefix=options["state_prefix"])
-    return Session(store=store, clients=clients, redactor=redactor, out=out)
+    return CommandSession(store=store, clients=clients, redactor=redactor, out=out)

@@ -16,20 +16,20 @@ from rich.progress import (
 from rich.text import Text
 
 
-def progress_bar(console: Console) -> Progress:
+def create_progress_bar(console: Console) -> Progress:
     """Create a progress bar that disappears on completion."""
     columns = (
         TextColumn("{task.description}"),
         BarColumn(),
         MofNCompleteColumn(),
-        _Rate(),
+        _RateColumn(),
         TimeElapsedColumn(),
         TimeRemainingColumn(elapsed_when_finished=False),
     )
     return Progress(*columns, console=console, transient=True)
 
 
-class _Rate(ProgressColumn):
+class _RateColumn(ProgressColumn):
     """Column showing completed items per second."""
 
     def render(self, task: Task) -> Text:

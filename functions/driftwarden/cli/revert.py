@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from driftwarden.cli.console import Output
+from driftwarden.cli.console import ConsoleOutput
 from driftwarden.clients import Clients
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
-    from driftwarden.gate.desk import Desk
+    from driftwarden.gate.desk import ApprovalClient
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 
-def _connected(function: F) -> F:
+def _add_connection_options(function: F) -> F:
     for option in (
         click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout."),
         click.option("--profile", help="AWS profile."),
@@ -44,44 +44,44 @@ def revert() -> None:
 @click.argument("stack")
 @click.option("--stack-region", metavar="REGION", help="The stack's region; the deployment's by default.")
 @reason_option
-@_connected
+@_add_connection_options
 @click.pass_obj
 def request(
     redactor: Redactor, /, *, stack: str, stack_region: str | None, reason: str, **options: Any
 ) -> int:
     """Request a revert of a stack. Nothing changes until it is approved."""
-    desk, out = _desk(options), Output(json=options["as_json"], redactor=redactor)
-    answer = desk.request(stack, stack_region or desk.clients.region, reason)
+    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
+    response = client.request(stack, stack_region or client.clients.region, reason)
     if out.json:
-        out.payload(answer)
+        out.print_json(response)
         return 0
-    outcome, plan_id = answer["outcome"], answer["planId"]
+    outcome, plan_id = response["outcome"], response["planId"]
     if outcome == "nothingToRevert":
-        out.say("Nothing to revert: all recorded values match AWS.")
+        out.print_line("Nothing to revert: all recorded values match AWS.")
     elif outcome == "alreadyOpen":
-        out.say(f"The same plan is already awaiting approval: {plan_id}")
+        out.print_line(f"The same plan is already awaiting approval: {plan_id}")
     else:
-        counts = f"{answer['resources']} resources to revert, {answer['removals']} with undeclared values"
-        out.say(f"Plan {plan_id} is awaiting approval ({counts}).")
-    out.say(f"Review it: driftwarden revert show {plan_id}")
+        counts = f"{response['resources']} resources to revert, {response['removals']} with undeclared values"
+        out.print_line(f"Plan {plan_id} is awaiting approval ({counts}).")
+    out.print_line(f"Review it: driftwarden revert show {plan_id}")
     return 0
 
 
 @revert.command()
 @click.argument("plan_id")
-@_connected
+@_add_connection_options
 @click.pass_obj
 def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     """Print a plan and its status."""
-    from driftwarden.gate.record_text import record_lines, record_object
+    from driftwarden.gate.record_text import render_plan_record, serialize_plan_record
 
-    desk, out = _desk(options), Output(json=options["as_json"], redactor=redactor)
-    standing = desk.show(plan_id)
+    client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
+    plan_status = client.get_plan_record(plan_id)
     if out.json:
-        out.payload(record_object(standing))
+        out.print_json(serialize_plan_record(plan_status))
     else:
-        for line in record_lines(standing):
-            out.say(line)
+        for line in render_plan_record(plan_status):
+            out.print_line(line)
     return 0
 
 
@@ -105,7 +105,7 @@ def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
 @click.option("--only-removals", is_flag=True, help="Approve the removals only; revert nothing.")
 @click.option("--digest", help="Repeat the plan id; required if the notification omitted warnings.")
 @reason_option
-@_connected
+@_add_connection_options
 @click.pass_obj
 def approve(
     redactor: Redactor,
@@ -121,62 +121,64 @@ def approve(
     **options: Any,
 ) -> int:
     """Approve all or part of a plan. Undeclared values are removed only with --remove or --remove-all."""
-    from driftwarden.gate.chosen import ALL, named
+    from driftwarden.gate.chosen import ALL, parse_selection
 
     if only_removals and resources:
         raise click.UsageError("--only-removals cannot be combined with --resource.")
-    out = Output(json=options["as_json"], redactor=redactor)
-    answer = _desk(options).decide(
+    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
+    response = _create_approval_client(options).decide(
         plan_id,
         "approve",
         reason=reason,
-        resources=named(resources) if resources or only_removals else None,
-        removals=ALL if remove_all else named(removals),
+        resources=parse_selection(resources) if resources or only_removals else None,
+        removals=ALL if remove_all else parse_selection(removals),
         digest=digest,
     )
     if out.json:
-        out.payload(answer)
+        out.print_json(response)
     else:
-        counts = f"{answer['resources']} resources to revert, {answer['removals']} with values to remove"
-        more = f" {answer['missing']} more matching approval(s) needed." if answer["missing"] else ""
-        out.say(f"Approved: {counts}.{more} Follow it: driftwarden revert show {plan_id}")
+        counts = f"{response['resources']} resources to revert, {response['removals']} with values to remove"
+        pending_note = (
+            f" {response['missing']} more matching approval(s) needed." if response["missing"] else ""
+        )
+        out.print_line(f"Approved: {counts}.{pending_note} Follow it: driftwarden revert show {plan_id}")
     return 0
 
 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@_connected
+@_add_connection_options
 @click.pass_obj
 def cancel(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Cancel a pending revert request."""
-    out = Output(json=options["as_json"], redactor=redactor)
-    answer = _desk(options).cancel(plan_id, reason)
+    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
+    response = _create_approval_client(options).cancel(plan_id, reason)
     if out.json:
-        out.payload(answer)
+        out.print_json(response)
     else:
-        out.say(f"Cancelled: plan {plan_id}. Nothing was changed.")
+        out.print_line(f"Cancelled: plan {plan_id}. Nothing was changed.")
     return 0
 
 
 @revert.command()
 @click.argument("plan_id")
 @reason_option
-@_connected
+@_add_connection_options
 @click.pass_obj
 def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) -> int:
     """Reject an entire plan."""
-    out = Output(json=options["as_json"], redactor=redactor)
-    answer = _desk(options).decide(plan_id, "reject", reason=reason)
+    out = ConsoleOutput(json=options["as_json"], redactor=redactor)
+    response = _create_approval_client(options).decide(plan_id, "reject", reason=reason)
     if out.json:
-        out.payload(answer)
+        out.print_json(response)
     else:
-        out.say(f"Rejected: plan {plan_id}. Nothing was changed.")
+        out.print_line(f"Rejected: plan {plan_id}. Nothing was changed.")
     return 0
 
 
-def _desk(options: dict[str, Any]) -> Desk:
+def _create_approval_client(options: dict[str, Any]) -> ApprovalClient:
     # Imported lazily: it is slow to load and only these commands need it.
-    from driftwarden.gate.desk import Desk
+    from driftwarden.gate.desk import ApprovalClient
 
-    return Desk.find(Clients(profile=options["profile"]), options["deployment"])
+    return ApprovalClient.from_deployment(Clients(profile=options["profile"]), options["deployment"])

@@ -18,7 +18,9 @@ from driftwarden.frozen import dataclass
 T = TypeVar("T")
 
 
-def side_by_side(streams: Iterable[Iterator[T]], *, at_once: int, ahead: int, over: Event) -> Generator[T]:
+def chain_concurrently(
+    streams: Iterable[Iterator[T]], *, max_workers: int, buffer_size: int, stop_event: Event
+) -> Generator[T]:
     """Chain iterators in order while consuming them on worker threads.
 
     An exception from a stream is re-raised at its position in the output.
@@ -29,60 +31,67 @@ def side_by_side(streams: Iterable[Iterator[T]], *, at_once: int, ahead: int, ov
         buffer_size: Maximum number of unconsumed items per stream.
         stop_event: Set when the generator ends for any reason. Workers then stop at their next item.
     """
-    waiting = iter(streams)
-    lanes: deque[_Lane[T]] = deque()
-    with ThreadPoolExecutor(at_once, thread_name_prefix="stream") as pool:
+    pending = iter(streams)
+    workers: deque[_StreamWorker[T]] = deque()
+    with ThreadPoolExecutor(max_workers, thread_name_prefix="stream") as pool:
         try:
-            lanes.extend(_started(stream, ahead, over, pool) for stream in islice(waiting, at_once))
-            while lanes:
-                yield from lanes[0].items()
-                lanes.popleft()
-                lanes.extend(_started(stream, ahead, over, pool) for stream in islice(waiting, 1))
+            workers.extend(
+                _start_worker(stream, buffer_size, stop_event, pool)
+                for stream in islice(pending, max_workers)
+            )
+            while workers:
+                yield from workers[0].iter_items()
+                workers.popleft()
+                workers.extend(
+                    _start_worker(stream, buffer_size, stop_event, pool) for stream in islice(pending, 1)
+                )
         finally:
-            over.set()
-            for lane in lanes:
-                lane.room.release()
+            stop_event.set()
+            for worker in workers:
+                worker.free_slots.release()
 
 
 @dataclass(frozen=True, slots=True)
-class _End:
+class _EndOfStream:
     """End marker that carries the stream's exception, if any."""
 
     error: Exception | None = None
 
 
-class _Lane(Generic[T]):
+class _StreamWorker(Generic[T]):
     """Consumer that fills a bounded buffer from one stream."""
 
-    def __init__(self, stream: Iterator[T], ahead: int, over: Event) -> None:
-        self.room = Semaphore(ahead)
+    def __init__(self, stream: Iterator[T], buffer_size: int, stop_event: Event) -> None:
+        self.free_slots = Semaphore(buffer_size)
         self._stream = stream
-        self._over = over
-        self._made: SimpleQueue[T | _End] = SimpleQueue()
+        self._stop_event = stop_event
+        self._buffer: SimpleQueue[T | _EndOfStream] = SimpleQueue()
 
-    def items(self) -> Iterator[T]:
+    def iter_items(self) -> Iterator[T]:
         """Yield buffered items until the stream ends, then raise its exception, if any."""
-        while not isinstance(item := self._made.get(), _End):
+        while not isinstance(item := self._buffer.get(), _EndOfStream):
             yield item
-            self.room.release()
+            self.free_slots.release()
         if item.error is not None:
             raise item.error
 
     def run(self) -> None:
         """Fill the buffer until the stream ends or the stop event is set."""
-        end = _End()
+        end = _EndOfStream()
         try:
             for item in self._stream:
-                self._made.put(item)
-                self.room.acquire()
-                if self._over.is_set():
+                self._buffer.put(item)
+                self.free_slots.acquire()
+                if self._stop_event.is_set():
                     break
         except Exception as error:
-            end = _End(error)
-        self._made.put(end)
+            end = _EndOfStream(error)
+        self._buffer.put(end)
 
 
-def _started(stream: Iterator[T], ahead: int, over: Event, pool: ThreadPoolExecutor) -> _Lane[T]:
-    lane = _Lane(stream, ahead, over)
-    pool.submit(lane.run)
-    return lane
+def _start_worker(
+    stream: Iterator[T], buffer_size: int, stop_event: Event, pool: ThreadPoolExecutor
+) -> _StreamWorker[T]:
+    worker = _StreamWorker(stream, buffer_size, stop_event)
+    pool.submit(worker.run)
+    return worker

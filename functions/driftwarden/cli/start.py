@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from driftwarden.start import importing
+from driftwarden.start import pause_gc_for_imports
 
 
 def start() -> None:
     """Import and run the CLI."""
-    with importing():
+    with pause_gc_for_imports():
         from driftwarden.cli.main import main
     main()

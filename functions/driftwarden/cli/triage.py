@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from driftwarden.cli.commands.session import ignore_rules
+from driftwarden.cli.commands.session import load_ignore_rules
 from driftwarden.cli.options import (
     REPORTS_HELP,
     connection_options,
-    fleet_of,
+    create_session,
     fleet_option,
     json_option,
+    load_fleet,
     reports_option,
-    session_of,
     stack_region_option,
 )
 from driftwarden.errors import UsageError
@@ -45,8 +45,8 @@ def history(
     """Print a stack's finding history: first seen, occurrences and notifications."""
     from driftwarden.cli.commands import triage
 
-    session = session_of(redactor, options, as_json=as_json)
-    return triage.history(session, stack, stack_region=stack_region, reports=reports_bucket)
+    session = create_session(redactor, options, as_json=as_json)
+    return triage.print_history(session, stack, stack_region=stack_region, reports_bucket=reports_bucket)
 
 
 @click.command()
@@ -71,14 +71,14 @@ def explain(
     """Show one resource's drift, severity, history and next steps."""
     from driftwarden.cli.commands import triage
 
-    session = session_of(redactor, options)
-    return triage.explain(
+    session = create_session(redactor, options)
+    return triage.explain_resource(
         session,
         stack,
         logical_id,
         stack_region=stack_region,
-        settings=ScanSettings(ignore=ignore_rules(session, None)),
-        reports=reports_bucket,
+        settings=ScanSettings(ignore=load_ignore_rules(session, None)),
+        reports_bucket=reports_bucket,
         who=who,
     )
 
@@ -116,7 +116,7 @@ def index(
 
     With --fleet, also list unwatched stacks, state buckets and accounts.
     """
-    session = session_of(redactor, options, as_json=True)
+    session = create_session(redactor, options, as_json=True)
     if kept is None and reports_bucket is None:
         raise UsageError("Specify --reports-bucket, or --kept for reports saved by drift --keep.")
     from driftwarden.cli.commands import overview
@@ -124,5 +124,5 @@ def index(
     from driftwarden.reports_bucket.folder import ReportFolder
 
     reports = ReportFolder(kept) if kept else ReportBucket(session.clients, str(reports_bucket))
-    fleet = fleet_of(fleet_file, options, session) if fleet_file else None
-    return overview.index(session, reports, fleet=fleet, as_page=not as_json, file=output)
+    fleet = load_fleet(fleet_file, options, session) if fleet_file else None
+    return overview.write_fleet_report(session, reports, fleet=fleet, as_html=not as_json, file=output)

@@ -7,19 +7,19 @@ from typing import Final
 
 from driftwarden.errors import UsageError
 from driftwarden.frozen import dataclass
-from driftwarden.permissions import batch_actions, read_actions, write_actions
-from driftwarden.remedy.update import operations_of
-from driftwarden.resources.registry import all_types, declared
+from driftwarden.permissions import list_batch_actions, list_read_actions, list_write_actions
+from driftwarden.remedy.update import list_write_operations
+from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec import Prop, ResourceType
-from driftwarden.schema import schema_of
+from driftwarden.schema import get_schema
 
 CLOUD_CONTROL: Final = "Cloud Control"
-_SEGMENTS: Final = 3
+_TYPE_NAME_SEGMENTS: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
-class TypeFacts:
+class TypeSupport:
     """Read and revert support for one resource type.
 
     Attributes:
@@ -58,75 +58,83 @@ class TypeFacts:
         }
 
 
-def facts_of(names: Iterable[str]) -> list[TypeFacts]:
+def describe_types(names: Iterable[str]) -> list[TypeSupport]:
     """Describe the named resource types, or all registered types if `names` is empty.
 
     Raises:
         UsageError: A name is malformed or the type is never compared.
     """
-    return [_facts(name) for name in names or (spec.name for spec in all_types())]
+    return [_describe_type(name) for name in names or (spec.name for spec in list_types())]
 
 
-def _facts(name: str) -> TypeFacts:
+def _describe_type(name: str) -> TypeSupport:
     segments = name.split("::")
-    if is_skipped(name) or len(segments) != _SEGMENTS or not all(segments):
+    if is_skipped(name) or len(segments) != _TYPE_NAME_SEGMENTS or not all(segments):
         raise UsageError(f"{name} is not a comparable resource type; use a name like AWS::SQS::Queue")
-    spec = declared(name)
-    own = spec if spec is not None and spec.has_reader else None
-    writes = [one.operation for write in own.writes for one in operations_of(write)] if own else []
-    return TypeFacts(
+    spec = get_declaration(name)
+    sdk_spec = spec if spec is not None and spec.has_reader else None
+    writes = (
+        [call.operation for write in sdk_spec.writes for call in list_write_operations(write)]
+        if sdk_spec
+        else []
+    )
+    return TypeSupport(
         name=name,
-        read_by=own.service if own else CLOUD_CONTROL,
-        calls=tuple(call.operation for call in (*own.calls, *own.more)) if own else ("GetResource",),
-        not_read=dict(_not_read(spec)) if spec else {},
-        writes=tuple(dict.fromkeys(writes)) if own else ("UpdateResource",),
+        read_by=sdk_spec.service if sdk_spec else CLOUD_CONTROL,
+        calls=tuple(call.operation for call in (*sdk_spec.calls, *sdk_spec.extra_read_calls))
+        if sdk_spec
+        else ("GetResource",),
+        not_read=dict(_list_unread_properties(spec)) if spec else {},
+        writes=tuple(dict.fromkeys(writes)) if sdk_spec else ("UpdateResource",),
         written=tuple(sorted(path for path, prop in spec.properties.items() if prop.write)) if spec else (),
-        read_actions=read_actions([name]),
-        batch_actions=batch_actions([name]),
-        write_actions=write_actions([name]),
+        read_actions=list_read_actions([name]),
+        batch_actions=list_batch_actions([name]),
+        write_actions=list_write_actions([name]),
     )
 
 
-def _not_read(spec: ResourceType) -> Iterator[tuple[str, str]]:
-    reasons = {path: _reason(prop) for path, prop in spec.properties.items() if _reason(prop)}
-    schema = schema_of(spec.name)
+def _list_unread_properties(spec: ResourceType) -> Iterator[tuple[str, str]]:
+    reasons = {
+        path: _get_unread_reason(prop) for path, prop in spec.properties.items() if _get_unread_reason(prop)
+    }
+    schema = get_schema(spec.name)
     if spec.calls and schema is not None:
         reasons |= {
             path[0]: "the service never returns it"
             for path in schema.write_only
-            if len(path) == 1 and path[0] not in reasons and path[0] not in spec.sourced
+            if len(path) == 1 and path[0] not in reasons and path[0] not in spec.readable_properties
         }
         hidden = {path[0] for path in (*schema.read_only, *schema.write_only) if len(path) == 1}
-        left = schema.root.properties.keys() - hidden - spec.sourced.keys() - reasons.keys()
-        reasons |= dict.fromkeys(left, "not supported yet")
+        uncovered = schema.root.properties.keys() - hidden - spec.readable_properties.keys() - reasons.keys()
+        reasons |= dict.fromkeys(uncovered, "not supported yet")
     yield from sorted(reasons.items())
 
 
-def _reason(prop: Prop) -> str:
-    if prop.unread or prop.at is not None:
-        return prop.unread
+def _get_unread_reason(prop: Prop) -> str:
+    if prop.unreadable_reason or prop.response_path is not None:
+        return prop.unreadable_reason
     return f"compared as {prop.alternate}" if prop.alternate else ""
 
 
-def lines(facts: TypeFacts) -> Iterator[str]:
+def format_type_support(support: TypeSupport) -> Iterator[str]:
     """Yield the text description of one type, line by line."""
-    yield facts.name
-    yield f"  read by {facts.read_by}: {', '.join(facts.calls) or 'custom reader'}"
-    yield f"  read permissions: {', '.join(facts.read_actions) or 'none'}"
-    if facts.batch_actions:
-        yield f"  batch read permissions: {', '.join(facts.batch_actions)}"
-    for path, why in facts.not_read.items():
-        yield f"  not read: {path} ({why})"
-    if not facts.writes:
+    yield support.name
+    yield f"  read by {support.read_by}: {', '.join(support.calls) or 'custom reader'}"
+    yield f"  read permissions: {', '.join(support.read_actions) or 'none'}"
+    if support.batch_actions:
+        yield f"  batch read permissions: {', '.join(support.batch_actions)}"
+    for path, reason in support.not_read.items():
+        yield f"  not read: {path} ({reason})"
+    if not support.writes:
         yield "  cannot be reverted in place"
         return
-    yield f"  reverted by {', '.join(facts.writes)}"
-    yield f"  revert permissions: {', '.join(facts.write_actions)}"
-    if facts.written:
-        yield f"  properties that a revert writes: {', '.join(facts.written)}"
+    yield f"  reverted by {', '.join(support.writes)}"
+    yield f"  revert permissions: {', '.join(support.write_actions)}"
+    if support.written:
+        yield f"  properties that a revert writes: {', '.join(support.written)}"
 
 
-_HEAD: Final = """# Resource types
+_PAGE_HEADER: Final = """# Resource types
 
 Generated from the registry by `make schemas`; `driftwarden types [TYPE...]` prints the same. Types that
 are not listed are read and reverted through Cloud Control, which needs `cloudformation:GetResource` and
@@ -134,10 +142,10 @@ are not listed are read and reverted through Cloud Control, which needs `cloudfo
 """
 
 
-def page() -> str:
+def render_types_page() -> str:
     """Render all registered types as a Markdown page."""
-    blocks = [_HEAD]
-    for facts in facts_of(()):
-        name, *rest = lines(facts)
+    blocks = [_PAGE_HEADER]
+    for support in describe_types(()):
+        name, *rest = format_type_support(support)
         blocks.append("\n".join([f"## {name}", "", *(f"- {line.strip()}" for line in rest), ""]))
     return "\n".join(blocks)

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from driftwarden.cli.console import Output
+from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import json_option
-from driftwarden.wording.plain_json import array
+from driftwarden.wording.plain_json import stream_json_array
 
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 @click.pass_obj
 def types(redactor: Redactor, /, *, types: tuple[str, ...], as_json: bool) -> int:
     """Show how resource types are read and reverted, and the IAM actions required."""
-    from driftwarden.cli.type_facts import facts_of, lines
+    from driftwarden.cli.type_facts import describe_types, format_type_support
 
-    out = Output(json=as_json, redactor=redactor)
-    found = facts_of(types)
+    out = ConsoleOutput(json=as_json, redactor=redactor)
+    descriptions = describe_types(types)
     if as_json:
-        out.document(array(facts.as_json() for facts in found), None)
-    for facts in () if as_json else found:
-        for line in lines(facts):
-            out.say(line)
+        out.write_document(stream_json_array(support.as_json() for support in descriptions), None)
+    for support in () if as_json else descriptions:
+        for line in format_type_support(support):
+            out.print_line(line)
     return 0

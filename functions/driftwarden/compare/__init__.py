@@ -3,6 +3,6 @@
 from __future__ import annotations
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.context import Comparison, Context
+from driftwarden.compare.context import ComparisonContext, ComparisonResult
 
-__all__ = ["Comparison", "Context", "compare"]
+__all__ = ["ComparisonContext", "ComparisonResult", "compare"]

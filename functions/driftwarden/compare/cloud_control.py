@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-MANAGED: frozenset[str] = frozenset(
+AWS_MANAGED_FIELDS: frozenset[str] = frozenset(
     {
         "CreatedAt",
         "CreatedDate",

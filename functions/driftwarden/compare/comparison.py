@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.context import Comparison, Context
-from driftwarden.model import ABSENT, Change, Record
+from driftwarden.compare.context import ComparisonContext, ComparisonResult
+from driftwarden.model import ABSENT, Change, ResourceState
 
 
 def compare(
-    record: Record, baseline: Mapping[str, Any], live: Mapping[str, Any], context: Context
-) -> Comparison:
+    record: ResourceState, baseline: Mapping[str, Any], live: Mapping[str, Any], context: ComparisonContext
+) -> ComparisonResult:
     """Compare a resource's baseline with its live properties.
 
     Args:
@@ -25,31 +25,31 @@ def compare(
         reported whole.
     """
     if baseline == live:
-        return Comparison()
+        return ComparisonResult()
     # Imported lazily because most resources have no differences.
-    from driftwarden.compare.appeared import appeared_in
-    from driftwarden.compare.differ import Differ
+    from driftwarden.compare.appeared import find_undeclared
+    from driftwarden.compare.differ import ResourceDiffer
     from driftwarden.compare.values import is_empty
 
     changes: list[Change] = []
-    appeared: list[Change] = []
-    differ: Differ | None = None
+    undeclared: list[Change] = []
+    differ: ResourceDiffer | None = None
     for key, state in baseline.items():
         aws = live.get(key, ABSENT)
         if state == aws:
             continue
-        differ = differ or Differ.of(record, baseline, context)
+        differ = differ or ResourceDiffer.from_record(record, baseline, context)
         if aws is ABSENT:
-            aws = differ.answered_otherwise(key, state, live)
+            aws = differ.get_alternate_value(key, state, live)
         if record.observed is not None and key not in record.properties and is_empty(state):
-            appeared.extend(differ.appeared(differ.root.member(key), state, aws))
+            undeclared.extend(differ.diff_undeclared(differ.root.get_child(key), state, aws))
         else:
-            changes.extend(differ.changes(key, state, aws))
+            changes.extend(differ.diff_property(key, state, aws))
     if record.observed is not None:
         for key in (name for name in record.properties if name in live and name not in baseline):
-            differ = differ or Differ.of(record, baseline, context)
-            changes.extend(differ.uncaptured(key, live[key]))
+            differ = differ or ResourceDiffer.from_record(record, baseline, context)
+            changes.extend(differ.diff_unobserved(key, live[key]))
     if not live.keys() <= baseline.keys() or record.observed is None:
-        differ = differ or Differ.of(record, baseline, context)
-        appeared.extend(appeared_in(differ, live))
-    return Comparison(changes=tuple(changes), appeared=tuple(appeared))
+        differ = differ or ResourceDiffer.from_record(record, baseline, context)
+        undeclared.extend(find_undeclared(differ, live))
+    return ComparisonResult(changes=tuple(changes), undeclared=tuple(undeclared))

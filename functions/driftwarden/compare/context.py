@@ -7,11 +7,11 @@ from dataclasses import field
 from itertools import chain
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import Change, Record
+from driftwarden.model import Change, ResourceState
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Context:
+class ComparisonContext:
     """The stack, account and region of the resources being compared.
 
     `siblings` maps logical ids to all resources of the stack, including the one being compared.
@@ -20,22 +20,22 @@ class Context:
     region: str
     account_id: str | None
     stack: str = ""
-    siblings: Mapping[str, Record]
-    by_type: Mapping[str, Sequence[Record]] = field(init=False, repr=False, compare=False)
+    siblings: Mapping[str, ResourceState]
+    by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        found: dict[str, list[Record]] = {}
+        by_type: dict[str, list[ResourceState]] = {}
         for record in self.siblings.values():
-            found.setdefault(record.resource_type, []).append(record)
-        object.__setattr__(self, "by_type", found)
+            by_type.setdefault(record.resource_type, []).append(record)
+        object.__setattr__(self, "by_type", by_type)
 
-    def of_type(self, *type_names: str) -> Iterator[Record]:
+    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Iterate over the stack's resources of the given types."""
         return chain.from_iterable(self.by_type.get(name, ()) for name in type_names)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
+class ComparisonResult:
     """The differences found in one resource.
 
     Attributes:
@@ -44,4 +44,4 @@ class Comparison:
     """
 
     changes: tuple[Change, ...] = ()
-    appeared: tuple[Change, ...] = ()
+    undeclared: tuple[Change, ...] = ()

@@ -7,380 +7,421 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare import siblings
-from driftwarden.compare.canonical.bag import leftovers
-from driftwarden.compare.canonical.document import is_json, parsed
+from driftwarden.compare.canonical.bag import find_unmatched
+from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.canonical.text import version_covers
-from driftwarden.compare.canonical.transform import reproduces
-from driftwarden.compare.cloud_control import MANAGED
-from driftwarden.compare.context import Context
-from driftwarden.compare.lists import ListRules
-from driftwarden.compare.rules import Place, root
-from driftwarden.compare.template import Template, known, stands
+from driftwarden.compare.canonical.text import is_version_prefix
+from driftwarden.compare.canonical.transform import matches_transform
+from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.lists import ListComparator
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
 from driftwarden.compare.values import (
-    Values,
-    alike,
-    does_nothing,
-    has_switch_off,
+    ValueComparator,
+    has_enabled_false,
+    is_canonically_equal,
+    is_disabled,
     is_empty,
-    is_off,
+    is_inactive_setting,
 )
-from driftwarden.compare.why import rule
+from driftwarden.compare.why import trace_rule
 from driftwarden.frozen import dataclass
-from driftwarden.model import ABSENT, UNKNOWN, Change, Record, SecretText
-from driftwarden.resources.tagging import authored_by_aws
+from driftwarden.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
+from driftwarden.resources.tagging import is_aws_managed_tag
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Differ:
+class ResourceDiffer:
     """Finds the differences between one resource's baseline and its live properties.
 
     With an observed baseline, a nested key that exists only in AWS is a change. With a template baseline,
     only declared values are compared, because AWS fills in the rest.
     """
 
-    record: Record
+    record: ResourceState
     baseline: Mapping[str, Any]
-    context: Context
-    root: Place
-    values: Values
+    context: ComparisonContext
+    root: PropertyContext
+    values: ValueComparator
     observed: bool
-    template: Template
+    template: TemplateView
 
     @classmethod
-    def of(cls, record: Record, baseline: Mapping[str, Any], context: Context) -> Differ:
+    def from_record(
+        cls, record: ResourceState, baseline: Mapping[str, Any], context: ComparisonContext
+    ) -> ResourceDiffer:
         observed = record.observed is not None
         return cls(
             record=record,
             baseline=baseline,
             context=context,
-            root=root(record.resource_type, by_service=record.provisioned_by != "cc-api"),
-            values=Values(subject=record, context=context, observed=observed),
+            root=get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api"),
+            values=ValueComparator(record=record, context=context, observed=observed),
             observed=observed,
-            template=Template(record.properties),
+            template=TemplateView(record.properties),
         )
 
-    def covers(self, place: Place, template: Any, aws: Any) -> bool:
+    def matches_template(self, prop: PropertyContext, template: Any, aws: Any) -> bool:
         """Return whether a live value matches a template value, ignoring fields that AWS filled in."""
-        return self.by_template.same(place, template, aws)
+        return self.template_differ.is_equivalent(prop, template, aws)
 
     @property
-    def by_template(self) -> Differ:
+    def template_differ(self) -> ResourceDiffer:
         """A copy of this differ that applies the rules for a template baseline."""
         if not self.observed:
             return self
         return replace(self, observed=False, values=replace(self.values, observed=False))
 
-    def uncaptured(self, key: str, aws: Any) -> tuple[Change, ...]:
+    def diff_unobserved(self, key: str, aws: Any) -> tuple[Change, ...]:
         """Diff a property that the observed baseline lacks against its template value."""
-        template = known(self.record.properties)
-        return replace(self.by_template, baseline=template).changes(key, template[key], aws)
+        template = mark_unknown_values(self.record.properties)
+        return replace(self.template_differ, baseline=template).diff_property(key, template[key], aws)
 
-    def answered_otherwise(self, key: str, state: Any, live: Mapping[str, Any]) -> Any:
+    def get_alternate_value(self, key: str, state: Any, live: Mapping[str, Any]) -> Any:
         """Return the live value of a property that AWS reports under another name, or ABSENT.
 
         Returns `state` if AWS lists just the names of the objects in `state`.
         """
         aws = live.get(self.root.rules.alternates.get(key, ""), ABSENT)
         lists = isinstance(state, list) and isinstance(aws, list)
-        return state if lists and state and leftovers(state, aws, _is_named_by) == ([], []) else aws
+        return state if lists and state and find_unmatched(state, aws, _is_named_by) == ([], []) else aws
 
-    def changes(self, key: str, state: Any, aws: Any) -> tuple[Change, ...]:
+    def diff_property(self, key: str, state: Any, aws: Any) -> tuple[Change, ...]:
         """Diff one top-level property, ignoring values set by other resources of the stack."""
-        place = self.root.member(key)
-        if self._is_its_own_name(place, state, aws):
+        prop = self.root.get_child(key)
+        if self._is_physical_name(prop, state, aws):
             return ()
-        return tuple(self.member(place, self.baseline, state, aws))
+        return tuple(self.diff_field(prop, self.baseline, state, aws))
 
-    @rule
-    def _is_its_own_name(self, place: Place, state: Any, aws: Any) -> bool:
+    @trace_rule
+    def _is_physical_name(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """The name is the recorded physical name, or the declared name with cdkd's stack prefix."""
         if self.observed or not (isinstance(state, str) and isinstance(aws, str)):
             return False
-        recorded = self.record.physical_id
-        parts = {recorded, *recorded.split("|"), recorded.rsplit("/", 1)[-1], recorded.rsplit(":", 1)[-1]}
-        if place.create_only and aws in parts:
+        physical_id = self.record.physical_id
+        parts = {
+            physical_id,
+            *physical_id.split("|"),
+            physical_id.rsplit("/", 1)[-1],
+            physical_id.rsplit(":", 1)[-1],
+        }
+        if prop.create_only and aws in parts:
             return True
         prefixed = f"{self.context.stack}-{state}".lower() == aws.lower()
-        return bool(self.context.stack) and prefixed and (place.create_only or place.name.endswith("Name"))
+        return bool(self.context.stack) and prefixed and (prop.create_only or prop.name.endswith("Name"))
 
-    def appeared(self, place: Place, state: Any, aws: Any) -> tuple[Change, ...]:
+    def diff_undeclared(self, prop: PropertyContext, state: Any, aws: Any) -> tuple[Change, ...]:
         """Return a change for an undeclared value, unless it is a default or a sibling resource set it."""
-        rest = self._unexplained(place, state, aws)
-        if self.same(place, state, rest) or self.is_nothing(place, rest):
+        remaining = self._remove_sibling_values(prop, state, aws)
+        if self.is_equivalent(prop, state, remaining) or self.is_unset(prop, remaining):
             return ()
-        if is_policy(parsed(rest)) and siblings.has_policy_of_its_own(self.record, self.context):
+        if is_policy(try_parse_json(remaining)) and siblings.has_policy_resource(self.record, self.context):
             return ()
-        return (Change(path=place.path, state=state, aws=rest),)
+        return (Change(path=prop.path, state=state, aws=remaining),)
 
-    def same(self, place: Place, state: Any, aws: Any) -> bool:
+    def is_equivalent(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """Return whether there are no differences at or below this property."""
-        return next(self.walk(place, state, aws), None) is None
+        return next(self.walk(prop, state, aws), None) is None
 
-    def walk(self, place: Place, state: Any, aws: Any) -> Iterator[Change]:
+    def walk(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Change]:
         """Yield all differences at or below this property."""
-        if (state is UNKNOWN and not self._is_told_absent(place, aws)) or aws is UNKNOWN or state == aws:
+        if (state is UNKNOWN and not self._is_confirmed_absent(prop, aws)) or aws is UNKNOWN or state == aws:
             return
-        if self.is_aws_business(place, state):
+        if self.is_aws_managed(prop, state):
             return
-        lacks = aws is ABSENT or (is_empty(aws) and (place.shape.properties or place.never_read_back))
-        declared = self.template.at(place) if state is ABSENT and self.observed and not lacks else ABSENT
+        is_missing = aws is ABSENT or (is_empty(aws) and (prop.shape.properties or prop.never_read_back))
+        declared = (
+            self.template.get_value(prop) if state is ABSENT and self.observed and not is_missing else ABSENT
+        )
         if declared is not ABSENT:
-            yield from self.by_template.walk(place, known(declared), ABSENT if aws is None else aws)
+            yield from self.template_differ.walk(
+                prop, mark_unknown_values(declared), ABSENT if aws is None else aws
+            )
             return
-        if lacks or aws is None:
-            differs = not (self._absent_is_same(place, state) or self._cannot_be_removed(place, state))
+        if is_missing or aws is None:
+            differs = not (
+                self._is_equivalent_to_absent(prop, state) or self._is_required_scalar(prop, state)
+            )
         elif state is ABSENT or state is None:
-            differs = (self.observed or state is ABSENT) and not self._addition_is_same(place, aws)
+            differs = (self.observed or state is ABSENT) and not self._is_expected_addition(prop, aws)
         else:
-            if (found := self._inside(place, state, aws)) is not None:
-                yield from found
+            if (changes := self._diff_present_values(prop, state, aws)) is not None:
+                yield from changes
                 return
-            differs = not (self._is_siblings_doing(place, state, aws) or self._is_as_declared(place, aws))
+            differs = not (
+                self._is_set_by_sibling(prop, state, aws) or self._is_within_declared_version(prop, aws)
+            )
         if differs:
-            yield Change(path=place.path, state=state, aws=aws)
+            yield Change(path=prop.path, state=state, aws=aws)
 
-    @rule
-    def _is_siblings_doing(self, place: Place, state: Any, aws: Any) -> bool:
+    @trace_rule
+    def _is_set_by_sibling(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """The value was set by auto scaling or by another resource of the stack."""
-        if siblings.in_band(self.record, self.context, place.pattern, aws):
+        if siblings.is_in_scaling_range(self.record, self.context, prop.pattern, aws):
             return True
-        return state == "" and bool(self._unexplained(place, state, aws) == "")
+        return state == "" and bool(self._remove_sibling_values(prop, state, aws) == "")
 
-    @rule
-    def _is_as_declared(self, place: Place, aws: Any) -> bool:
+    @trace_rule
+    def _is_within_declared_version(self, prop: PropertyContext, aws: Any) -> bool:
         """AWS upgraded the version within the range that the template declares."""
-        declared = self.template.at(place)
+        declared = self.template.get_value(prop)
         return (
             self.observed
-            and place.versioned
+            and prop.versioned
             and isinstance(declared, str)
             and isinstance(aws, str)
-            and version_covers(declared, aws)
+            and is_version_prefix(declared, aws)
         )
 
-    @rule
-    def is_aws_business(self, place: Place, state: Any) -> bool:
+    @trace_rule
+    def is_aws_managed(self, prop: PropertyContext, state: Any) -> bool:
         """AWS manages this property, and the template does not declare it."""
-        alone = (
-            place.read_only
-            or place.pattern in place.rules.service_written
-            or (place.name in MANAGED and not place.free)
+        aws_managed = (
+            prop.read_only
+            or prop.pattern in prop.rules.service_written
+            or (prop.name in AWS_MANAGED_FIELDS and not prop.free)
         )
-        if not alone:
+        if not aws_managed:
             return False
         if self.observed:
-            return not stands(self.record.properties, place.pattern)
+            return not is_declared(self.record.properties, prop.pattern)
         return state is ABSENT
 
-    def _inside(self, place: Place, state: Any, aws: Any) -> Iterator[Change] | None:
+    def _diff_present_values(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Change] | None:
         """Return the nested differences of two values, or None if they differ as a whole."""
-        if self.values.same(place, state, aws):
+        if self.values.is_equivalent(prop, state, aws):
             return iter(())
         if isinstance(state, Mapping) and isinstance(aws, Mapping):
-            if self.values.are_tags(place, state, aws):
-                return self._tag_maps(place, state, aws)
-            documents = self.values.policies(state, aws)
+            if self.values.are_tags(prop, state, aws):
+                return self._diff_tag_maps(prop, state, aws)
+            documents = self.values.normalize_policies(state, aws)
             if documents is not None:
-                return self._policies(place, state, aws, documents)
-            return self._maps(place, state, aws)
+                return self._diff_policies(prop, state, aws, documents)
+            return self._diff_maps(prop, state, aws)
         if isinstance(state, list) and isinstance(aws, list):
-            return iter(()) if self._same_lists(place, state, aws) else None
-        return iter(()) if self._same_content(place, state, aws) else None
+            return iter(()) if self._are_lists_equivalent(prop, state, aws) else None
+        return iter(()) if self._is_same_document(prop, state, aws) else None
 
-    @rule
-    def _same_content(self, place: Place, state: Any, aws: Any) -> bool:
+    @trace_rule
+    def _is_same_document(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
         """Both values contain the same JSON document, as a string or as an object."""
-        documents = self.values.documents(place, state, aws)
+        documents = self.values.parse_documents(prop, state, aws)
         if documents is None:
             return False
         # A service that serializes an object itself may turn its numbers into strings.
-        inside, kept = place.content, is_json(state) and is_json(aws)
-        return self.same(replace(inside, free=True, literal=inside.literal or kept), *documents)
+        content, both_strings = prop.content, is_json(state) and is_json(aws)
+        return self.is_equivalent(
+            replace(content, free=True, literal=content.literal or both_strings), *documents
+        )
 
-    def _same_lists(self, place: Place, state: list[Any], aws: list[Any]) -> bool:
-        rules = ListRules(place=place, observed=self.observed, same=self._element_of(place, state))
-        declared = self.template.at(place)
-        if rules.same_lists(state, aws, declared):
+    def _are_lists_equivalent(self, prop: PropertyContext, state: list[Any], aws: list[Any]) -> bool:
+        rules = ListComparator(
+            prop=prop, observed=self.observed, is_equivalent=self._build_element_comparator(prop, state)
+        )
+        declared = self.template.get_value(prop)
+        if rules.are_equivalent(state, aws, declared):
             return True
-        rest = self._unexplained(place, state, aws)
-        return self._siblings_put_in(place, aws, rest) and rules.same_lists(state, rest, declared)
+        remaining = self._remove_sibling_values(prop, state, aws)
+        return self._has_sibling_elements(prop, aws, remaining) and rules.are_equivalent(
+            state, remaining, declared
+        )
 
-    @rule
-    def _siblings_put_in(self, place: Place, aws: Any, rest: Any) -> bool:
+    @trace_rule
+    def _has_sibling_elements(self, prop: PropertyContext, aws: Any, remaining: Any) -> bool:
         """Other resources of the stack added the extra list elements."""
-        return rest is not aws
+        return remaining is not aws
 
-    def _element_of(self, place: Place, state: list[Any]) -> Callable[[Place, Any, Any], bool]:
+    def _build_element_comparator(
+        self, prop: PropertyContext, state: list[Any]
+    ) -> Callable[[PropertyContext, Any, Any], bool]:
         """Return a comparator that uses each observed element's own template declaration."""
-        numbers = {id(item): number for number, item in enumerate(state)}
-        differs: dict[int, Differ] = {}
+        indexes = {id(item): index for index, item in enumerate(state)}
+        differs: dict[int, ResourceDiffer] = {}
 
-        def same(element: Place, item: Any, aws: Any) -> bool:
-            number = numbers.get(id(item))
-            if number is None or not isinstance(item, Mapping | list):
-                return self.same(element, item, aws)
-            if number not in differs:
-                differs[number] = self.of_element(place, number, item)
-            return differs[number].same(element, item, aws)
+        def is_equivalent(element: PropertyContext, item: Any, aws: Any) -> bool:
+            index = indexes.get(id(item))
+            if index is None or not isinstance(item, Mapping | list):
+                return self.is_equivalent(element, item, aws)
+            if index not in differs:
+                differs[index] = self.narrow_to_element(prop, index, item)
+            return differs[index].is_equivalent(element, item, aws)
 
-        return same if self.observed else self.same
+        return is_equivalent if self.observed else self.is_equivalent
 
-    def of_element(self, place: Place, number: int, item: Any) -> Differ:
+    def narrow_to_element(self, prop: PropertyContext, index: int, item: Any) -> ResourceDiffer:
         """Return a differ whose template is the declaration of one observed list element."""
         if not self.observed:
             return self
 
-        def covers(declared: Any) -> bool:
-            return self.covers(place.element, declared, item)
+        def matches(declared: Any) -> bool:
+            return self.matches_template(prop.element, declared, item)
 
-        return replace(self, template=self.template.of_element(place, number, item, covers))
+        return replace(self, template=self.template.narrow_to_element(prop, index, item, matches))
 
-    def _unexplained(self, place: Place, state: Any, aws: Any) -> Any:
-        return siblings.unexplained(self.record, self.context, place, state, aws, self.covers)
+    def _remove_sibling_values(self, prop: PropertyContext, state: Any, aws: Any) -> Any:
+        return siblings.remove_sibling_values(
+            self.record, self.context, prop, state, aws, self.matches_template
+        )
 
-    def _policies(
-        self, place: Place, state: Mapping[str, Any], aws: Mapping[str, Any], canonical: tuple[Any, Any]
+    def _diff_policies(
+        self,
+        prop: PropertyContext,
+        state: Mapping[str, Any],
+        aws: Mapping[str, Any],
+        canonical: tuple[Any, Any],
     ) -> Iterator[Change]:
-        ours, theirs = canonical
-        for key in {**ours, **theirs}:
-            if not alike(ours.get(key, ABSENT), theirs.get(key, ABSENT)):
-                path = (*place.path, key)
+        state_value, live_value = canonical
+        for key in {**state_value, **live_value}:
+            if not is_canonically_equal(state_value.get(key, ABSENT), live_value.get(key, ABSENT)):
+                path = (*prop.path, key)
                 yield Change(path=path, state=state.get(key, ABSENT), aws=aws.get(key, ABSENT))
 
-    def _tag_maps(self, place: Place, state: Mapping[str, Any], aws: Mapping[str, Any]) -> Iterator[Change]:
+    def _diff_tag_maps(
+        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
+    ) -> Iterator[Change]:
         for key in {**state, **aws}:
-            ours, theirs = state.get(key, ABSENT), aws.get(key, ABSENT)
-            if not authored_by_aws(key) and not alike(ours, theirs):
-                yield Change(path=(*place.path, key), state=ours, aws=theirs)
+            state_value, live_value = state.get(key, ABSENT), aws.get(key, ABSENT)
+            if not is_aws_managed_tag(key) and not is_canonically_equal(state_value, live_value):
+                yield Change(path=(*prop.path, key), state=state_value, aws=live_value)
 
-    def _maps(self, place: Place, state: Mapping[str, Any], aws: Mapping[str, Any]) -> Iterator[Change]:
-        if _chooses_otherwise(state, aws):
-            yield Change(path=place.path, state=state, aws=aws)
+    def _diff_maps(
+        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
+    ) -> Iterator[Change]:
+        if _selects_other_variant(state, aws):
+            yield Change(path=prop.path, state=state, aws=aws)
             return
         seen = set()
-        state = self._succeeded(place, state, aws)
-        off = not place.free and _are_both_off(state, aws)
-        if off and not self.observed:
+        state = self._replace_deprecated_fields(prop, state, aws)
+        disabled = not prop.free and _are_both_disabled(state, aws)
+        if disabled and not self.observed:
             state = {key: value for key, value in state.items() if key in aws}
         for key, value in state.items():
-            theirs = key if key in aws else place.spelled(key)
-            seen.add(theirs)
-            yield from self.member(place.member(theirs), state, value, aws.get(theirs, ABSENT))
-        if (self.observed or place.closed) and not off:
+            live_key = key if key in aws else prop.get_schema_name(key)
+            seen.add(live_key)
+            yield from self.diff_field(prop.get_child(live_key), state, value, aws.get(live_key, ABSENT))
+        if (self.observed or prop.closed) and not disabled:
             for key, value in aws.items():
                 if key not in seen:
-                    ours = state.get(place.spelled(key), ABSENT)
-                    yield from self.member(place.member(key), state, ours, value)
+                    state_value = state.get(prop.get_schema_name(key), ABSENT)
+                    yield from self.diff_field(prop.get_child(key), state, state_value, value)
 
-    def _succeeded(self, place: Place, state: Mapping[str, Any], aws: Mapping[str, Any]) -> Mapping[str, Any]:
+    def _replace_deprecated_fields(
+        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
+    ) -> Mapping[str, Any]:
         """Replace deprecated template fields with the fields that the service returns instead."""
-        old = {
-            key: form
+        deprecated = {
+            key: convert
             for key in state
-            if (form := place.rules.successors.get((*place.pattern, key))) and is_empty(aws.get(key))
+            if (convert := prop.rules.successors.get((*prop.pattern, key))) and is_empty(aws.get(key))
         }
-        if self.observed or not old:
+        if self.observed or not deprecated:
             return state
-        new = {key: value for name, form in old.items() for key, value in form(state[name]).items()}
-        return new | {key: value for key, value in state.items() if key not in old}
+        replacements = {
+            key: value for name, convert in deprecated.items() for key, value in convert(state[name]).items()
+        }
+        return replacements | {key: value for key, value in state.items() if key not in deprecated}
 
-    def member(self, place: Place, around: Mapping[str, Any], state: Any, aws: Any) -> Iterator[Change]:
+    def diff_field(
+        self, prop: PropertyContext, parent: Mapping[str, Any], state: Any, aws: Any
+    ) -> Iterator[Change]:
         """Yield the differences in one field. `parent` is the baseline object that contains it."""
-        found = tuple(self.walk(place, state, aws))
-        if found and not self._is_stored_so(place, around, aws):
-            yield from found
+        changes = tuple(self.walk(prop, state, aws))
+        if changes and not self._is_normalized_by_service(prop, parent, aws):
+            yield from changes
 
-    @rule
-    def _is_stored_so(self, place: Place, around: Mapping[str, Any], aws: Any) -> bool:
+    @trace_rule
+    def _is_normalized_by_service(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
         """The live value is the service's normalized form of the declared value."""
-        if (form := place.rules.stores.get(place.pattern)) is not None:
-            return aws is not ABSENT and bool(form(around) == (aws.strip() if type(aws) is str else aws))
-        expressions = place.rules.transforms.get(place.pattern)
+        if (convert := prop.rules.normalizers.get(prop.pattern)) is not None:
+            return aws is not ABSENT and bool(convert(parent) == (aws.strip() if type(aws) is str else aws))
+        expressions = prop.rules.transforms.get(prop.pattern)
         # An observed value has already been transformed.
-        if self.observed or (isinstance(aws, bool) and isinstance(around.get(place.name), bool)):
+        if self.observed or (isinstance(aws, bool) and isinstance(parent.get(prop.name), bool)):
             return False
         if expressions is None:
             return False
         # Transforms are relative to the parent or to the root; the latter name the top-level property.
-        from_top = [expression for expression in expressions if place.pattern[0] in expression]
-        return reproduces(expressions, around, aws) or reproduces(from_top, self.baseline, aws)
+        root_expressions = [expression for expression in expressions if prop.pattern[0] in expression]
+        return matches_transform(expressions, parent, aws) or matches_transform(
+            root_expressions, self.baseline, aws
+        )
 
-    def _is_told_absent(self, place: Place, aws: Any) -> bool:
-        return (aws is ABSENT or aws is None) and not place.never_read_back
+    def _is_confirmed_absent(self, prop: PropertyContext, aws: Any) -> bool:
+        return (aws is ABSENT or aws is None) and not prop.never_read_back
 
-    @rule
-    def _absent_is_same(self, place: Place, state: Any) -> bool:
+    @trace_rule
+    def _is_equivalent_to_absent(self, prop: PropertyContext, state: Any) -> bool:
         """The recorded value is equivalent to an unset property."""
-        if self.is_nothing(place, state) or (isinstance(state, SecretText) and place.never_read_back):
+        if self.is_unset(prop, state) or (isinstance(state, SecretText) and prop.never_read_back):
             return True
-        if not self.observed and self._cannot_be_gone(place, state):
+        if not self.observed and self._is_omitted_by_aws(prop, state):
             return True
-        if isinstance(state, Mapping) and not place.shape.free_map and not place.free:
-            return self._only_defaults(place, state)
+        if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
+            return self._has_only_defaults(prop, state)
         return False
 
-    @rule
-    def _cannot_be_gone(self, place: Place, state: Any) -> bool:
+    @trace_rule
+    def _is_omitted_by_aws(self, prop: PropertyContext, state: Any) -> bool:
         """AWS may omit write-only, create-only and deprecated properties, and flags that are false."""
-        if place.never_read_back or place.create_only or place.deprecated:
+        if prop.never_read_back or prop.create_only or prop.deprecated:
             return True
-        if isinstance(state, Mapping | list) or place.free:
+        if isinstance(state, Mapping | list) or prop.free:
             return False
-        off = state is False or (place.shape.kinds == ("boolean",) and str(state).lower() == "false")
-        return off and not place.shape.default
+        disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
+        return disabled and not prop.shape.default
 
-    @rule
-    def _cannot_be_removed(self, place: Place, state: Any) -> bool:
+    @trace_rule
+    def _is_required_scalar(self, prop: PropertyContext, state: Any) -> bool:
         """A required field cannot have been removed, so AWS omitted it from the response."""
-        alone = not isinstance(state, Mapping | list)
-        return alone and not self.observed and not place.free and place.shape.required
+        is_scalar = not isinstance(state, Mapping | list)
+        return is_scalar and not self.observed and not prop.free and prop.shape.required
 
-    @rule
-    def _only_defaults(self, place: Place, state: Mapping[str, Any]) -> bool:
+    @trace_rule
+    def _has_only_defaults(self, prop: PropertyContext, state: Mapping[str, Any]) -> bool:
         """The object is disabled, or contains only defaults and write-only values."""
-        if is_off(state) and not place.shape.required:
+        if is_disabled(state) and not prop.shape.required:
             return True
         for key, value in state.items():
-            inner = place.member(key)
+            child = prop.get_child(key)
             if isinstance(value, SecretText) or value is UNKNOWN:
                 return False
             switched_off = value is False and key.endswith("Enabled")
-            if not switched_off and not self._absent_is_same(inner, value):
+            if not switched_off and not self._is_equivalent_to_absent(child, value):
                 return False
         return True
 
-    @rule
-    def _addition_is_same(self, place: Place, aws: Any) -> bool:
+    @trace_rule
+    def _is_expected_addition(self, prop: PropertyContext, aws: Any) -> bool:
         """The added value is a default, is declared, or was set by another resource of the stack."""
-        if self.is_nothing(place, aws) or (self.observed and does_nothing(place, aws)):
+        if self.is_unset(prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
             return True
-        if not is_empty(aws) and self._unexplained(place, [], aws) in ([], {}):
+        if not is_empty(aws) and self._remove_sibling_values(prop, [], aws) in ([], {}):
             return True
-        declared = self.template.at(place) if self.observed else ABSENT
-        return declared is not ABSENT and self.covers(place, known(declared), aws)
+        declared = self.template.get_value(prop) if self.observed else ABSENT
+        return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), aws)
 
-    def is_nothing(self, place: Place, value: Any) -> bool:
+    def is_unset(self, prop: PropertyContext, value: Any) -> bool:
         """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
-        if value is None or (is_empty(value) and not place.closed) or place.holds_by_default(value):
+        if value is None or (is_empty(value) and not prop.closed) or prop.is_default(value):
             return True
-        return (value == "" and not place.free) or self.values.no_tags(place, value)
+        return (value == "" and not prop.free) or self.values.has_no_user_tags(prop, value)
 
 
-def _chooses_otherwise(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
+def _selects_other_variant(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
     """Return whether two single-key objects select different variants, such as `Allow: {}` and `Block: {}`.
 
     Everywhere else, an empty object is equivalent to a missing one.
     """
     both = (*state.values(), *aws.values())
-    alone = len(state) == len(aws) == 1 and all(isinstance(value, Mapping) for value in both)
-    return alone and state.keys() != aws.keys() and {} in both
+    is_union = len(state) == len(aws) == 1 and all(isinstance(value, Mapping) for value in both)
+    return is_union and state.keys() != aws.keys() and {} in both
 
 
-def _are_both_off(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
+def _are_both_disabled(state: Mapping[str, Any], aws: Mapping[str, Any]) -> bool:
     """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
-    alone = not any(isinstance(value, Mapping | list) for value in state.values())
-    return alone and has_switch_off(state) and has_switch_off(aws)
+    is_flat = not any(isinstance(value, Mapping | list) for value in state.values())
+    return is_flat and has_enabled_false(state) and has_enabled_false(aws)
 
 
 def _is_named_by(block: Any, name: Any) -> bool:

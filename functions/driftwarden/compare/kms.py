@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from driftwarden.compare.canonical.arns import ARN
-from driftwarden.compare.context import Context
+from driftwarden.compare.context import ComparisonContext
 from driftwarden.regex import regex
 
 ALIAS = regex(r"(?:arn:aws[\w-]*:kms:[^:]*:[^:]*:)?(alias/.+)")
 KEY_ID = regex(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
 
 
-def same_key(state: str, aws: str, context: Context) -> bool:
+def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
     """Return whether one value is a KMS key and the other may be its alias.
 
     An alias declared in the stack must target that key. Other aliases cannot be resolved without an API call,
@@ -20,13 +20,13 @@ def same_key(state: str, aws: str, context: Context) -> bool:
         alias = ALIAS.fullmatch(alias_text)
         if alias is None or ALIAS.fullmatch(key_text):
             continue
-        if (target := _declared_target(alias.group(1), context)) is not None:
-            return _key_id(target) == _key_id(key_text)
-        return _is_own_key(key_text, context)
+        if (target := _find_alias_target(alias.group(1), context)) is not None:
+            return _extract_key_id(target) == _extract_key_id(key_text)
+        return _is_local_key(key_text, context)
     return False
 
 
-def _declared_target(alias: str, context: Context) -> str | None:
+def _find_alias_target(alias: str, context: ComparisonContext) -> str | None:
     for record in context.of_type("AWS::KMS::Alias"):
         if alias in (record.physical_id, record.properties.get("AliasName")):
             target = record.properties.get("TargetKeyId")
@@ -34,11 +34,11 @@ def _declared_target(alias: str, context: Context) -> str | None:
     return None
 
 
-def _key_id(text: str) -> str:
+def _extract_key_id(text: str) -> str:
     return text.rsplit("/", 1)[-1]
 
 
-def _is_own_key(text: str, context: Context) -> bool:
+def _is_local_key(text: str, context: ComparisonContext) -> bool:
     match = ARN.fullmatch(text)
     if match is None:
         return KEY_ID.fullmatch(text) is not None

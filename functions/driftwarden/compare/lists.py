@@ -6,109 +6,120 @@ from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
 from driftwarden.compare import names
-from driftwarden.compare.canonical.bag import leftovers
-from driftwarden.compare.canonical.scalars import as_text
-from driftwarden.compare.rules import Place
-from driftwarden.compare.values import is_off
-from driftwarden.compare.why import rule
+from driftwarden.compare.canonical.bag import find_unmatched
+from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.values import is_disabled
+from driftwarden.compare.why import trace_rule
 from driftwarden.frozen import dataclass
 from driftwarden.model import UNKNOWN
 from driftwarden.regex import regex
-from driftwarden.resources.comparing import Keyed, Kind
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
 
 EC2_ID = regex(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
-ID_LISTS = frozenset({"AWS::EC2::SecurityGroup.Ids", "AWS::EC2::Subnet.Ids", "AWS::EC2::SecurityGroup.Names"})
+ID_LIST_FORMATS = frozenset(
+    {"AWS::EC2::SecurityGroup.Ids", "AWS::EC2::Subnet.Ids", "AWS::EC2::SecurityGroup.Names"}
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ListRules:
+class ListComparator:
     """Compares two lists of one property, using `is_equivalent` for their elements."""
 
-    place: Place
+    prop: PropertyContext
     observed: bool
-    same: Callable[[Place, Any, Any], bool]
+    is_equivalent: Callable[[PropertyContext, Any, Any], bool]
 
-    @rule
-    def same_lists(self, state: list[Any], aws: list[Any], declared: Any) -> bool:
+    @trace_rule
+    def are_equivalent(self, state: list[Any], aws: list[Any], declared: Any) -> bool:
         """Both lists contain the same elements. `declared` is the template's value for this property."""
         left = [item for item in state if item is not None]
         right = [item for item in aws if item is not None]
-        rule = self.place.rule
-        if rule is Kind.ATTRIBUTES:
-            return self._same_attributes(left, right, declared)
-        if isinstance(rule, Keyed):
-            return self._same_keyed(left, right, rule)
-        if rule is Kind.AT_LEAST:
-            missing, extra = leftovers(left, right, self._same)
-            return not missing and (not self.observed or all(map(_is_idle, extra)))
-        if self.place.lists_headers:
+        rule = self.prop.declared_kind
+        if rule is ComparisonKind.ATTRIBUTES:
+            return self._match_attributes(left, right, declared)
+        if isinstance(rule, KeyedList):
+            return self._match_by_key(left, right, rule)
+        if rule is ComparisonKind.AT_LEAST:
+            missing, extra = find_unmatched(left, right, self._is_same_element)
+            return not missing and (not self.observed or all(map(_is_disabled_element, extra)))
+        if self.prop.is_header_list:
             return sorted(map(_lower, left), key=repr) == sorted(map(_lower, right), key=repr)
-        is_set = self.place.lists_values_of_key or self._is_set(left, right)
-        if rule is Kind.SET or (rule is not Kind.ORDERED and is_set):
-            return len(left) == len(right) and leftovers(left, right, self._same) == ([], [])
-        return len(left) == len(right) and all(map(self._same, left, right))
+        is_set = self.prop.is_filter_map_entry or self._is_set(left, right)
+        if rule is ComparisonKind.SET or (rule is not ComparisonKind.ORDERED and is_set):
+            return len(left) == len(right) and find_unmatched(left, right, self._is_same_element) == ([], [])
+        return len(left) == len(right) and all(map(self._is_same_element, left, right))
 
-    def _same(self, state: Any, aws: Any) -> bool:
-        return self.same(self.place.element, state, aws)
+    def _is_same_element(self, state: Any, aws: Any) -> bool:
+        return self.is_equivalent(self.prop.element, state, aws)
 
     def _is_set(self, left: list[Any], right: list[Any]) -> bool:
-        shape, name = self.place.shape, self.place.list_name
-        if not self.place.is_list or name in names.SEQUENCES:
+        shape, name = self.prop.shape, self.prop.list_name
+        if not self.prop.is_list or name in names.ORDERED_LISTS:
             return False
-        if self.place.matcher:
-            return self.place.path[-1] not in names.COMPARISONS
-        if names.ARNS.search(name) and not self.place.literal:
+        if self.prop.matcher:
+            return self.prop.path[-1] not in names.ORDERED_OPERATORS
+        if names.ARN_LIST.search(name) and not self.prop.literal:
             return True
-        both = [*left, *right]
-        marked = shape.unordered or shape.format in ID_LISTS or name in names.SETS
-        if not self.place.free and (marked or self.place.lists_alternatives or _are_permissions(both)):
+        elements = [*left, *right]
+        known_unordered = shape.unordered or shape.format in ID_LIST_FORMATS or name in names.UNORDERED_LISTS
+        if not self.prop.free and (
+            known_unordered or self.prop.is_filter_values or _are_permissions(elements)
+        ):
             return True
-        if all(map(_is_ec2_id, both)) or _are_pairs(both) or _are_ranked(left, right):
+        if all(map(_is_ec2_id, elements)) or _are_pairs(elements) or _are_ranked(left, right):
             return True
-        return not (self.place.free or names.ORDERED.search(name)) and self._is_mere_collection(left, right)
+        return not (self.prop.free or names.POSSIBLY_ORDERED_LIST.search(name)) and self._looks_unordered(
+            left, right
+        )
 
-    def _is_mere_collection(self, left: list[Any], right: list[Any]) -> bool:
+    def _looks_unordered(self, left: list[Any], right: list[Any]) -> bool:
         """Return whether a list without a schema-defined order should be treated as a set.
 
         AWS guarantees no order for scalars, single-object wrappers, or objects with a unique name, id or
         type.
         """
-        element = self.place.shape.element
-        blocks = element.properties and all(element.member(name).properties for name in element.properties)
-        if blocks and all(isinstance(item, Mapping) and len(item) == 1 for item in [*left, *right]):
+        element = self.prop.shape.element
+        has_only_objects = element.properties and all(
+            element.get_field(name).properties for name in element.properties
+        )
+        if has_only_objects and all(isinstance(item, Mapping) and len(item) == 1 for item in [*left, *right]):
             return True
-        required = [name for name in element.properties if self._must_have(name)]
+        required = [name for name in element.properties if self._is_required_string(name)]
         if any(
-            _by_key(left, (name,)) is not None and _by_key(right, (name,)) is not None
-            for name in (*names.IDENTITIES, *required)
+            _index_by_key(left, (name,)) is not None and _index_by_key(right, (name,)) is not None
+            for name in (*names.IDENTITY_FIELDS, *required)
         ):
             return True
         return not any(isinstance(item, Mapping | list) for item in [*left, *right])
 
-    def _must_have(self, name: str) -> bool:
-        member = self.place.shape.element.member(name)
-        return member.required and "string" in member.kinds
+    def _is_required_string(self, name: str) -> bool:
+        field = self.prop.shape.element.get_field(name)
+        return field.required and "string" in field.json_types
 
-    def _same_keyed(self, left: list[Any], right: list[Any], rule: Keyed) -> bool:
+    def _match_by_key(self, left: list[Any], right: list[Any], rule: KeyedList) -> bool:
         if len(left) != len(right):
             return False
-        ours, theirs = _by_key(left, rule.members), _by_key(right, rule.members)
-        if ours is None or theirs is None:
-            return leftovers(left, right, self._same) == ([], [])
-        return ours.keys() == theirs.keys() and all(
-            self._same(item, theirs[key]) for key, item in ours.items()
+        state_by_key, live_by_key = (
+            _index_by_key(left, rule.key_fields),
+            _index_by_key(right, rule.key_fields),
+        )
+        if state_by_key is None or live_by_key is None:
+            return find_unmatched(left, right, self._is_same_element) == ([], [])
+        return state_by_key.keys() == live_by_key.keys() and all(
+            self._is_same_element(item, live_by_key[key]) for key, item in state_by_key.items()
         )
 
-    def _same_attributes(self, left: list[Any], right: list[Any], declared: Any) -> bool:
-        ours, theirs = _by_key(left, ("Key",)), _by_key(right, ("Key",))
-        if ours is None or theirs is None:
-            return leftovers(left, right, self._same) == ([], [])
-        wanted = (_by_key(declared, ("Key",)) if isinstance(declared, list) else None) or {}
-        for key, item in ours.items():
-            if key not in theirs:
-                if key in wanted:
+    def _match_attributes(self, left: list[Any], right: list[Any], declared: Any) -> bool:
+        state_by_key, live_by_key = _index_by_key(left, ("Key",)), _index_by_key(right, ("Key",))
+        if state_by_key is None or live_by_key is None:
+            return find_unmatched(left, right, self._is_same_element) == ([], [])
+        declared_by_key = (_index_by_key(declared, ("Key",)) if isinstance(declared, list) else None) or {}
+        for key, item in state_by_key.items():
+            if key not in live_by_key:
+                if key in declared_by_key:
                     return False
-            elif not self._same(item, theirs[key]):
+            elif not self._is_same_element(item, live_by_key[key]):
                 return False
         return True
 
@@ -118,12 +129,12 @@ def _is_ec2_id(item: Any) -> bool:
 
 
 def _are_permissions(items: list[Any]) -> bool:
-    return all(type(item) is str and names.PERMISSION.fullmatch(item) for item in items)
+    return all(type(item) is str and names.IAM_ACTION.fullmatch(item) for item in items)
 
 
-def _is_idle(item: Any) -> bool:
+def _is_disabled_element(item: Any) -> bool:
     """Match a disabled element. Services append these when they launch new features."""
-    return isinstance(item, Mapping) and is_off(item)
+    return isinstance(item, Mapping) and is_disabled(item)
 
 
 def _lower(item: Any) -> Any:
@@ -134,7 +145,7 @@ def _are_pairs(items: list[Any]) -> bool:
     """Return whether every element is just a name-value pair."""
     return any(
         all(isinstance(item, Mapping) and pair[0] in item and item.keys() <= set(pair) for item in items)
-        for pair in names.PAIRS
+        for pair in names.NAME_VALUE_FIELDS
     )
 
 
@@ -142,9 +153,9 @@ def _are_ranked(left: list[Any], right: list[Any]) -> bool:
     """Return whether every element has a unique numeric rank, such as `Priority`."""
     return any(
         all(_is_number(item.get(rank)) for item in [*left, *right] if isinstance(item, Mapping))
-        and _by_key(left, (rank,)) is not None
-        and _by_key(right, (rank,)) is not None
-        for rank in names.RANKS
+        and _index_by_key(left, (rank,)) is not None
+        and _index_by_key(right, (rank,)) is not None
+        for rank in names.RANK_FIELDS
     )
 
 
@@ -152,16 +163,16 @@ def _is_number(rank: Any) -> bool:
     return type(rank) is int or (isinstance(rank, str) and rank.isdecimal())
 
 
-def _by_key(items: list[Any], members: tuple[str, ...]) -> dict[tuple[Any, ...], Any] | None:
+def _index_by_key(items: list[Any], key_fields: tuple[str, ...]) -> dict[tuple[Any, ...], Any] | None:
     """Index elements by their key fields. Return None if a key is missing or duplicated."""
-    found: dict[tuple[Any, ...], Any] = {}
+    indexed: dict[tuple[Any, ...], Any] = {}
     for item in items:
         if not isinstance(item, Mapping):
             return None
-        key = tuple(as_text(item.get(member)) for member in members)
+        key = tuple(stringify_scalar(item.get(field)) for field in key_fields)
         if type(key[0]) not in (str, int) or not all(isinstance(part, Hashable) for part in key):
             return None
-        if key in found:
+        if key in indexed:
             return None
-        found[key] = item
-    return found
+        indexed[key] = item
+    return indexed

@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 
 from driftwarden.regex import regex
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 
-SEQUENCES = frozenset({
+ORDERED_LISTS = frozenset({
     "Args", "Arguments", "BucketColumns", "CacheBehaviors", "Classifiers", "ClusteringKeyColumns",
     "Columns", "Command", "Commands", "ContainerArguments", "ContainerEntrypoint", "CorsRules",
     "DnsSearchDomains", "DnsServers", "DomainNameServers", "EntryPoint", "EnvironmentFiles",
@@ -21,7 +21,7 @@ SEQUENCES = frozenset({
 })  # fmt: skip
 """Lists whose order is significant, even if a schema marks them as unordered."""
 
-ORDERED = regex(
+POSSIBLY_ORDERED_LIST = regex(
     r"(Order|Priorit(y|ies)|Hierarch(y|ies)|Gradient|Colors|Coordinates|Columns?|Column(Names|Types)|Fields?"
     r"|FieldNames|Layers?|LayerIds|Rules?|RuleList|RecipeList|Header|Setup|Configure|Deploy|Undeploy|Shutdown|Args?"
     r"|Arguments|Entry[Pp]oints?|Commands?|Scripts?|Sqls|Statements?|Steps|Stages|Phases|Actions?|Processors?"
@@ -31,10 +31,10 @@ ORDERED = regex(
 )
 """Name suffixes of lists that are compared in order unless the schema marks them as unordered."""
 
-IDENTITIES = ("Id", "Name", "Key", "Type")
+IDENTITY_FIELDS = ("Id", "Name", "Key", "Type")
 """Fields that identify list elements, provided that their values are unique."""
 
-SETS = frozenset(
+UNORDERED_LISTS = frozenset(
     {
         "AlarmActions",  # all actions are invoked
         "AllowedInstanceTypes",  # a filter
@@ -64,10 +64,10 @@ Add a name here if it occurs in at least four resource types, or at arbitrary de
 lists with their resource type.
 """
 
-ARNS = regex(r"[a-z](Arns|ARNs|ArnList)$")
+ARN_LIST = regex(r"[a-z](Arns|ARNs|ArnList)$")
 """Names of ARN lists, which are unordered."""
 
-HEADERS = frozenset({
+HEADER_LISTS = frozenset({
     "AccessControlAllowHeaders", "AllowHeaders", "AllowedHeaders", "AllowedRequestHeaders",
     "AllowedResponseHeaders", "ExcludedHeaders", "ExposeHeaders", "ExposedHeaders", "Headers",
     "IncludedHeaders",
@@ -85,59 +85,59 @@ DATABASE_NAME = regex(
 )
 """Identifiers that the database services store in lowercase."""
 
-CHOICE = regex(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
+FILTER = regex(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
 """Names of filter objects, whose `Values` are unordered alternatives."""
 
-PERMISSION = regex(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
+IAM_ACTION = regex(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
 """An IAM action, such as `quicksight:DescribeDashboard`. Lists of actions are unordered."""
 
-WORD = regex(r"[A-Z][A-Z0-9_]*")
+ENUM_VALUE = regex(r"[A-Z][A-Z0-9_]*")
 """An uppercase enum value. Services fill in default lists of these."""
 
-PLACED = regex(
+PLACEMENT = regex(
     r"((Subnets?|AvailabilityZones?|SecurityGroups?|Networks?|Volumes?|Addresses|Regions|Accounts)(Ids|Mappings)?"
     r"|GroupSet|NetworkInterfaces|(IpAddress|Storage)Types|BlockDeviceMappings|Attributes|Versions)$"
 )
 """Placement and platform lists that services fill in when the template omits them."""
 
-OWN_KEY = regex(r"(^|:)alias/aws/")
+AWS_MANAGED_KEY = regex(r"(^|:)alias/aws/")
 """Alias of an AWS managed KMS key, which services use by default."""
 
-SWITCHED_ON = regex(
+OPT_IN_FLAG = regex(
     r"^((Enable|Disable)[A-Z]|Privileged|PubliclyAccessible|Use[A-Z]\w+Credentials)"
     r"|(Protection(Enabled)?|[a-z]Disabled)$"
 )
 """Names of flags that default to false."""
 
-SWITCHED = frozenset({"enabled", "disabled", "enable", "disable", "active", "inactive", "on", "off"})
+TOGGLE_VALUES = frozenset({"enabled", "disabled", "enable", "disable", "active", "inactive", "on", "off"})
 """On/off values that services accept in any case and return in their own."""
 
-MEANINGS: tuple[tuple[re.Pattern[str], Kind], ...] = (
-    (regex(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"), Kind.RESOURCE),
-    (regex(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$"), Kind.RESOURCE),
-    (regex(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$"), Kind.RESOURCE),
-    (regex(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$"), Kind.RESOURCE),
-    (regex(r"(HostedZoneId|Identifiers?)$"), Kind.RESOURCE),
-    (regex(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$"), Kind.NETWORK),
-    (regex(r"(?<!Mail)(?<!mail)Address(es)?$"), Kind.NETWORK),
-    (regex(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$"), Kind.DNS_NAME),
-    (regex(r"(Date|Time|Timestamp|[a-z]At)$"), Kind.INSTANT),
-    (regex(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$"), Kind.PEM),
-    (regex(r"Thumbprint(s|List)?$"), Kind.CASELESS),
-    (regex(r"Schedule\.?Expression$"), Kind.SCHEDULE),
-    (regex(r"\.Principal$"), Kind.PRINCIPAL),
+KINDS_BY_NAME: tuple[tuple[re.Pattern[str], ComparisonKind], ...] = (
+    (regex(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"), ComparisonKind.RESOURCE),
+    (regex(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$"), ComparisonKind.RESOURCE),
+    (regex(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$"), ComparisonKind.RESOURCE),
+    (regex(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$"), ComparisonKind.RESOURCE),
+    (regex(r"(HostedZoneId|Identifiers?)$"), ComparisonKind.RESOURCE),
+    (regex(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$"), ComparisonKind.NETWORK),
+    (regex(r"(?<!Mail)(?<!mail)Address(es)?$"), ComparisonKind.NETWORK),
+    (regex(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$"), ComparisonKind.DNS_NAME),
+    (regex(r"(Date|Time|Timestamp|[a-z]At)$"), ComparisonKind.INSTANT),
+    (regex(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$"), ComparisonKind.PEM),
+    (regex(r"Thumbprint(s|List)?$"), ComparisonKind.CASELESS),
+    (regex(r"Schedule\.?Expression$"), ComparisonKind.SCHEDULE),
+    (regex(r"\.Principal$"), ComparisonKind.PRINCIPAL),
 )  # fmt: skip
 """Comparison kinds by dotted path suffix, used when neither the declaration nor the schema gives one."""
 
-FORMATS: Mapping[str, Kind] = {
-    "date-time": Kind.INSTANT,
-    "timestamp": Kind.INSTANT,
-    "ipv4-network": Kind.NETWORK,
-    "ipv6-network": Kind.NETWORK,
+KINDS_BY_FORMAT: Mapping[str, ComparisonKind] = {
+    "date-time": ComparisonKind.INSTANT,
+    "timestamp": ComparisonKind.INSTANT,
+    "ipv4-network": ComparisonKind.NETWORK,
+    "ipv6-network": ComparisonKind.NETWORK,
 }
 """Comparison kinds by the schema's `format`."""
 
-RANKS = ("Priority", "Order", "RunOrder", "rulePriority")
+RANK_FIELDS = ("Priority", "Order", "RunOrder", "rulePriority")
 """Fields that rank list elements explicitly, making the list's order irrelevant."""
 
 WINDOW = regex(r"(Maintenance|Backup|Snapshot)Window$")
@@ -156,27 +156,27 @@ DOCUMENT = regex(
 )
 """User-authored JSON documents. AWS adds no keys to them and distinguishes 5 from "5"."""
 
-MATCHER = regex(r"(Pattern|FilterPolicy)$")
+EVENT_PATTERN = regex(r"(Pattern|FilterPolicy)$")
 """Event and message filters, whose lists are unordered alternatives.
 
 See Amazon EventBridge, "Event patterns", and Amazon SNS, "Subscription filter policies".
 """
 
-COMPARISONS = frozenset({"numeric"})
+ORDERED_OPERATORS = frozenset({"numeric"})
 """Event pattern operators whose list is ordered, such as `[">", 0, "<=", 5]`."""
 
-SWITCH = regex(r"^(Enabled?|IsEnabled|enabled?)$")
+ENABLED_FLAG = regex(r"^(Enabled?|IsEnabled|enabled?)$")
 IP_VERSION = regex(r"([Ii][Pp]AddressType|NetworkType|IpDiscovery|IpFamily)$")
 """Fields that select the IP version. They default to IPv4."""
 
-STATUS, OFF = frozenset({"Status", "State"}), frozenset({"disabled", "off"})
+STATUS_FIELDS, DISABLED_VALUES = frozenset({"Status", "State"}), frozenset({"disabled", "off"})
 """Status fields, and the values that disable the object containing them."""
 
-STANDING = regex(r"(.*?)(?:Desired)?(?:State|Status)")
-STOPPED = OFF | {"inactive", "paused", "stopped", "suspended"}
+RESOURCE_STATUS = regex(r"(.*?)(?:Desired)?(?:State|Status)")
+STOPPED_VALUES = DISABLED_VALUES | {"inactive", "paused", "stopped", "suspended"}
 """Status values of a stopped resource. None of them is a default."""
 
-TWINS = {
+FIELD_ALIASES = {
     "Eq": "Equals",
     "Neq": "NotEquals",
     "Gt": "GreaterThan",
@@ -184,10 +184,10 @@ TWINS = {
     "Lt": "LessThan",
     "Lte": "LessThanOrEqual",
 }
-TWINS |= {new: old for old, new in TWINS.items()}
+FIELD_ALIASES |= {new: old for old, new in FIELD_ALIASES.items()}
 """Maps deprecated criterion fields to their replacements, and the reverse."""
 
-CHOICES = frozenset({"LATEST", "INTELLIGENT-TIERING"})
+SERVICE_RESOLVED_VALUES = frozenset({"LATEST", "INTELLIGENT-TIERING"})
 """Values that the service replaces with a concrete choice."""
 
 OPAQUE = regex(
@@ -198,7 +198,7 @@ OPAQUE = regex(
 )
 """User-authored strings that are compared byte for byte, even if they contain JSON."""
 
-PAIRS = (
+NAME_VALUE_FIELDS = (
     ("Name", "Value"),
     ("Key", "Value"),
     ("Name", "ValueFrom"),

@@ -10,14 +10,14 @@ from typing import Any, Final
 from driftwarden.compare import names
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path
-from driftwarden.resources.comparing import Kind, Likeness
-from driftwarden.resources.registry import declared
-from driftwarden.resources.siblings import Bands, Owner
+from driftwarden.resources.comparing import ComparisonKind, ComparisonMode
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec import Prop, ResourceType
 from driftwarden.resources.tagging import is_tag_property
-from driftwarden.schema import SchemaPath, Shape, TypeSchema, schema_of
+from driftwarden.schema import SchemaPath, Shape, TypeSchema, get_schema
 
-ANY: Final = "*"
+WILDCARD: Final = "*"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,40 +26,46 @@ class TypeRules:
 
     name: str
     root: Shape
-    kinds: Mapping[SchemaPath, Likeness]
+    kinds: Mapping[SchemaPath, ComparisonMode]
     defaults: Mapping[SchemaPath, Any]
     never_read_back: frozenset[SchemaPath]
-    held: Mapping[SchemaPath, str]
+    partly_compared: Mapping[SchemaPath, str]
     read_only: frozenset[SchemaPath]
     create_only: frozenset[SchemaPath]
     deprecated: frozenset[SchemaPath]
     alternates: Mapping[str, str]
     successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
     service_written: frozenset[SchemaPath]
-    users_own: frozenset[SchemaPath]
-    filled: Mapping[SchemaPath, Any]
-    usual: Mapping[SchemaPath, tuple[Any, ...]]
-    stores: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
+    never_defaulted: frozenset[SchemaPath]
+    service_defaults: Mapping[SchemaPath, Any]
+    unconfigured_values: Mapping[SchemaPath, tuple[Any, ...]]
+    normalizers: Mapping[SchemaPath, Callable[[Mapping[str, Any]], Any]]
     substitutions: Mapping[str, str]
-    owned_by: Mapping[SchemaPath, Owner]
-    moved_by: Mapping[SchemaPath, Bands]
+    owned_by: Mapping[SchemaPath, OwnedElementsFinder]
+    autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
     transforms: Mapping[SchemaPath, tuple[str, ...]]
     tag_property: str | None
-    lower_cases: bool
+    lowercases_names: bool
 
 
-def _where(facts: Mapping[SchemaPath, Prop], holds: Callable[[Prop], object]) -> frozenset[SchemaPath]:
-    return frozenset(path for path, prop in facts.items() if holds(prop))
+def _select_paths(
+    declarations: Mapping[SchemaPath, Prop], predicate: Callable[[Prop], object]
+) -> frozenset[SchemaPath]:
+    return frozenset(path for path, prop in declarations.items() if predicate(prop))
 
 
-def _answers(known: ResourceType, facts: Mapping[SchemaPath, Prop], path: SchemaPath) -> bool:
+def _is_returned_by_service(
+    spec: ResourceType, declarations: Mapping[SchemaPath, Prop], path: SchemaPath
+) -> bool:
     """Return whether the service API returns all or part of a property that the schema marks write-only."""
-    inside = (prop for place, prop in facts.items() if place[: len(path)] == path)
-    return path in {(name,) for name in known.sourced} or any(not prop.unread for prop in inside)
+    nested = (prop for declared_path, prop in declarations.items() if declared_path[: len(path)] == path)
+    return path in {(name,) for name in spec.readable_properties} or any(
+        not prop.unreadable_reason for prop in nested
+    )
 
 
 @cache
-def rules_of(type_name: str, *, by_service: bool = False) -> TypeRules:
+def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     """Return the comparison rules of a resource type. They are empty for an unknown type.
 
     Args:
@@ -67,43 +73,53 @@ def rules_of(type_name: str, *, by_service: bool = False) -> TypeRules:
         by_service: Whether the resource is read through its service API, which returns some properties that
             Cloud Control does not.
     """
-    schema = schema_of(type_name) or TypeSchema(name=type_name, root=Shape())
-    known = declared(type_name)
-    facts = {tuple(path.split(".")): prop for path, prop in known.properties.items()} if known else {}
-    filled = {path[0]: prop.substitutions for path, prop in facts.items() if prop.substitutions}
-    inputs = [
-        path for path in schema.write_only if not (by_service and known and _answers(known, facts, path))
+    schema = get_schema(type_name) or TypeSchema(name=type_name, root=Shape())
+    spec = get_declaration(type_name)
+    declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()} if spec else {}
+    substitutions = {path[0]: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
+    write_only = [
+        path
+        for path in schema.write_only
+        if not (by_service and spec and _is_returned_by_service(spec, declarations, path))
     ]
-    unread = _where(facts, lambda prop: prop.unread) | frozenset(inputs)
+    unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | frozenset(write_only)
     return TypeRules(
         name=type_name,
         root=schema.root,
-        kinds={path: prop.kind for path, prop in facts.items() if prop.kind},
-        defaults={path: prop.default for path, prop in facts.items() if prop.default is not ABSENT},
+        kinds={path: prop.kind for path, prop in declarations.items() if prop.kind},
+        defaults={path: prop.default for path, prop in declarations.items() if prop.default is not ABSENT},
         # Documents with substitutions are write-only in the schema, but the service returns them.
-        never_read_back=unread - {(name,) for name in filled},
-        held={path: prop.unread for path, prop in facts.items() if prop.held},
+        never_read_back=unreadable - {(name,) for name in substitutions},
+        partly_compared={
+            path: prop.unreadable_reason for path, prop in declarations.items() if prop.partly_compared
+        },
         read_only=frozenset(schema.read_only),
         create_only=frozenset(schema.create_only),
         deprecated=frozenset(schema.deprecated),
-        alternates={path[0]: prop.alternate for path, prop in facts.items() if prop.alternate},
-        successors={path: prop.successor for path, prop in facts.items() if prop.successor},
-        service_written=_where(facts, lambda prop: prop.rewritten),
-        users_own=_where(facts, lambda prop: prop.users_own),
-        usual={path: prop.usual for path, prop in facts.items() if prop.empty is not ABSENT},
-        filled={path: prop.filled for path, prop in facts.items() if prop.filled is not ABSENT},
-        stores={path: prop.stores for path, prop in facts.items() if prop.stores},
-        substitutions=filled,
-        owned_by={path: prop.owned_by for path, prop in facts.items() if prop.owned_by},
-        moved_by={path: prop.moved_by for path, prop in facts.items() if prop.moved_by},
+        alternates={path[0]: prop.alternate for path, prop in declarations.items() if prop.alternate},
+        successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
+        service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
+        never_defaulted=_select_paths(declarations, lambda prop: prop.never_defaulted),
+        unconfigured_values={
+            path: prop.unconfigured_values for path, prop in declarations.items() if prop.empty is not ABSENT
+        },
+        service_defaults={
+            path: prop.initial_value
+            for path, prop in declarations.items()
+            if prop.initial_value is not ABSENT
+        },
+        normalizers={path: prop.normalize for path, prop in declarations.items() if prop.normalize},
+        substitutions=substitutions,
+        owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
+        autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
         transforms=schema.transforms,
         tag_property=schema.tag_property,
-        lower_cases=type_name.split("::")[1:2] in names.LOWER_CASING_SERVICES,
+        lowercases_names=type_name.split("::")[1:2] in names.LOWER_CASING_SERVICES,
     )
 
 
 @dataclass(frozen=True, kw_only=True)
-class Place:
+class PropertyContext:
     """A property path within a resource, with the schema and comparison rules that apply to it.
 
     Derived properties and schema-defined children are cached and shared by all resources of a type.
@@ -125,70 +141,74 @@ class Place:
     literal: bool = False
     closed: bool = False
     matcher: bool = False
-    _known: dict[str, Place] = field(default_factory=dict, init=False, repr=False, compare=False)
+    _children: dict[str, PropertyContext] = field(default_factory=dict, init=False, repr=False, compare=False)
 
-    def member(self, name: str) -> Place:
+    def get_child(self, name: str) -> PropertyContext:
         """Return the context of an object field or map entry."""
-        found = self._known.get(name)
-        if found is None:
-            found = self._member(name)
+        child = self._children.get(name)
+        if child is None:
+            child = self._build_child(name)
             if name in self.shape.properties:
-                self._known[name] = found
-        return found
+                self._children[name] = child
+        return child
 
-    def _member(self, name: str) -> Place:
-        named = name in self.shape.properties
-        free_map = self.shape.free_map and not named
-        inner = replace(
+    def _build_child(self, name: str) -> PropertyContext:
+        in_schema = name in self.shape.properties
+        free_map = self.shape.is_map and not in_schema
+        child = replace(
             self,
             path=(*self.path, name),
-            pattern=(*self.pattern, ANY if free_map else name),
-            shape=self.shape.member(name),
-            free=not named or (self.free and self.literal),
+            pattern=(*self.pattern, WILDCARD if free_map else name),
+            shape=self.shape.get_field(name),
+            free=not in_schema or (self.free and self.literal),
         )
-        users_own = inner.document and names.DOCUMENT.search(name)
-        return inner.content if users_own or inner.is_filled else inner
+        user_authored = child.is_document and names.DOCUMENT.search(name)
+        return child.content if user_authored or child.has_substitutions else child
 
     @property
-    def content(self) -> Place:
+    def content(self) -> PropertyContext:
         """The context for the content of this JSON document."""
-        closed = self.closed or self.is_filled or names.DOCUMENT.search(self.name) is not None
-        matcher = self.matcher or names.MATCHER.search(self.name) is not None
+        closed = self.closed or self.has_substitutions or names.DOCUMENT.search(self.name) is not None
+        matcher = self.matcher or names.EVENT_PATTERN.search(self.name) is not None
         return replace(self, literal=self.literal or closed, closed=closed, matcher=matcher)
 
-    def spelled(self, name: str) -> str:
+    def get_schema_name(self, name: str) -> str:
         """Return the schema's alias or case variant of a field name, or the name itself if it has none."""
-        known = self.shape.properties
-        if name in known:
-            twin = names.TWINS.get(name, name)
-            return twin if twin in known else name
-        return next((other for other in known if other.lower() == name.lower()), name)
+        schema_names = self.shape.properties
+        if name in schema_names:
+            alias = names.FIELD_ALIASES.get(name, name)
+            return alias if alias in schema_names else name
+        return next((other for other in schema_names if other.lower() == name.lower()), name)
 
     @cached_property
-    def element(self) -> Place:
+    def element(self) -> PropertyContext:
         """The context of this list's elements. It keeps the list's `path`, where changes are reported."""
-        return replace(self, pattern=(*self.pattern, ANY), shape=self.shape.element)
+        return replace(self, pattern=(*self.pattern, WILDCARD), shape=self.shape.element)
 
     @property
-    def is_filled(self) -> bool:
+    def has_substitutions(self) -> bool:
         """Whether this is a document whose `${name}` variables are defined by another property."""
         return len(self.path) == 1 and self.path[0] in self.rules.substitutions
 
     @cached_property
-    def document(self) -> bool:
+    def is_document(self) -> bool:
         """Whether the property contains a JSON document."""
-        return self.rule is Kind.JSON or self.shape.format == "json" or self.object_or_text
+        return (
+            self.declared_kind is ComparisonKind.JSON
+            or self.shape.format == "json"
+            or self.accepts_object_or_string
+        )
 
     @cached_property
-    def object_or_text(self) -> bool:
+    def accepts_object_or_string(self) -> bool:
         """Whether the schema accepts an object or a JSON string, so that formatting is not preserved."""
-        kinds = set(self.shape.kinds)
+        kinds = set(self.shape.json_types)
         return {"object", "string"} <= kinds <= {"object", "string", "array"} and not self.shape.properties
 
     @cached_property
     def name(self) -> str:
         """The last property name in the schema path."""
-        return next((str(step) for step in reversed(self.pattern) if step != ANY), "")
+        return next((str(step) for step in reversed(self.pattern) if step != WILDCARD), "")
 
     @property
     def list_name(self) -> str:
@@ -196,45 +216,55 @@ class Place:
         return self.pattern[-2] if self.name == "Items" and len(self.pattern) > 1 else self.name
 
     @cached_property
-    def lists_headers(self) -> bool:
+    def is_header_list(self) -> bool:
         """Whether this is a list of HTTP header names."""
-        return not self.free and self.list_name in names.HEADERS and "object" not in self.shape.element.kinds
+        return (
+            not self.free
+            and self.list_name in names.HEADER_LISTS
+            and "object" not in self.shape.element.json_types
+        )
 
     @cached_property
-    def lists_alternatives(self) -> bool:
+    def is_filter_values(self) -> bool:
         """Whether this is the `Values` list of a filter."""
-        return self.name == "Values" and any(names.CHOICE.search(step) for step in self.pattern[:-1])
+        return self.name == "Values" and any(names.FILTER.search(step) for step in self.pattern[:-1])
 
     @property
-    def lists_values_of_key(self) -> bool:
+    def is_filter_map_entry(self) -> bool:
         """Whether this is a value in a filter or tag map, such as `CostFilters`."""
-        ordered = not self.free and names.ORDERED.search(self.name) is not None
-        around = map(str, () if self.literal or ordered else self.path[-2:-1])
-        return any(names.CHOICE.search(name) or is_tag_property(name) for name in around)
+        ordered = not self.free and names.POSSIBLY_ORDERED_LIST.search(self.name) is not None
+        parent_names = map(str, () if self.literal or ordered else self.path[-2:-1])
+        return any(names.FILTER.search(name) or is_tag_property(name) for name in parent_names)
 
     @cached_property
-    def rule(self) -> Likeness | None:
+    def declared_kind(self) -> ComparisonMode | None:
         return self.rules.kinds.get(self.pattern)
 
     @cached_property
     def opaque(self) -> bool:
         """Whether AWS stores this string verbatim, so that it must match exactly."""
-        return self.rule is Kind.TEXT or (self.rule is None and names.OPAQUE.search(self.name) is not None)
+        return self.declared_kind is ComparisonKind.TEXT or (
+            self.declared_kind is None and names.OPAQUE.search(self.name) is not None
+        )
 
     @cached_property
-    def meaning(self) -> Kind | None:
+    def value_kind(self) -> ComparisonKind | None:
         """The kind of string, from the declaration, the schema or the name. None for a plain string."""
-        if isinstance(self.rule, Kind):
-            return self.rule
+        if isinstance(self.declared_kind, ComparisonKind):
+            return self.declared_kind
         if self.free or self.opaque:
             return None
-        by_schema = Kind.RESOURCE if self.shape.names_resource else names.FORMATS.get(self.shape.format)
-        return by_schema or _meaning_of(".".join(step for step in ("", *self.pattern) if step != ANY))
+        by_schema = (
+            ComparisonKind.RESOURCE
+            if self.shape.is_resource_reference
+            else names.KINDS_BY_FORMAT.get(self.shape.format)
+        )
+        return by_schema or _infer_kind(".".join(step for step in ("", *self.pattern) if step != WILDCARD))
 
     @property
     def is_list(self) -> bool:
         """False for list elements, so that a nested list does not inherit the outer list's ordering rule."""
-        return self.pattern[-1:] != (ANY,)
+        return self.pattern[-1:] != (WILDCARD,)
 
     @cached_property
     def create_only(self) -> bool:
@@ -246,26 +276,26 @@ class Place:
         """Whether this property or an ancestor is deprecated. AWS may omit it or return a replacement."""
         return self._is_within(self.rules.deprecated)
 
-    def _is_within(self, places: frozenset[SchemaPath]) -> bool:
+    def _is_within(self, paths: frozenset[SchemaPath]) -> bool:
         """Return whether `paths` contains this property or an ancestor."""
-        return any(self.pattern[:length] in places for length in range(1, len(self.pattern) + 1))
+        return any(self.pattern[:length] in paths for length in range(1, len(self.pattern) + 1))
 
     @property
     def versioned(self) -> bool:
         """Whether this is a version of which the template may declare only a prefix."""
-        return self.rule is Kind.VERSION or self.name.endswith("EngineVersion")
+        return self.declared_kind is ComparisonKind.VERSION or self.name.endswith("EngineVersion")
 
     @cached_property
-    def caseless(self) -> bool:
+    def case_insensitive(self) -> bool:
         """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
         return not self.free and (
-            self.shape.caseless or self.pattern[-2:] in names.HEADER_NAMES or self._lower_cased
+            self.shape.case_insensitive or self.pattern[-2:] in names.HEADER_NAMES or self._lower_cased
         )
 
     @property
     def _lower_cased(self) -> bool:
         """Whether this is an identifier or time window that a database service stores in lowercase."""
-        return self.rules.lower_cases and (
+        return self.rules.lowercases_names and (
             names.DATABASE_NAME.search(self.name) is not None or names.WINDOW.search(self.name) is not None
         )
 
@@ -278,10 +308,10 @@ class Place:
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
         # Booleans such as `ManageMasterUserPassword` are not credentials.
-        credential = names.CREDENTIAL.search(self.name) and self.shape.kinds != ("boolean",)
+        credential = names.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
         return bool(credential) or self._is_within(self.rules.never_read_back)
 
-    def default_in(self, around: Mapping[str, Any]) -> Any:
+    def get_default(self, parent: Mapping[str, Any]) -> Any:
         """Return the default from the type's declaration or the schema description, or ABSENT.
 
         Args:
@@ -289,11 +319,11 @@ class Place:
         """
         if self.pattern in self.rules.defaults:
             declared = self.rules.defaults[self.pattern]
-            return declared(around) if callable(declared) else declared
-        documented = None if self.free else self.shape.documented
+            return declared(parent) if callable(declared) else declared
+        documented = None if self.free else self.shape.documented_default
         return ABSENT if documented is None else documented
 
-    def holds_by_default(self, value: Any) -> bool:
+    def is_default(self, value: Any) -> bool:
         """Return whether the value equals the declared default or the schema's default."""
         if self.pattern in self.rules.defaults and self.rules.defaults[self.pattern] == value:
             return True
@@ -301,12 +331,12 @@ class Place:
 
 
 @cache
-def _meaning_of(dotted: str) -> Kind | None:
-    return next((kind for form, kind in names.MEANINGS if form.search(dotted)), None)
+def _infer_kind(dotted: str) -> ComparisonKind | None:
+    return next((kind for pattern, kind in names.KINDS_BY_NAME if pattern.search(dotted)), None)
 
 
 @cache
-def root(type_name: str, *, by_service: bool = False) -> Place:
+def get_root_context(type_name: str, *, by_service: bool = False) -> PropertyContext:
     """Return the context of a resource's top-level object. See `get_type_rules` for the arguments."""
-    rules = rules_of(type_name, by_service=by_service)
-    return Place(rules=rules, shape=rules.root)
+    rules = get_type_rules(type_name, by_service=by_service)
+    return PropertyContext(rules=rules, shape=rules.root)

@@ -12,26 +12,26 @@ from contextvars import ContextVar
 from functools import wraps
 from typing import Any, Final, ParamSpec
 
-from driftwarden.compare.rules import Place, root
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, Change, Path
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.registry import declared, file_of
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec import Prop
 
 P = ParamSpec("P")
 
-Heard = list[tuple[Place, str, str]]
+RuleMatches = list[tuple[PropertyContext, str, str]]
 """The property, rule description and source file of each rule that matched."""
 
-_listener: ContextVar[Heard | None] = ContextVar("listener", default=None)
+_rule_matches: ContextVar[RuleMatches | None] = ContextVar("listener", default=None)
 
-_NONE: Final = "No rule treats these values as equivalent"
-_NOT_AWS: Final = "The value is undeclared and is not an AWS default"
+_NO_RULE_MESSAGE: Final = "No rule treats these values as equivalent"
+_UNDECLARED_MESSAGE: Final = "The value is undeclared and is not an AWS default"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Why:
+class RuleTrace:
     """Explains why a difference at one path is or is not drift. Contains no property values.
 
     Attributes:
@@ -44,51 +44,55 @@ class Why:
     path: Path
     accepted: bool
     rule: str
-    declared: str
+    source_file: str
     evidence: str = ""
 
-    def as_json(self, path: str) -> dict[str, object]:
+    def to_json(self, path: str) -> dict[str, object]:
         """Return the trace as a JSON object, using the given redacted path."""
-        told = {"path": path, "accepted": self.accepted, "rule": self.rule, "declared": self.declared}
-        return told | ({"evidence": self.evidence} if self.evidence else {})
+        fields = {"path": path, "accepted": self.accepted, "rule": self.rule, "declared": self.source_file}
+        return fields | ({"evidence": self.evidence} if self.evidence else {})
 
 
-def rule(decide: Callable[P, bool]) -> Callable[P, bool]:
+def trace_rule(predicate: Callable[P, bool]) -> Callable[P, bool]:
     """Decorate a comparison predicate so that its matches can be recorded.
 
     The predicate's docstring, up to the first backtick, is shown to users as the explanation. The predicate
     must take a positional `PropertyContext`, or be a method of an object with one in `prop`.
     """
-    said = " ".join((inspect.getdoc(decide) or decide.__name__).split()).partition(" `")[0]
-    origin = f"{decide.__module__.removeprefix('driftwarden.').replace('.', '/')}.py"
+    description = " ".join((inspect.getdoc(predicate) or predicate.__name__).split()).partition(" `")[0]
+    origin = f"{predicate.__module__.removeprefix('driftwarden.').replace('.', '/')}.py"
 
-    @wraps(decide)
-    def noting(*args: P.args, **more: P.kwargs) -> bool:
-        holds = decide(*args, **more)
-        if holds and (heard := _listener.get()) is not None:
-            place = next((one for one in args if isinstance(one, Place)), None)
-            place = place or getattr(args[0], "place", None)
-            if isinstance(place, Place):
-                heard.append((place, said, origin))
-        return holds
+    @wraps(predicate)
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
+        matched = predicate(*args, **kwargs)
+        if matched and (matches := _rule_matches.get()) is not None:
+            context = next((arg for arg in args if isinstance(arg, PropertyContext)), None)
+            context = context or getattr(args[0], "prop", None)
+            if isinstance(context, PropertyContext):
+                matches.append((context, description, origin))
+        return matched
 
-    return noting
+    return wrapper
 
 
 @contextmanager
-def listening() -> Iterator[Heard]:
+def record_rule_matches() -> Iterator[RuleMatches]:
     """Yield a list that collects this thread's rule matches until the block exits."""
-    heard: Heard = []
-    token = _listener.set(heard)
+    matches: RuleMatches = []
+    token = _rule_matches.set(matches)
     try:
-        yield heard
+        yield matches
     finally:
-        _listener.reset(token)
+        _rule_matches.reset(token)
 
 
-def reasons(
-    kind: str, baseline: Mapping[str, Any], live: Mapping[str, Any], changes: tuple[Change, ...], heard: Heard
-) -> Iterator[Why]:
+def explain_differences(
+    type_name: str,
+    baseline: Mapping[str, Any],
+    live: Mapping[str, Any],
+    changes: tuple[Change, ...],
+    matches: RuleMatches,
+) -> Iterator[RuleTrace]:
     """Yield a trace for each path at which the raw baseline and live values differ.
 
     Args:
@@ -99,95 +103,105 @@ def reasons(
         matches: Collected by `record_rule_matches` during that comparison.
     """
     reported = [change.path for change in changes]
-    for path in _differing((), baseline, live):
-        around = [one for one in heard if path[: len(one[0].path)] == one[0].path and one[0].path]
-        if any(path[: len(one)] == one or one[: len(path)] == path for one in reported):
-            place = _place(kind, path)
-            came_up = _at(baseline, path) is ABSENT
-            yield Why(
+    for path in _iter_differing_paths((), baseline, live):
+        ancestor_matches = [
+            entry for entry in matches if path[: len(entry[0].path)] == entry[0].path and entry[0].path
+        ]
+        if any(path[: len(entry)] == entry or entry[: len(path)] == path for entry in reported):
+            context = _get_context(type_name, path)
+            undeclared = _get_value(baseline, path) is ABSENT
+            yield RuleTrace(
                 path=path,
                 accepted=False,
-                rule=f"{_NOT_AWS}." if came_up else f"{_NONE}{_as(place)}.",
-                declared=_file(place, ""),
-                evidence=_evidence(place),
+                rule=f"{_UNDECLARED_MESSAGE}."
+                if undeclared
+                else f"{_NO_RULE_MESSAGE}{_describe_kind(context)}.",
+                source_file=_get_source_file(context, ""),
+                evidence=_get_evidence(context),
             )
-        elif around:
-            place, said, origin = max(around, key=lambda one: len(one[0].path))
-            yield Why(
+        elif ancestor_matches:
+            context, description, origin = max(ancestor_matches, key=lambda entry: len(entry[0].path))
+            yield RuleTrace(
                 path=path,
                 accepted=True,
-                rule=f"{said.rstrip('.')}{_as(place)}.",
-                declared=_file(place, origin),
-                evidence=_evidence(place),
+                rule=f"{description.rstrip('.')}{_describe_kind(context)}.",
+                source_file=_get_source_file(context, origin),
+                evidence=_get_evidence(context),
             )
         else:
-            said, origin = _otherwise(_at(baseline, path))
-            yield Why(path=path, accepted=True, rule=said, declared=origin)
+            description, origin = _explain_implicit_match(_get_value(baseline, path))
+            yield RuleTrace(path=path, accepted=True, rule=description, source_file=origin)
 
 
-def _differing(path: Path, state: Any, aws: Any) -> Iterator[Path]:
+def _iter_differing_paths(path: Path, state: Any, aws: Any) -> Iterator[Path]:
     if state == aws and type(state) is type(aws):
         return
     if isinstance(state, Mapping) and isinstance(aws, Mapping):
         for key in {**state, **aws}:
-            yield from _differing((*path, key), state.get(key, ABSENT), aws.get(key, ABSENT))
+            yield from _iter_differing_paths((*path, key), state.get(key, ABSENT), aws.get(key, ABSENT))
     else:
         yield path
 
 
-def _place(kind: str, path: Path) -> Place:
-    place = root(kind)
+def _get_context(type_name: str, path: Path) -> PropertyContext:
+    context = get_root_context(type_name)
     for step in path:
-        place = place.member(step) if isinstance(step, str) else place.element
-    return place
+        context = context.get_child(step) if isinstance(step, str) else context.element
+    return context
 
 
-def _as(place: Place) -> str:
-    known = place.rule or place.meaning or (Kind.SET if place.shape.unordered else None)
-    if isinstance(known, Keyed):
-        return f" (compared as a list keyed by {', '.join(known.members)})"
-    return f" (compared as {known.value})" if isinstance(known, Kind) else ""
+def _describe_kind(context: PropertyContext) -> str:
+    comparison_kind = (
+        context.declared_kind
+        or context.value_kind
+        or (ComparisonKind.SET if context.shape.unordered else None)
+    )
+    if isinstance(comparison_kind, KeyedList):
+        return f" (compared as a list keyed by {', '.join(comparison_kind.key_fields)})"
+    return f" (compared as {comparison_kind.value})" if isinstance(comparison_kind, ComparisonKind) else ""
 
 
-def _fact(place: Place) -> Prop | None:
+def _get_declaration(context: PropertyContext) -> Prop | None:
     """Return the property's declaration if it affects comparison."""
-    known = declared(place.rules.name)
-    prop = known.properties.get(".".join(place.pattern)) if known else None
-    return prop if prop and prop.compares else None
+    spec = get_declaration(context.rules.name)
+    prop = spec.properties.get(".".join(context.pattern)) if spec else None
+    return prop if prop and prop.has_comparison_rules else None
 
 
-def _evidence(place: Place) -> str:
-    fact = _fact(place)
-    return fact.evidence if fact else ""
+def _get_evidence(context: PropertyContext) -> str:
+    declaration = _get_declaration(context)
+    return declaration.evidence if declaration else ""
 
 
-def _file(place: Place, origin: str) -> str:
+def _get_source_file(context: PropertyContext, origin: str) -> str:
     """Return where the property's rule is defined: the type's module, the schema or the generic rule.
 
     If no rule applies, return the type's module, where one would be added.
     """
-    known = declared(place.rules.name)
-    if known and _fact(place):
-        return file_of(known)
-    shape = place.shape
-    if place.meaning:
-        return "the registry schema" if shape.names_resource or shape.format else "compare/names.py"
-    by_schema = place.read_only or place.create_only or shape.unordered or shape.has_default()
+    spec = get_declaration(context.rules.name)
+    if spec and _get_declaration(context):
+        return find_source_file(spec)
+    shape = context.shape
+    if context.value_kind:
+        return (
+            "the registry schema" if shape.is_resource_reference or shape.format else "compare/name_rules.py"
+        )
+    by_schema = context.read_only or context.create_only or shape.unordered or shape.has_default()
     if by_schema and origin != "compare/values.py":
         return "the registry schema"
-    return origin or (file_of(known) if known else "the registry schema")
+    return origin or (find_source_file(spec) if spec else "the registry schema")
 
 
-def _otherwise(state: Any) -> tuple[str, str]:
+def _explain_implicit_match(state: Any) -> tuple[str, str]:
     """Return the description and source file for a difference accepted without a traced rule."""
     if state is UNKNOWN:
         return "The recorded value is masked or an unresolved reference.", "compare/differ.py"
     if state is ABSENT:
-        return "The value is undeclared and may be an AWS default.", "compare/appeared.py"
+        return "The value is undeclared and may be an AWS default.", "compare/undeclared.py"
     return "A number, boolean or timestamp equals its string form.", "compare/values.py"
 
 
-def _at(value: Any, path: Path) -> Any:
+def _get_value(value: Any, path: Path) -> Any:
     for step in path:
         value = value.get(step, ABSENT) if isinstance(value, Mapping) else ABSENT
     return value

@@ -11,109 +11,117 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.alert.message import Alert
-from driftwarden.alert.text import opening
-from driftwarden.model import Level, StackId
-from driftwarden.report.document import Who
-from driftwarden.report.formats.rows import finding_key
-from driftwarden.wording.message_change import change_text
+from driftwarden.alert.text import format_alert_header
+from driftwarden.model import SeverityLevel, StackId
+from driftwarden.report.document import ChangeActor
+from driftwarden.report.formats.rows import compute_finding_key
+from driftwarden.wording.message_change import format_change_summary
 from driftwarden.wording.plain_json import dumps
 
-LONGEST_DESCRIPTION: Final = 8_000
-LONGEST_STEP: Final = 350
-_ROOM: Final = LONGEST_DESCRIPTION - 500
+MAX_DESCRIPTION_LENGTH: Final = 8_000
+MAX_STEP_LENGTH: Final = 350
+_MAX_FINDINGS_LENGTH: Final = MAX_DESCRIPTION_LENGTH - 500
 """Reserves 500 characters for the header and footer."""
-_MOST_RELATED: Final = 10
-_SAFE: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;"})
+_MAX_RELATED_RESOURCES: Final = 10
+_ESCAPES: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;"})
 
 
-def chat_message(alert: Alert) -> str:
+def build_chat_message(alert: Alert) -> str:
     """Convert an alert to custom notification JSON. Messages about the same stack share a thread."""
-    told = json.loads(alert.json)
-    worst = told.get("severity")
-    place = finding_key(StackId(told.get("account", ""), told["region"], told["stack"]))
-    findings = [*_findings(told)]
+    payload = json.loads(alert.json)
+    severity = payload.get("severity")
+    stack_key = compute_finding_key(StackId(payload.get("account", ""), payload["region"], payload["stack"]))
+    findings = [*_format_findings(payload)]
     body = {
         "version": "1.0",
         "source": "custom",
-        "id": told["scanId"],
+        "id": payload["scanId"],
         "content": {
             "textType": "client-markdown",
-            "title": _safe(alert.subject),
-            "description": "\n".join((*_opening(told), *_fitting(findings), *_closing(told))),
-            "nextSteps": [step for each in told["nextSteps"] if len(step := _safe(each)) <= LONGEST_STEP],
-            "keywords": [word for word in (told["kind"], told.get("change"), worst) if word],
+            "title": _escape(alert.subject),
+            "description": "\n".join(
+                (*_format_header(payload), *_truncate_findings(findings), *_format_footer(payload))
+            ),
+            "nextSteps": [
+                step for item in payload["nextSteps"] if len(step := _escape(item)) <= MAX_STEP_LENGTH
+            ],
+            "keywords": [word for word in (payload["kind"], payload.get("change"), severity) if word],
         },
         "metadata": {
-            "threadId": f"driftwarden-{told['account'] or 'unknown'}-{place}",
-            "summary": _safe(alert.subject),
-            "eventType": f"driftwarden.{told['kind']}",
-            "relatedResources": [each["logicalId"] for each in _differing(told)][:_MOST_RELATED],
-            "additionalContext": {**alert.attributes, **told["report"]},
+            "threadId": f"driftwarden-{payload['account'] or 'unknown'}-{stack_key}",
+            "summary": _escape(alert.subject),
+            "eventType": f"driftwarden.{payload['kind']}",
+            "relatedResources": [item["logicalId"] for item in _sort_by_severity(payload)][
+                :_MAX_RELATED_RESOURCES
+            ],
+            "additionalContext": {**alert.attributes, **payload["report"]},
         },
     }
     return dumps(body).decode()
 
 
-def _opening(told: Mapping[str, Any]) -> Iterator[str]:
-    yield from (_safe(line) for line in opening(told) if line)
-    if "error" not in told and told["summary"]["notCompared"]:
-        yield f"{told['summary']['notCompared']:,} resources were not fully compared."
+def _format_header(payload: Mapping[str, Any]) -> Iterator[str]:
+    yield from (_escape(line) for line in format_alert_header(payload) if line)
+    if "error" not in payload and payload["summary"]["notCompared"]:
+        yield f"{payload['summary']['notCompared']:,} resources were not fully compared."
 
 
-def _findings(told: Mapping[str, Any]) -> Iterator[str]:
-    for entry in _differing(told):
-        judged = _judgement(told, entry)
-        level = f"*{judged['severity'].upper()}* " if judged else ""
-        why = f": {_safe(judged['why'])}" if judged else ""
-        lines = [f"{level}{_place(entry)}{why}"]
+def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
+    for entry in _sort_by_severity(payload):
+        severity = _find_severity(payload, entry)
+        level = f"*{severity['severity'].upper()}* " if severity else ""
+        reason = f": {_escape(severity['why'])}" if severity else ""
+        lines = [f"{level}{_format_resource(entry)}{reason}"]
         if "path" in entry:
-            change = "\n".join(line.strip() for line in change_text(entry))
-            lines.append(f"```{_safe(change)}```")
+            change = "\n".join(line.strip() for line in format_change_summary(entry))
+            lines.append(f"```{_escape(change)}```")
         else:
             lines.append("Deleted in AWS, still recorded.")
-        if who := judged.get("who"):
-            lines.append(f"By {_safe(Who.model_validate(who).sentence)}")
+        if actor := severity.get("who"):
+            lines.append(f"By {_escape(ChangeActor.model_validate(actor).description)}")
         yield "\n".join(lines)
-    for entry in told.get("over", []):
-        yield f"Closed ({entry['state']}): {_place(entry)} {_safe(entry['path'])}".rstrip()
+    for entry in payload.get("over", []):
+        yield f"Closed ({entry['state']}): {_format_resource(entry)} {_escape(entry['path'])}".rstrip()
 
 
-def _differing(told: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    levels = [level.value for level in Level]
+def _sort_by_severity(payload: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    levels = [level.value for level in SeverityLevel]
 
     def rank(entry: Mapping[str, Any]) -> int:
-        judged = _judgement(told, entry)
-        return levels.index(judged["severity"]) if judged else len(levels)
+        severity = _find_severity(payload, entry)
+        return levels.index(severity["severity"]) if severity else len(levels)
 
-    return sorted((*told.get("changes", []), *told.get("deleted", [])), key=rank)
-
-
-def _judgement(told: Mapping[str, Any], entry: Mapping[str, Any]) -> Mapping[str, Any]:
-    place = entry["logicalId"], entry.get("path")
-    found = (one for one in told.get("severities", []) if "severity" in one)
-    return next((one for one in found if (one["logicalId"], one.get("path")) == place), {})
+    return sorted((*payload.get("changes", []), *payload.get("deleted", [])), key=rank)
 
 
-def _fitting(findings: Sequence[str]) -> Iterator[str]:
-    room = _ROOM
+def _find_severity(payload: Mapping[str, Any], entry: Mapping[str, Any]) -> Mapping[str, Any]:
+    location = entry["logicalId"], entry.get("path")
+    severities = (severity for severity in payload.get("severities", []) if "severity" in severity)
+    return next(
+        (severity for severity in severities if (severity["logicalId"], severity.get("path")) == location), {}
+    )
+
+
+def _truncate_findings(findings: Sequence[str]) -> Iterator[str]:
+    remaining = _MAX_FINDINGS_LENGTH
     for number, text in enumerate(findings):
-        room -= len(text) + 1
-        if room < 0:
+        remaining -= len(text) + 1
+        if remaining < 0:
             yield f"... and {len(findings) - number:,} more; see the full report."
             return
         yield text
 
 
-def _closing(told: Mapping[str, Any]) -> Iterator[str]:
-    if more := sum(told["omitted"].values()):
+def _format_footer(payload: Mapping[str, Any]) -> Iterator[str]:
+    if more := sum(payload["omitted"].values()):
         yield f"{more:,} more were omitted because of the message size limit."
 
 
-def _place(entry: Mapping[str, Any]) -> str:
-    kind = f" ({_safe(entry['type'])})" if entry["type"] else ""
-    return f"`{_safe(entry['logicalId'])}`{kind}"
+def _format_resource(entry: Mapping[str, Any]) -> str:
+    kind = f" ({_escape(entry['type'])})" if entry["type"] else ""
+    return f"`{_escape(entry['logicalId'])}`{kind}"
 
 
-def _safe(text: str) -> str:
+def _escape(text: str) -> str:
     """Escape text so that it cannot form a link or a mention, or close a code span."""
-    return text.translate(_SAFE).replace("](", "] (")
+    return text.translate(_ESCAPES).replace("](", "] (")

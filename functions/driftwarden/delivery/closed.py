@@ -16,23 +16,23 @@ from driftwarden.delivery.topic import publish_alert
 from driftwarden.errors import PublishError
 from driftwarden.frozen import dataclass
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.conditional import held, removed, replaced
-from driftwarden.reports_bucket.keys import account_key
+from driftwarden.reports_bucket.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
+from driftwarden.reports_bucket.keys import build_account_key
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.json_model import LenientModel
-from driftwarden.wording.moments import parsed_time, timestamp
+from driftwarden.wording.moments import format_timestamp, parse_timestamp
 from driftwarden.wording.plain_json import dumps
 
-REMINDER: Final = timedelta(days=1)
-_PROSE: Final = 1_200
+REMINDER_INTERVAL: Final = timedelta(days=1)
+_MAX_TEXT_LENGTH: Final = 1_200
 
 
-class _Note(LenientModel):
+class _AlertMarker(LenientModel):
     told_at: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Door:
+class AccountAccessTracker:
     """Alerts when a cross-account scan role stops or starts working. Methods raise `PublishError`."""
 
     clients: Clients
@@ -40,46 +40,52 @@ class Door:
     topic_arn: str
     role_arn: str
 
-    def found_shut(self, why: str, now: datetime) -> None:
+    def report_inaccessible(self, reason: str, now: datetime) -> None:
         """Alert that the role cannot be assumed, at most once a day. `reason` must already be redacted."""
-        key = account_key(self.role_arn)
-        found = held(self.bucket, key)
-        if found.body and now - _told_at(found.body, now) < REMINDER:
+        key = build_account_key(self.role_arn)
+        stored = get_versioned(self.bucket, key)
+        if stored.body and now - _parse_alert_time(stored.body, now) < REMINDER_INTERVAL:
             return
-        note = _Note(told_at=timestamp(now)).model_dump(by_alias=True)
-        if not replaced(self.bucket, key, dumps(note), found.etag):
+        marker = _AlertMarker(told_at=format_timestamp(now)).model_dump(by_alias=True)
+        if not put_if_unchanged(self.bucket, key, dumps(marker), stored.etag):
             return
         try:
-            self._tell("its stacks cannot be scanned", shorten(why, _PROSE), "new")
+            self._publish("its stacks cannot be scanned", shorten(reason, _MAX_TEXT_LENGTH), "new")
         except PublishError:
             # The marker would otherwise suppress an alert that was never sent.
-            removed(self.bucket, key, None)
+            delete_if_unchanged(self.bucket, key, None)
             raise
 
-    def found_open(self) -> None:
+    def report_accessible(self) -> None:
         """Publish a recovery alert if the role was previously reported as inaccessible."""
-        key = account_key(self.role_arn)
-        found = held(self.bucket, key)
-        if found.etag and removed(self.bucket, key, found.etag):
-            self._tell(
+        key = build_account_key(self.role_arn)
+        stored = get_versioned(self.bucket, key)
+        if stored.etag and delete_if_unchanged(self.bucket, key, stored.etag):
+            self._publish(
                 "its stacks are scanned again", f"The role {self.role_arn} can be assumed again.", "resolved"
             )
 
-    def _tell(self, what: str, why: str, change: str) -> None:
+    def _publish(self, summary: str, reason: str, change: str) -> None:
         account = self.role_arn.split(":")[4]
-        told = {"schemaVersion": 1, "kind": "account", "account": account, "change": change, "reason": why}
-        again = "" if change == "resolved" else " This alert covers all of them and repeats daily."
+        payload = {
+            "schemaVersion": 1,
+            "kind": "account",
+            "account": account,
+            "change": change,
+            "reason": reason,
+        }
+        reminder_note = "" if change == "resolved" else " This alert covers all of them and repeats daily."
         alert = Alert(
-            subject=f"[account] {account}: {what}",
-            text=f"Account {account}: {what}.{again}\n\n{why}",
-            json=dumps(told).decode(),
+            subject=f"[account] {account}: {summary}",
+            text=f"Account {account}: {summary}.{reminder_note}\n\n{reason}",
+            json=dumps(payload).decode(),
             attributes={"kind": "account", "account": account, "change": change},
         )
         publish_alert(self.clients, self.topic_arn, alert)
 
 
-def _told_at(body: bytes, now: datetime) -> datetime:
+def _parse_alert_time(body: bytes, now: datetime) -> datetime:
     try:
-        return parsed_time(_Note.model_validate_json(body).told_at)
+        return parse_timestamp(_AlertMarker.model_validate_json(body).told_at)
     except (ValidationError, ValueError):
-        return now - REMINDER
+        return now - REMINDER_INTERVAL

@@ -11,36 +11,49 @@ from typing import TYPE_CHECKING, Literal, TypeAlias, TypeVar
 from driftwarden.clients import Clients
 from driftwarden.errors import DriftwardenError, PublishError
 from driftwarden.frozen import dataclass
-from driftwarden.life import store as life_store
-from driftwarden.life.findings import SCAN, History, Life, advanced, attributed, unattributed
-from driftwarden.life.news import News, left, news, told, untold
-from driftwarden.life.store import Kept
-from driftwarden.report.document import Document, Who
-from driftwarden.report.formats import FORMATS, Scan
+from driftwarden.life import store as history_store
+from driftwarden.life.findings import (
+    SCAN_FAILURE_ID,
+    FindingHistory,
+    TrackedFinding,
+    apply_attributions,
+    apply_scan,
+    list_unattributed,
+)
+from driftwarden.life.news import (
+    AlertableChanges,
+    find_alertable_changes,
+    mark_awaiting_digest,
+    mark_not_notified,
+    mark_notified,
+)
+from driftwarden.life.store import VersionedHistory
+from driftwarden.report.document import ChangeActor, ScanReport
+from driftwarden.report.formats import FORMATS, ReportView
 from driftwarden.reports_bucket.bucket import ReportBucket
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
-from driftwarden.wording.moments import parsed_time
+from driftwarden.wording.moments import parse_timestamp
 
 if TYPE_CHECKING:
     from driftwarden.alert.message import Alert
-    from driftwarden.attribution.events import Suspect
-    from driftwarden.delivery.relay import Relay, Relayed
+    from driftwarden.attribution.events import Attribution
+    from driftwarden.delivery.relay import DispatchResult, SinkDispatcher
 
 T = TypeVar("T")
 
-Ask: TypeAlias = Callable[[Sequence[str], datetime], Mapping[str, "Suspect"]]
+AttributeChanges: TypeAlias = Callable[[Sequence[str], datetime], Mapping[str, "Attribution"]]
 """Takes logical ids and the current time, and returns attributions by logical id."""
 
-Mute: TypeAlias = Literal["", "account", "digest"]
+MuteMode: TypeAlias = Literal["", "account", "digest"]
 
 log = logging.getLogger(__name__)
 
-_ATTEMPTS = 3
+_MAX_ATTEMPTS = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Delivery:
+class PublishResult:
     """The outcome of publishing a scan report.
 
     Attributes:
@@ -56,16 +69,16 @@ class Delivery:
     alerted: bool | None
     repeat: bool
     problems: tuple[str, ...]
-    held: tuple[str, ...] = ()
+    deferred_ids: tuple[str, ...] = ()
     recovered: bool = False
 
     @property
-    def lost(self) -> bool:
+    def failed(self) -> bool:
         """Whether the alert failed, or no alert was due and the report could not be stored."""
         return self.alerted is False or (self.alerted is None and self.location is None)
 
 
-class Courier:
+class ReportPublisher:
     """Writes reports to S3 and publishes alerts to the default SNS topic or the stack owner's topic.
 
     Set `owner` before publishing. None keeps the owner that is stored in the finding history.
@@ -78,18 +91,23 @@ class Courier:
         topic_arn: str,
         redactor: Redactor,
         *,
-        owners: str = "",
+        owner_topic_prefix: str = "",
     ) -> None:
         self._clients = clients
         self._bucket = bucket
         self._topic_arn = topic_arn
         self._redactor = redactor
-        self._owners = owners
+        self._owner_topic_prefix = owner_topic_prefix
         self.owner: str | None = None
 
-    def deliver(
-        self, document: Document, ask: Ask | None = None, relay: Relay | None = None, *, mute: Mute = ""
-    ) -> Delivery:
+    def publish(
+        self,
+        document: ScanReport,
+        attribute: AttributeChanges | None = None,
+        dispatcher: SinkDispatcher | None = None,
+        *,
+        mute: MuteMode = "",
+    ) -> PublishResult:
         """Store the report, publish the alert if one is due, and update the sinks and the history.
 
         The report and the alert are independent: if one fails, the other is still sent. The history is saved
@@ -105,155 +123,180 @@ class Courier:
             The outcome. Delivery errors are collected in `problems` instead of being raised.
         """
         problems: list[str] = []
-        empty = Kept(History(stack=document.stack, region=document.region))
-        kept = self._tried(lambda: self._kept(document), problems) or self._owned(empty)
-        after = advanced(kept.history, document)
-        who = self._who(after, ask) if ask and not document.during_deployment else {}
-        after = attributed(after, who)
-        found = _news(kept.history, after, document)
-        document = _with_lives(document, after)
+        empty = VersionedHistory(FindingHistory(stack=document.stack, region=document.region))
+        stored = self._try(lambda: self._load_history(document), problems) or self._apply_owner(empty)
+        after = apply_scan(stored.history, document)
+        actors = self._find_actors(after, attribute) if attribute and not document.during_deployment else {}
+        after = apply_attributions(after, actors)
+        changes = _find_changes(stored.history, after, document)
+        document = _add_history(document, after)
         # Skip the HTML report when no notification will link to it.
-        page = _page(document) if after.open or found.due or relay else None
-        location = self._tried(lambda: self._bucket.store(document, page), problems)
+        page = _render_html(document) if after.open_findings or changes.is_alert_due or dispatcher else None
+        location = self._try(lambda: self._bucket.store(document, page), problems)
         problem = "" if location else problems[-1]
-        due = self._due(document, after, found, location, problem) if found.due and not mute else None
-        alerted = self._alert(due, problems) if due else None
-        if not document.is_part:
-            self._tried(lambda: self._bucket.store_latest(document), problems)
-        held = [life.key for life in found.held]
-        relayed = relay.tell(after, document, held=held, report=location, alert=due) if relay else None
-        problems += relayed.problems if relayed else ()
-        ending = left if mute == "digest" else told if alerted else untold
-        self._remember(document, kept, who, ending, relayed, problems)
-        repeat = bool(_told_of(after, found)) and not found.fresh and not found.over
-        return Delivery(
+        due_alert = (
+            self._build_alert(document, after, changes, location, problem)
+            if changes.is_alert_due and not mute
+            else None
+        )
+        alerted = self._publish_alert(due_alert, problems) if due_alert else None
+        if not document.is_partial:
+            self._try(lambda: self._bucket.store_latest(document), problems)
+        deferred_keys = [finding.key for finding in changes.held]
+        dispatch_result = (
+            dispatcher.dispatch(
+                after, document, deferred_keys=deferred_keys, report=location, alert=due_alert
+            )
+            if dispatcher
+            else None
+        )
+        problems += dispatch_result.problems if dispatch_result else ()
+        mark_outcome = (
+            mark_awaiting_digest if mute == "digest" else mark_notified if alerted else mark_not_notified
+        )
+        self._save_history(document, stored, actors, mark_outcome, dispatch_result, problems)
+        repeat = bool(_list_scanned_findings(after, changes)) and not changes.unnotified and not changes.over
+        return PublishResult(
             location=location,
             alerted=alerted,
             repeat=repeat,
             problems=tuple(problems),
-            held=tuple(sorted({life.logical_id for life in found.held if life.type})),
-            recovered=_failed(kept.history) and not _failed(after),
+            deferred_ids=tuple(sorted({finding.logical_id for finding in changes.held if finding.type})),
+            recovered=_has_scan_failure(stored.history) and not _has_scan_failure(after),
         )
 
-    def _kept(self, document: Document) -> Kept:
-        return self._owned(life_store.load(self._bucket, document.stack_id))
+    def _load_history(self, document: ScanReport) -> VersionedHistory:
+        return self._apply_owner(history_store.load_history(self._bucket, document.stack_id))
 
-    def _owned(self, kept: Kept) -> Kept:
+    def _apply_owner(self, stored: VersionedHistory) -> VersionedHistory:
         if self.owner is None:
-            return kept
-        owner = self._redactor.safe_text(self.owner)
-        return replace(kept, history=kept.history.model_copy(update={"owner": owner}))
+            return stored
+        owner = self._redactor.sanitize_text(self.owner)
+        return replace(stored, history=stored.history.model_copy(update={"owner": owner}))
 
-    def _who(self, history: History, ask: Ask) -> dict[str, Who]:
+    def _find_actors(self, history: FindingHistory, attribute: AttributeChanges) -> dict[str, ChangeActor]:
         """Attribute new findings. CloudTrail fields are untrusted and may contain secrets."""
-        safe = self._redactor.safe_text
+        redact = self._redactor.sanitize_text
         return {
-            logical_id: Who(
-                person=safe(suspect.deed.person),
-                role=safe(suspect.deed.role),
-                tool=suspect.deed.tool,
-                event=safe(suspect.deed.name),
-                time=safe(suspect.deed.time),
-                certainty=suspect.certainty,
-                url=safe(suspect.deed.url),
+            logical_id: ChangeActor(
+                person=redact(attribution.event.person),
+                role=redact(attribution.event.role),
+                tool=attribution.event.tool,
+                event=redact(attribution.event.name),
+                time=redact(attribution.event.time),
+                certainty=attribution.certainty,
+                url=redact(attribution.event.url),
             )
-            for logical_id, suspect in ask(unattributed(history), parsed_time(history.updated_at)).items()
+            for logical_id, attribution in attribute(
+                list_unattributed(history), parse_timestamp(history.updated_at)
+            ).items()
         }
 
-    def _due(
-        self, document: Document, after: History, found: News, location: ReportLocation | None, problem: str
+    def _build_alert(
+        self,
+        document: ScanReport,
+        after: FindingHistory,
+        changes: AlertableChanges,
+        location: ReportLocation | None,
+        problem: str,
     ) -> Alert | None:
         # Imported lazily: most scans send no alert.
-        from driftwarden.alert.message import Circumstances, alert
+        from driftwarden.alert.message import AlertContext, build_alert
 
-        told_of = _told_of(after, found)
-        circumstances = Circumstances(
+        scanned_findings = _list_scanned_findings(after, changes)
+        context = AlertContext(
             location=location,
-            news=found,
-            unchanged_since=_unchanged_since(told_of, found),
-            problem=problem,
-            elsewhere=tuple(life for life in after.open if life not in told_of),
+            changes=changes,
+            unchanged_since=_get_unchanged_since(scanned_findings, changes),
+            storage_error=problem,
+            unscanned_findings=tuple(
+                finding for finding in after.open_findings if finding not in scanned_findings
+            ),
             owner=after.owner,
         )
-        return alert(document, circumstances)
+        return build_alert(document, context)
 
-    def _alert(self, made: Alert, problems: list[str]) -> bool:
+    def _publish_alert(self, message: Alert, problems: list[str]) -> bool:
         from driftwarden.delivery.topic import publish_to_owner
 
         try:
-            publish_to_owner(self._clients, self._topic_arn, made, owners=self._owners)
+            publish_to_owner(
+                self._clients, self._topic_arn, message, owner_topic_prefix=self._owner_topic_prefix
+            )
         except DriftwardenError as error:
-            self._note(error, problems)
+            self._record_error(error, problems)
             return False
         return True
 
-    def _remember(
+    def _save_history(
         self,
-        document: Document,
-        kept: Kept,
-        who: Mapping[str, Who],
-        ending: Callable[[History, News], History],
-        relayed: Relayed | None,
+        document: ScanReport,
+        stored: VersionedHistory,
+        actors: Mapping[str, ChangeActor],
+        mark_outcome: Callable[[FindingHistory, AlertableChanges], FindingHistory],
+        dispatch_result: DispatchResult | None,
         problems: list[str],
     ) -> None:
         """Save the history, reapplying this scan to the latest version after a write conflict."""
 
-        def attempt(onto: Kept) -> bool:
-            after = attributed(advanced(onto.history, document), who)
-            found = _news(onto.history, after, document)
-            after = ending(after, found)
-            after = relayed.noted(after) if relayed else after
-            return life_store.save(self._bucket, document.stack_id, after, onto.etag)
+        def attempt(base: VersionedHistory) -> bool:
+            after = apply_attributions(apply_scan(base.history, document), actors)
+            changes = _find_changes(base.history, after, document)
+            after = mark_outcome(after, changes)
+            after = dispatch_result.apply_to(after) if dispatch_result else after
+            return history_store.save_history(self._bucket, document.stack_id, after, base.etag)
 
         def write() -> bool:
-            onto = kept
-            for _ in range(_ATTEMPTS):
-                if attempt(onto):
+            base = stored
+            for _ in range(_MAX_ATTEMPTS):
+                if attempt(base):
                     return True
-                onto = self._kept(document)
+                base = self._load_history(document)
             return False
 
-        if self._tried(write, problems) is False:
+        if self._try(write, problems) is False:
             log.warning("Finding history was not saved because of repeated conflicts with concurrent scans")
 
-    def _tried(self, work: Callable[[], T], problems: list[str]) -> T | None:
+    def _try(self, operation: Callable[[], T], problems: list[str]) -> T | None:
         try:
-            return work()
+            return operation()
         except PublishError as error:
-            self._note(error, problems)
+            self._record_error(error, problems)
             return None
 
-    def _note(self, error: DriftwardenError, problems: list[str]) -> None:
-        text = self._redactor.safe_text(str(error))
+    def _record_error(self, error: DriftwardenError, problems: list[str]) -> None:
+        text = self._redactor.sanitize_text(str(error))
         problems.append(text)
         log.error("%s", text)
 
 
-def _failed(history: History) -> bool:
-    return any(life.logical_id == SCAN for life in history.open)
+def _has_scan_failure(history: FindingHistory) -> bool:
+    return any(finding.logical_id == SCAN_FAILURE_ID for finding in history.open_findings)
 
 
-def _news(before: History, after: History, document: Document) -> News:
-    return news(before, after, deploying=bool(document.during_deployment), part=document.is_part)
+def _find_changes(before: FindingHistory, after: FindingHistory, document: ScanReport) -> AlertableChanges:
+    return find_alertable_changes(
+        before, after, deploying=bool(document.during_deployment), is_partial=document.is_partial
+    )
 
 
-def _with_lives(document: Document, history: History) -> Document:
-    shown = [life for life in history.open if document.covers(life.logical_id)]
-    if not shown:
+def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
+    covered = [finding for finding in history.open_findings if document.covers(finding.logical_id)]
+    if not covered:
         return document
-    return document.model_copy(update={"lives": [life.entry for life in shown]})
+    return document.model_copy(update={"lives": [finding.report_entry for finding in covered]})
 
 
-def _page(document: Document) -> bytes | None:
-    scan = Scan.of_document(document)
+def _render_html(document: ScanReport) -> bytes | None:
+    scan = ReportView.from_scan_report(document)
     return FORMATS["html"]([scan]) if scan else None
 
 
-def _told_of(history: History, found: News) -> list[Life]:
-    return [life for life in history.open if life.key not in (found.beside or ())]
+def _list_scanned_findings(history: FindingHistory, changes: AlertableChanges) -> list[TrackedFinding]:
+    return [finding for finding in history.open_findings if finding.key not in (changes.unscanned_keys or ())]
 
 
-def _unchanged_since(told_of: Sequence[Life], found: News) -> str | None:
-    if found.fresh or found.over:
+def _get_unchanged_since(scanned_findings: Sequence[TrackedFinding], changes: AlertableChanges) -> str | None:
+    if changes.unnotified or changes.over:
         return None
-    return max((life.since for life in told_of), default=None)
+    return max((finding.since for finding in scanned_findings), default=None)

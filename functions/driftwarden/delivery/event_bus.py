@@ -13,22 +13,22 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.clients import Clients
-from driftwarden.delivery.updates import Change, Update
-from driftwarden.model import Level
-from driftwarden.report.document import Document, LifeEntry, Who
-from driftwarden.report.formats.rows import Row, Told
+from driftwarden.delivery.updates import FindingUpdate, UpdateKind
+from driftwarden.model import SeverityLevel
+from driftwarden.report.document import ChangeActor, HistoryEntry, ScanReport
+from driftwarden.report.formats.rows import FindingKind, FindingRow
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.json_model import JsonModel
 from driftwarden.wording.plain_json import dumps
 
 SOURCE: Final = "driftwarden"
-DETAIL_TYPES: Final[Mapping[Change, str]] = {
+DETAIL_TYPES: Final[Mapping[UpdateKind, str]] = {
     "new": "Finding New",
     "changed": "Finding Changed",
     "resolved": "Finding Resolved",
 }
-_NAME: Final = 255
+_MAX_NAME_LENGTH: Final = 255
 _ARN_FIELDS: Final = 6
 
 
@@ -41,11 +41,11 @@ class FindingDetail(JsonModel):
     """
 
     key: str
-    kind: Told
+    kind: FindingKind
     logical_id: str
     type: str
     path: str
-    severity: Level
+    severity: SeverityLevel
     reason: str
     rule: str
     controls: list[str]
@@ -54,7 +54,7 @@ class FindingDetail(JsonModel):
     since: str
     first_seen: str
     count: int
-    who: Who | None = Field(default=None)
+    who: ChangeActor | None = Field(default=None)
 
 
 class EventDetail(JsonModel):
@@ -70,12 +70,12 @@ class EventDetail(JsonModel):
     report: str | None = None
 
 
-class EventBus:
+class EventBridgeSink:
     """Sends findings to an event bus, given as an ARN or as a name in the region of `clients`."""
 
     name = "EventBridge"
-    batch = 10
-    remedy = (
+    batch_size = 10
+    failure_hint = (
         "Check that the event bus exists and accepts events from this account, and that the scanner may call "
         "events:PutEvents on it."
     )
@@ -84,34 +84,38 @@ class EventBus:
         self._clients = clients
         self._bus = bus
 
-    def spell(self, document: Document) -> str:
+    def get_refresh_period(self, document: ScanReport) -> str:
         """Return an empty string: unchanged findings are never resent."""
         return ""
 
-    def wants(self, update: Update) -> bool:
+    def accepts(self, update: FindingUpdate) -> bool:
         return True
 
     def send(
-        self, document: Document, found: Sequence[Update], report: ReportLocation | None
+        self, document: ScanReport, batch: Sequence[FindingUpdate], report: ReportLocation | None
     ) -> Mapping[int, str]:
         """Call events:PutEvents. Strings are truncated to keep a batch below the 256 KB request limit."""
         fields = self._bus.split(":")
-        client = self._clients.reader("events", fields[3] if len(fields) == _ARN_FIELDS else None)
-        answer = client.put_events(Entries=[self._entry(document, one, report) for one in found])
+        client = self._clients.retrying_client("events", fields[3] if len(fields) == _ARN_FIELDS else None)
+        response = client.put_events(
+            Entries=[self._build_entry(document, update, report) for update in batch]
+        )
         return {
-            number: f"{entry['ErrorCode']}: {entry.get('ErrorMessage', '')}"
-            for number, entry in enumerate(answer["Entries"])
+            index: f"{entry['ErrorCode']}: {entry.get('ErrorMessage', '')}"
+            for index, entry in enumerate(response["Entries"])
             if entry.get("ErrorCode")
         }
 
-    def _entry(self, document: Document, update: Update, report: ReportLocation | None) -> dict[str, Any]:
+    def _build_entry(
+        self, document: ScanReport, update: FindingUpdate, report: ReportLocation | None
+    ) -> dict[str, Any]:
         detail = EventDetail(
             account=document.account,
             region=document.region,
-            stack=shorten(document.stack, _NAME),
+            stack=shorten(document.stack, _MAX_NAME_LENGTH),
             scan_id=document.scan_id,
             scanned_at=document.finished_at,
-            finding=_finding(update.row, update.life),
+            finding=_build_finding_detail(update.row, update.history_entry),
             report=report.uri if report else None,
         )
         return {
@@ -123,30 +127,30 @@ class EventBus:
         }
 
 
-def schema_text() -> str:
+def render_schema() -> str:
     """Return the contents of `finding.schema.json`."""
     return dumps(EventDetail.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 
-def _finding(row: Row, life: LifeEntry) -> FindingDetail:
+def _build_finding_detail(row: FindingRow, history_entry: HistoryEntry) -> FindingDetail:
     return FindingDetail(
         key=row.key,
         kind=row.kind,
-        logical_id=shorten(row.logical_id, _NAME),
-        type=shorten(row.resource_type, _NAME),
-        path=shorten(row.path, _NAME),
+        logical_id=shorten(row.logical_id, _MAX_NAME_LENGTH),
+        type=shorten(row.resource_type, _MAX_NAME_LENGTH),
+        path=shorten(row.path, _MAX_NAME_LENGTH),
         severity=row.severity,
-        reason=shorten(row.reason, 2 * _NAME),
+        reason=shorten(row.reason, 2 * _MAX_NAME_LENGTH),
         rule=row.rule,
         controls=[*row.controls],
         difference=row.difference,
-        state=life.state,
-        since=life.since,
-        first_seen=life.first_seen,
-        count=life.count,
-        who=life.who,
+        state=history_entry.state,
+        since=history_entry.since,
+        first_seen=history_entry.first_seen,
+        count=history_entry.count,
+        who=history_entry.who,
     )
 
 
 if __name__ == "__main__":
-    Path(__file__).with_name("finding.schema.json").write_text(schema_text(), encoding="utf-8")
+    Path(__file__).with_name("finding.schema.json").write_text(render_schema(), encoding="utf-8")

@@ -7,34 +7,34 @@ from dataclasses import field
 from itertools import islice
 from typing import Final, Protocol
 
-from driftwarden.delivery.updates import Update, updates
+from driftwarden.delivery.updates import FindingUpdate, iter_pending_updates
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import History
-from driftwarden.refusals import describe
-from driftwarden.report.document import Document
-from driftwarden.reports_bucket.bucket import AWS_FAILURES
+from driftwarden.life.findings import FindingHistory
+from driftwarden.refusals import format_aws_error
+from driftwarden.report.document import ScanReport
+from driftwarden.reports_bucket.bucket import AWS_ERRORS
 from driftwarden.reports_bucket.location import ReportLocation
 
-MOST: Final = 1_000
+MAX_UPDATES_PER_SCAN: Final = 1_000
 """Limit per sink. The most severe findings go first, and the next scan sends the rest."""
 
 
-class Receiver(Protocol):
+class Sink(Protocol):
     """An external system that receives finding updates, `batch_size` per request."""
 
     name: str
-    batch: int
-    remedy: str
+    batch_size: int
+    failure_hint: str
     """Troubleshooting advice appended to delivery errors."""
 
-    def spell(self, document: Document) -> str:
+    def get_refresh_period(self, document: ScanReport) -> str:
         """Return a period label. All open findings are resent when it changes; empty means never."""
 
-    def wants(self, update: Update) -> bool:
+    def accepts(self, update: FindingUpdate) -> bool:
         """Return whether the update is relevant to this sink."""
 
     def send(
-        self, document: Document, found: Sequence[Update], report: ReportLocation | None
+        self, document: ScanReport, batch: Sequence[FindingUpdate], report: ReportLocation | None
     ) -> Mapping[int, str]:
         """Send one batch. botocore errors propagate.
 
@@ -44,7 +44,7 @@ class Receiver(Protocol):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class DeliveryResult:
     """The outcome of sending updates to one sink.
 
     Attributes:
@@ -53,44 +53,50 @@ class Answer:
         problem: Error message, if any. Not redacted.
     """
 
-    marks: Mapping[str, str] = field(default_factory=dict)
-    waiting: int = 0
+    fingerprints: Mapping[str, str] = field(default_factory=dict)
+    pending_count: int = 0
     problem: str = ""
 
 
-def tell(
-    receiver: Receiver,
-    history: History,
-    document: Document,
+def send_updates(
+    sink: Sink,
+    history: FindingHistory,
+    document: ScanReport,
     *,
-    held: Collection[str] = (),
+    deferred_keys: Collection[str] = (),
     report: ReportLocation | None = None,
-) -> Answer | None:
+) -> DeliveryResult | None:
     """Send a sink its pending updates, stopping at the first failed request.
 
     Returns:
         The result, including any error, or None if nothing was pending.
     """
-    spell = receiver.spell(document)
-    due = updates(history, document, receiver.name, held=held, spell=spell)
-    wanted = [update for update in due if receiver.wants(update)]
-    if not wanted:
+    refresh_period = sink.get_refresh_period(document)
+    due = iter_pending_updates(
+        history, document, sink.name, deferred_keys=deferred_keys, refresh_period=refresh_period
+    )
+    pending = [update for update in due if sink.accepts(update)]
+    if not pending:
         return None
-    now = wanted[:MOST]
-    marks: dict[str, str] = {}
-    refused: list[str] = []
+    selected = pending[:MAX_UPDATES_PER_SCAN]
+    fingerprints: dict[str, str] = {}
+    rejections: list[str] = []
     problem = ""
-    for start in range(0, len(now), receiver.batch):
-        batch = list(islice(now, start, start + receiver.batch))
+    for start in range(0, len(selected), sink.batch_size):
+        batch = list(islice(selected, start, start + sink.batch_size))
         try:
-            why = receiver.send(document, batch, report)
-        except AWS_FAILURES as error:
-            problem = describe(error)
+            errors = sink.send(document, batch, report)
+        except AWS_ERRORS as error:
+            problem = format_aws_error(error)
             break
-        refused += why.values()
-        marks |= {one.row.key: one.mark for number, one in enumerate(batch) if number not in why}
-    if refused and not problem:
-        problem = f"{len(refused):,} findings were rejected; first error: {refused[0]}"
+        rejections += errors.values()
+        fingerprints |= {
+            update.row.key: update.fingerprint for index, update in enumerate(batch) if index not in errors
+        }
+    if rejections and not problem:
+        problem = f"{len(rejections):,} findings were rejected; first error: {rejections[0]}"
     if problem:
-        problem = f"Delivery to {receiver.name} failed ({problem}). {receiver.remedy}"
-    return Answer(marks=marks, waiting=len(wanted) - len(marks), problem=problem)
+        problem = f"Delivery to {sink.name} failed ({problem}). {sink.failure_hint}"
+    return DeliveryResult(
+        fingerprints=fingerprints, pending_count=len(pending) - len(fingerprints), problem=problem
+    )

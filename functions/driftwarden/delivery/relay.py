@@ -9,15 +9,19 @@ from typing import Final
 
 from driftwarden.alert.message import Alert
 from driftwarden.clients import Clients
-from driftwarden.delivery.chat import chat_message
-from driftwarden.delivery.receivers import Answer, Receiver, tell
+from driftwarden.delivery.chat import build_chat_message
+from driftwarden.delivery.receivers import DeliveryResult, Sink, send_updates
 from driftwarden.delivery.topic import publish_alert, publish_text
-from driftwarden.delivery.undelivered import complaints, still_deaf, undelivered
-from driftwarden.delivery.updates import heard
+from driftwarden.delivery.undelivered import (
+    build_failure_alert,
+    select_failures_to_alert,
+    update_failing_sinks,
+)
+from driftwarden.delivery.updates import mark_delivered
 from driftwarden.errors import DriftwardenError
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import History
-from driftwarden.report.document import Document
+from driftwarden.life.findings import FindingHistory
+from driftwarden.report.document import ScanReport
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
 
@@ -27,40 +31,40 @@ log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Relayed:
+class DispatchResult:
     """Delivery results by sink name, the last alert time of each failing sink, and redacted errors."""
 
-    answers: Mapping[str, Answer] = field(default_factory=dict)
-    deaf: Mapping[str, str] = field(default_factory=dict)
+    results: Mapping[str, DeliveryResult] = field(default_factory=dict)
+    failing_sinks: Mapping[str, str] = field(default_factory=dict)
     problems: tuple[str, ...] = ()
 
-    def noted(self, history: History) -> History:
+    def apply_to(self, history: FindingHistory) -> FindingHistory:
         """Return a copy of the history that records these deliveries and failures."""
-        if not self.answers:
+        if not self.results:
             return history
-        after = heard(history, {name: answer.marks for name, answer in self.answers.items()})
-        return after.model_copy(update={"deaf": dict(self.deaf)})
+        after = mark_delivered(history, {name: result.fingerprints for name, result in self.results.items()})
+        return after.model_copy(update={"deaf": dict(self.failing_sinks)})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Relay:
+class SinkDispatcher:
     """Delivers findings to a stack's sinks. `chat_topic` is the ARN of the SNS topic for chat channels."""
 
     clients: Clients
     topic_arn: str
     redactor: Redactor
-    receivers: Sequence[Receiver] = ()
+    sinks: Sequence[Sink] = ()
     chat_topic: str | None = None
 
-    def tell(
+    def dispatch(
         self,
-        history: History,
-        document: Document,
+        history: FindingHistory,
+        document: ScanReport,
         *,
-        held: Collection[str],
+        deferred_keys: Collection[str],
         report: ReportLocation | None,
         alert: Alert | None,
-    ) -> Relayed:
+    ) -> DispatchResult:
         """Send finding updates to every configured sink.
 
         A failing sink does not affect the others; the next scan retries its updates.
@@ -75,34 +79,34 @@ class Relay:
         Returns:
             The result per sink, with redacted error messages.
         """
-        answers = {
-            receiver.name: answer
-            for receiver in self.receivers
-            if (answer := tell(receiver, history, document, held=held, report=report))
+        results = {
+            sink.name: result
+            for sink in self.sinks
+            if (result := send_updates(sink, history, document, deferred_keys=deferred_keys, report=report))
         }
         if self.chat_topic and alert:
-            answers[CHAT] = self._chat(self.chat_topic, alert)
-        if not answers:
-            return Relayed()
-        safe = self.redactor.safe_text
-        answers = {name: replace(answer, problem=safe(answer.problem)) for name, answer in answers.items()}
-        problems = [answer.problem for answer in answers.values() if answer.problem]
-        due = complaints(history.deaf, answers, document.finished_at)
-        told: Collection[str] = due
+            results[CHAT] = self._post_to_chat(self.chat_topic, alert)
+        if not results:
+            return DispatchResult()
+        redact = self.redactor.sanitize_text
+        results = {name: replace(result, problem=redact(result.problem)) for name, result in results.items()}
+        problems = [result.problem for result in results.values() if result.problem]
+        due = select_failures_to_alert(history.deaf, results, document.finished_at)
+        alerted: Collection[str] = due
         if due:
             try:
-                publish_alert(self.clients, self.topic_arn, undelivered(document, due))
+                publish_alert(self.clients, self.topic_arn, build_failure_alert(document, due))
             except DriftwardenError as error:
-                problems.append(safe(str(error)))
-                told = ()
+                problems.append(redact(str(error)))
+                alerted = ()
         for problem in problems:
             log.error("%s", problem)
-        deaf = still_deaf(history.deaf, answers, told, document.finished_at)
-        return Relayed(answers=answers, deaf=deaf, problems=tuple(problems))
+        failing_sinks = update_failing_sinks(history.deaf, results, alerted, document.finished_at)
+        return DispatchResult(results=results, failing_sinks=failing_sinks, problems=tuple(problems))
 
-    def _chat(self, topic_arn: str, alert: Alert) -> Answer:
+    def _post_to_chat(self, topic_arn: str, alert: Alert) -> DeliveryResult:
         try:
-            publish_text(self.clients, topic_arn, chat_message(alert))
+            publish_text(self.clients, topic_arn, build_chat_message(alert))
         except DriftwardenError as error:
-            return Answer(waiting=1, problem=str(error))
-        return Answer()
+            return DeliveryResult(pending_count=1, problem=str(error))
+        return DeliveryResult()

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from driftwarden.clients import Clients
-from driftwarden.delivery.updates import Update
-from driftwarden.report.document import Document
-from driftwarden.report.formats.asff import BATCH, finding
+from driftwarden.delivery.updates import FindingUpdate
+from driftwarden.report.document import ScanReport
+from driftwarden.report.formats.asff import MAX_BATCH_SIZE, build_asff_finding
 from driftwarden.reports_bucket.location import ReportLocation
 
 
-class SecurityHub:
+class SecurityHubSink:
     """Imports findings into the stack's account and region, using the scan's credentials."""
 
     name = "Security Hub"
-    batch = BATCH
-    remedy = (
+    batch_size = MAX_BATCH_SIZE
+    failure_hint = (
         "Enable Security Hub CSPM in the stack's account and region, and grant the scan role "
         "securityhub:BatchImportFindings; or disable security_hub."
     )
@@ -25,24 +25,24 @@ class SecurityHub:
         self._clients = clients
         self._region = region
 
-    def spell(self, document: Document) -> str:
+    def get_refresh_period(self, document: ScanReport) -> str:
         """Return the month of the scan. Security Hub deletes findings that are not updated for 90 days."""
         return document.finished_at[:7]
 
-    def wants(self, update: Update) -> bool:
+    def accepts(self, update: FindingUpdate) -> bool:
         """Accept resource findings only; a failed or incomplete scan is not a security finding."""
-        return not update.is_health
+        return not update.is_scan_health
 
     def send(
-        self, document: Document, found: Sequence[Update], report: ReportLocation | None
+        self, document: ScanReport, batch: Sequence[FindingUpdate], report: ReportLocation | None
     ) -> Mapping[int, str]:
         """Call securityhub:BatchImportFindings and return the rejections by batch index."""
-        findings = [finding(one.row, document.account, document.finished_at) for one in found]
-        client = self._clients.reader("securityhub", self._region)
-        answer = client.batch_import_findings(Findings=findings)
-        failed = {one["Id"]: one for one in answer.get("FailedFindings", [])}
+        findings = [build_asff_finding(item.row, document.account, document.finished_at) for item in batch]
+        client = self._clients.retrying_client("securityhub", self._region)
+        response = client.batch_import_findings(Findings=findings)
+        failed = {item["Id"]: item for item in response.get("FailedFindings", [])}
         return {
-            number: f"{failed[each['Id']]['ErrorCode']}: {failed[each['Id']]['ErrorMessage']}"
-            for number, each in enumerate(findings)
-            if each["Id"] in failed
+            index: f"{failed[sent['Id']]['ErrorCode']}: {failed[sent['Id']]['ErrorMessage']}"
+            for index, sent in enumerate(findings)
+            if sent["Id"] in failed
         }

@@ -12,13 +12,13 @@ from typing import Any, Final
 from driftwarden.alert.message import Alert
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, PublishError
-from driftwarden.refusals import code_of, describe
-from driftwarden.reports_bucket.bucket import AWS_FAILURES
+from driftwarden.refusals import format_aws_error, get_error_code
+from driftwarden.reports_bucket.bucket import AWS_ERRORS
 
 _NUMERIC_ATTRIBUTES: Final = frozenset({"exitStatus"})
 _ARN_FIELDS: Final = 6
-_LONGEST_OWNER: Final = 100
-_NO_TOPIC: Final = frozenset({"NotFound", "NotFoundException"})
+_MAX_OWNER_LENGTH: Final = 100
+_TOPIC_NOT_FOUND_CODES: Final = frozenset({"NotFound", "NotFoundException"})
 
 
 def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
@@ -32,7 +32,7 @@ def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
         clients,
         topic_arn,
         Subject=alert.subject,
-        Message=alert.message(),
+        Message=alert.to_sns_message(),
         MessageStructure="json",
         MessageAttributes={
             name: {
@@ -44,7 +44,7 @@ def publish_alert(clients: Clients, topic_arn: str, alert: Alert) -> None:
     )
 
 
-def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owners: str) -> None:
+def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owner_topic_prefix: str) -> None:
     """Publish an alert to the topic of the stack's owner.
 
     Args:
@@ -58,22 +58,24 @@ def publish_to_owner(clients: Clients, topic_arn: str, alert: Alert, *, owners: 
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
     owner = alert.attributes.get("owner")
-    if owner and owners:
-        theirs = f"{topic_arn.rpartition(':')[0]}:{owner_topic(owners, owner)}"
+    if owner and owner_topic_prefix:
+        owner_topic_arn = f"{topic_arn.rpartition(':')[0]}:{get_owner_topic_name(owner_topic_prefix, owner)}"
         try:
-            publish_alert(clients, theirs, alert)
+            publish_alert(clients, owner_topic_arn, alert)
         except PublishError as error:
-            if code_of(error.__cause__) not in _NO_TOPIC:
+            if get_error_code(error.__cause__) not in _TOPIC_NOT_FOUND_CODES:
                 raise
         else:
             return
     publish_alert(clients, topic_arn, alert)
 
 
-def owner_topic(owners: str, owner: str) -> str:
+def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
     """Return a valid SNS topic name for an owner. A hash suffix keeps sanitized names unique."""
-    name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_LONGEST_OWNER]
-    return f"{owners}{name}" + ("" if name == owner else f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}")
+    name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_MAX_OWNER_LENGTH]
+    return f"{owner_topic_prefix}{name}" + (
+        "" if name == owner else f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}"
+    )
 
 
 def publish_text(clients: Clients, topic_arn: str, text: str) -> None:
@@ -88,9 +90,10 @@ def _publish(clients: Clients, topic_arn: str, **message: Any) -> None:
             f"{topic_arn!r} is not the ARN of an SNS topic. Correct ALERTS_TOPIC_ARN or CHAT_TOPIC_ARN."
         )
     try:
-        clients.reader("sns", fields[3]).publish(TopicArn=topic_arn, **message)
-    except AWS_FAILURES as error:
+        clients.retrying_client("sns", fields[3]).publish(TopicArn=topic_arn, **message)
+    except AWS_ERRORS as error:
         raise PublishError(
-            f"Publish to {topic_arn} failed ({describe(error)}). Check that the topic exists, and that the "
+            f"Publish to {topic_arn} failed ({format_aws_error(error)}). "
+            f"Check that the topic exists, and that the "
             "role may use it and its KMS key."
         ) from error

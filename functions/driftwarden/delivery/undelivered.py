@@ -6,52 +6,63 @@ from collections.abc import Collection, Mapping
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.alert.message import MAX_SUBJECT, Alert
-from driftwarden.delivery.receivers import Answer
-from driftwarden.report.document import Document
+from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert
+from driftwarden.delivery.receivers import DeliveryResult
+from driftwarden.report.document import ScanReport
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.moments import parsed_time
+from driftwarden.wording.moments import parse_timestamp
 from driftwarden.wording.plain_json import dumps
 
-REMINDER: Final = timedelta(days=7)
-_NAME: Final = 255
-_PROSE: Final = 1_000
+REMINDER_INTERVAL: Final = timedelta(days=7)
+_MAX_NAME_LENGTH: Final = 255
+_MAX_TEXT_LENGTH: Final = 1_000
 
 
-def complaints(deaf: Mapping[str, str], answers: Mapping[str, Answer], now: str) -> dict[str, Answer]:
+def select_failures_to_alert(
+    failing_sinks: Mapping[str, str], results: Mapping[str, DeliveryResult], now: str
+) -> dict[str, DeliveryResult]:
     """Return the delivery failures that are new or due for a reminder, by sink name.
 
     `failing_sinks` maps each sink name to the time of its last failure alert (ISO 8601).
     """
     return {
-        name: answer
-        for name, answer in answers.items()
-        if answer.problem and (name not in deaf or parsed_time(now) - parsed_time(deaf[name]) >= REMINDER)
+        name: result
+        for name, result in results.items()
+        if result.problem
+        and (
+            name not in failing_sinks
+            or parse_timestamp(now) - parse_timestamp(failing_sinks[name]) >= REMINDER_INTERVAL
+        )
     }
 
 
-def still_deaf(
-    deaf: Mapping[str, str], answers: Mapping[str, Answer], told: Collection[str], now: str
+def update_failing_sinks(
+    failing_sinks: Mapping[str, str],
+    results: Mapping[str, DeliveryResult],
+    alerted: Collection[str],
+    now: str,
 ) -> dict[str, str]:
     """Drop the sinks that recovered, and set the last alert time of those in `alerted` to `now`."""
-    cured = {name for name, answer in answers.items() if not answer.problem}
-    return {name: since for name, since in deaf.items() if name not in cured} | dict.fromkeys(told, now)
+    recovered = {name for name, result in results.items() if not result.problem}
+    return {name: since for name, since in failing_sinks.items() if name not in recovered} | dict.fromkeys(
+        alerted, now
+    )
 
 
-def undelivered(document: Document, answers: Mapping[str, Answer]) -> Alert:
+def build_failure_alert(document: ScanReport, results: Mapping[str, DeliveryResult]) -> Alert:
     """Build an `undelivered` alert from results by sink name. Their errors must already be redacted."""
-    stack, region = shorten(document.stack, _NAME), shorten(document.region, _NAME)
-    names, account = ", ".join(answers), document.account or "unknown"
+    stack, region = shorten(document.stack, _MAX_NAME_LENGTH), shorten(document.region, _MAX_NAME_LENGTH)
+    names, account = ", ".join(results), document.account or "unknown"
     lines = [
         f"Findings on stack {stack} in {region} (account {account}) could not be delivered to: {names}.",
         "Reports and alerts are not affected. Delivery is retried on every scan.",
         "",
         *(
-            f"{name}, {answer.waiting:,} pending: {shorten(answer.problem, _PROSE)}"
-            for name, answer in answers.items()
+            f"{name}, {result.pending_count:,} pending: {shorten(result.problem, _MAX_TEXT_LENGTH)}"
+            for name, result in results.items()
         ),
     ]
-    told = {
+    payload = {
         "schemaVersion": document.schema_version,
         "kind": "undelivered",
         "stack": stack,
@@ -59,14 +70,18 @@ def undelivered(document: Document, answers: Mapping[str, Answer]) -> Alert:
         "account": document.account,
         "scanId": document.scan_id,
         "undelivered": [
-            {"to": name, "waiting": answer.waiting, "problem": shorten(answer.problem, _PROSE)}
-            for name, answer in answers.items()
+            {
+                "to": name,
+                "waiting": result.pending_count,
+                "problem": shorten(result.problem, _MAX_TEXT_LENGTH),
+            }
+            for name, result in results.items()
         ],
     }
     subject = f"[undelivered] {region}: delivery to {names} failed for {stack}"
     return Alert(
-        subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT],
+        subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH],
         text="\n".join(lines),
-        json=dumps(told).decode(),
+        json=dumps(payload).decode(),
         attributes={"stack": stack, "region": region, "kind": "undelivered"},
     )

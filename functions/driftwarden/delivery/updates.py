@@ -10,107 +10,118 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import COVERAGE, History, Life, State
-from driftwarden.report.document import Document, LifeEntry
-from driftwarden.report.formats import Scan
-from driftwarden.report.formats.rows import Row, Told
+from driftwarden.life.findings import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
+from driftwarden.report.document import HistoryEntry, ScanReport
+from driftwarden.report.formats import ReportView
+from driftwarden.report.formats.rows import FindingKind, FindingRow
 
-Change: TypeAlias = Literal["new", "changed", "resolved"]
-Marks: TypeAlias = Mapping[str, str]
+UpdateKind: TypeAlias = Literal["new", "changed", "resolved"]
+Fingerprints: TypeAlias = Mapping[str, str]
 """Fingerprints of delivered updates, by finding key."""
 
-_ENDS: Final = frozenset(state.value for state in State)
+_STATE_VALUES: Final = frozenset(state.value for state in FindingState)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Update:
+class FindingUpdate:
     """A new, changed or resolved finding to send to a sink. `fingerprint` is stored after delivery."""
 
-    change: Change
-    row: Row
-    life: LifeEntry
-    mark: str
+    change: UpdateKind
+    row: FindingRow
+    history_entry: HistoryEntry
+    fingerprint: str
 
     @property
-    def is_health(self) -> bool:
+    def is_scan_health(self) -> bool:
         """Whether the update concerns the scan itself instead of a resource."""
         return not self.row.resource_type
 
 
-def updates(
-    history: History, document: Document, system: str, *, held: Collection[str], spell: str = ""
-) -> Iterator[Update]:
+def iter_pending_updates(
+    history: FindingHistory,
+    document: ScanReport,
+    sink_name: str,
+    *,
+    deferred_keys: Collection[str],
+    refresh_period: str = "",
+) -> Iterator[FindingUpdate]:
     """Yield a sink's pending updates: open findings by severity, then closed ones.
 
     Findings in `deferred_keys` are skipped. A new `refresh_period` makes every open finding pending again,
     for sinks that expire findings.
     """
-    rows: dict[str, Row] | None = None
-    for life in (*history.open, *(life for life in history.lives if not life.is_open)):
-        last, mark = life.heard.get(system, ""), _mark(life, spell)
-        if mark == last or life.key in held or not (life.is_open or _is_open(last)):
+    rows: dict[str, FindingRow] | None = None
+    for finding in (*history.open_findings, *(finding for finding in history.lives if not finding.is_open)):
+        last, fingerprint = finding.heard.get(sink_name, ""), _compute_fingerprint(finding, refresh_period)
+        if fingerprint == last or finding.key in deferred_keys or not (finding.is_open or _is_open(last)):
             continue
         if rows is None:
-            rows = _rows(document)
-        told_by_report = life.is_open and life.type
-        row = rows.get(life.key) if told_by_report else _row(life, document)
+            rows = _index_rows(document)
+        is_in_report = finding.is_open and finding.type
+        row = rows.get(finding.key) if is_in_report else _build_history_row(finding, document)
         if row is not None:
-            change: Change = "resolved" if not life.is_open else "changed" if _is_open(last) else "new"
-            yield Update(change=change, row=row, life=life.entry, mark=mark)
+            change: UpdateKind = "resolved" if not finding.is_open else "changed" if _is_open(last) else "new"
+            yield FindingUpdate(
+                change=change, row=row, history_entry=finding.report_entry, fingerprint=fingerprint
+            )
 
 
-def heard(history: History, taken: Mapping[str, Marks]) -> History:
+def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints]) -> FindingHistory:
     """Return a copy of the history with the delivered fingerprints recorded by sink name."""
-    if not any(taken.values()):
+    if not any(delivered.values()):
         return history
-    lives = []
-    for life in history.lives:
-        new = {system: marks[life.key] for system, marks in taken.items() if life.key in marks}
-        lives.append(life.model_copy(update={"heard": {**life.heard, **new}}) if new else life)
-    return history.model_copy(update={"lives": lives})
+    findings = []
+    for finding in history.lives:
+        new = {
+            sink_name: fingerprints[finding.key]
+            for sink_name, fingerprints in delivered.items()
+            if finding.key in fingerprints
+        }
+        findings.append(finding.model_copy(update={"heard": {**finding.heard, **new}}) if new else finding)
+    return history.model_copy(update={"lives": findings})
 
 
-def _mark(life: Life, spell: str) -> str:
-    if not life.is_open:
-        return life.state.value
-    who = " who" if life.who else ""
-    return f"{life.level.value} {life.digest[:12]}{who} {spell}".rstrip()
+def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
+    if not finding.is_open:
+        return finding.state.value
+    actor_flag = " who" if finding.who else ""
+    return f"{finding.level.value} {finding.digest[:12]}{actor_flag} {refresh_period}".rstrip()
 
 
-def _is_open(mark: str) -> bool:
-    return bool(mark) and mark not in _ENDS
+def _is_open(fingerprint: str) -> bool:
+    return bool(fingerprint) and fingerprint not in _STATE_VALUES
 
 
-def _rows(document: Document) -> dict[str, Row]:
-    scan = Scan.of_document(document)
+def _index_rows(document: ScanReport) -> dict[str, FindingRow]:
+    scan = ReportView.from_scan_report(document)
     return {row.key: row for row in scan.rows} if scan else {}
 
 
-def _row(life: Life, document: Document) -> Row:
+def _build_history_row(finding: TrackedFinding, document: ScanReport) -> FindingRow:
     """Build a row for a closed or scan-health finding, which the report does not list."""
-    kind: Told = "over" if life.type else "recovered"
+    kind: FindingKind = "over" if finding.type else "recovered"
     reason = ""
-    if life.is_open:
-        kind, reason = _health(life, document)
-    return Row(
+    if finding.is_open:
+        kind, reason = _describe_scan_health(finding, document)
+    return FindingRow(
         account=document.account,
         stack=document.stack,
         region=document.region,
         kind=kind,
-        logical_id=life.logical_id,
-        resource_type=life.type,
-        path=life.path,
+        logical_id=finding.logical_id,
+        resource_type=finding.type,
+        path=finding.path,
         sides={},
-        level=life.level,
+        level=finding.level,
         reason=reason,
-        rule=life.rule,
+        rule=finding.rule,
         controls=(),
-        life=life.entry,
+        history_entry=finding.report_entry,
     )
 
 
-def _health(life: Life, document: Document) -> tuple[Told, str]:
-    if life.logical_id == COVERAGE:
+def _describe_scan_health(finding: TrackedFinding, document: ScanReport) -> tuple[FindingKind, str]:
+    if finding.logical_id == COVERAGE_GAP_ID:
         return "incomplete", f"{document.summary.not_compared:,} resources were not fully compared"
     error = document.error
     return "failed", f"{error.error_class}: {error.message}" if error else ""

@@ -35,41 +35,41 @@ from driftwarden.fleet.toml_file import read_toml
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef
 
-EXAMPLE: Final = "infra/examples/fleets.toml"
+EXAMPLE_PATH: Final = "infra/examples/fleets.toml"
 
 RoleArn = Annotated[str, StringConstraints(pattern=r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$")]
-Words = Annotated[str, StringConstraints(min_length=1, max_length=256)]
+ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 
 
-class Fleet(BaseModel):
+class FleetDefinition(BaseModel):
     """A `[[fleets]]` table: stacks that are discovered by listing state buckets."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
 
     name: str = ""
-    profile: Words | None = None
+    profile: ShortString | None = None
     role_arns: list[RoleArn] = []
-    state_bucket: Words | None = None
-    state_prefix: Words | None = None
-    regions: Annotated[list[Words], Field(min_length=1)] = ["*"]
-    include: Annotated[list[Words], Field(min_length=1)] = ["*"]
-    exclude: list[Words] = []
+    state_bucket: ShortString | None = None
+    state_prefix: ShortString | None = None
+    regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    exclude: list[ShortString] = []
     owner: str = ""
-    owners: dict[Words, Words] = {}
+    owners: dict[ShortString, ShortString] = {}
     undeclared: Literal["report", "drift", "ignore"] | None = None
-    schedule: Words | None = None
-    timezone: Words | None = None
+    schedule: ShortString | None = None
+    timezone: ShortString | None = None
     scans_at_once: int = Field(default=20, ge=1, le=1000)
     tolerated_failures: int = Field(default=25, ge=0, le=100)
     shard_resources: int = Field(default=3000, ge=100)
     attribution: bool = False
     security_hub: bool = False
-    event_bus: Words | None = None
+    event_bus: ShortString | None = None
     chat: bool = False
     digest: bool = False
 
 
-RUN_BY: Final = frozenset(
+DEPLOYMENT_ONLY_KEYS: Final = frozenset(
     {
         "attribution",
         "chat",
@@ -87,34 +87,34 @@ RUN_BY: Final = frozenset(
 """Keys that only the deployment uses. The CLI has its own options for them."""
 
 
-class _Recorded(BaseModel):
+class _StateLocation(BaseModel):
     # The deployment checks the whole table.
     model_config = ConfigDict(extra="ignore", frozen=True, strict=True, defer_build=True)
 
-    state_bucket: Words | None = None
-    state_prefix: Words | None = None
+    state_bucket: ShortString | None = None
+    state_prefix: ShortString | None = None
 
 
-class _Listed(_Recorded):
-    name: Words
-    region: Words
+class _ListedStack(_StateLocation):
+    name: ShortString
+    region: ShortString
     role_arn: RoleArn | None = None
 
 
-class _File(BaseModel):
-    defaults: _Recorded = _Recorded()
-    fleets: list[Fleet] = []
-    stacks: list[_Listed] = []
+class _ConfigFile(BaseModel):
+    defaults: _StateLocation = _StateLocation()
+    fleets: list[FleetDefinition] = []
+    stacks: list[_ListedStack] = []
 
     @model_validator(mode="after")
-    def _says_something(self) -> _File:
+    def _require_stacks(self) -> _ConfigFile:
         if not self.fleets and not self.stacks:
-            raise ValueError(f"names no stacks: write [[fleets]] tables as in {EXAMPLE}")
+            raise ValueError(f"names no stacks: write [[fleets]] tables as in {EXAMPLE_PATH}")
         return self
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Place:
+class StateSource:
     """A state bucket, the credentials to read it, and a filter on its stacks.
 
     Attributes:
@@ -141,51 +141,51 @@ class Place:
         )
         return ", ".join(filter(None, parts)) or "the caller's own account"
 
-    def takes(self, ref: StackRef) -> bool:
+    def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
         return any(_matches(ref, pair) for pair in self.include) and not any(
             fnmatchcase(ref.name, pattern) for pattern in self.exclude
         )
 
-    def owner_of(self, name: str) -> str:
+    def get_owner(self, name: str) -> str:
         """Return the stack's configured owner, or an empty string."""
         return next((owner for pattern, owner in self.owners if fnmatchcase(name, pattern)), "")
 
 
-def unmatched(found: Iterable[tuple[Place, Sequence[StackRef]]]) -> list[str]:
+def find_unmatched_patterns(listings: Iterable[tuple[StateSource, Sequence[StackRef]]]) -> list[str]:
     """Return the include patterns, other than `*`, that match no stack in any source that uses them."""
     hits: dict[tuple[str, str], bool] = {}
-    for place, refs in found:
-        for pair in place.include:
+    for source, refs in listings:
+        for pair in source.include:
             hits[pair] = hits.get(pair, False) or any(_matches(ref, pair) for ref in refs)
     return [name for (name, _), hit in hits.items() if not hit and name != "*"]
 
 
-def _matches(ref: StackRef, wanted: tuple[str, str]) -> bool:
-    name, region = wanted
+def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
+    name, region = patterns
     return fnmatchcase(ref.name, name) and (not ref.region or fnmatchcase(ref.region, region))
 
 
-def read_places(path: Path) -> list[Place]:
+def read_sources(path: Path) -> list[StateSource]:
     """Read the state sources of a TOML file: fleets first, then listed stacks.
 
     Raises:
         ConfigurationError: The file is unreadable or invalid.
     """
-    file = read_toml(path, _File, example=EXAMPLE)
-    return [*_of_fleets(file), *_of_listed(file)]
+    file = read_toml(path, _ConfigFile, example=EXAMPLE_PATH)
+    return [*_iter_fleet_sources(file), *_iter_stack_sources(file)]
 
 
-def places_of(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[Place]:
+def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[StateSource]:
     """Return one state source per role, from validated `[[fleets]]` and `[defaults]` tables."""
-    return [*_of_fleets(_File.model_validate({"defaults": defaults, "fleets": [fleet]}))]
+    return [*_iter_fleet_sources(_ConfigFile.model_validate({"defaults": defaults, "fleets": [fleet]}))]
 
 
-def _of_fleets(file: _File) -> Iterator[Place]:
+def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
     for fleet in file.fleets:
         role_arns: list[str | None] = [*fleet.role_arns] or [None]
         for role_arn in role_arns:
-            yield Place(
+            yield StateSource(
                 fleet=fleet.name,
                 profile=fleet.profile,
                 role_arn=role_arn,
@@ -197,12 +197,12 @@ def _of_fleets(file: _File) -> Iterator[Place]:
             )
 
 
-def _of_listed(file: _File) -> Iterator[Place]:
+def _iter_stack_sources(file: _ConfigFile) -> Iterator[StateSource]:
     """Group the listed stacks by role, bucket and prefix."""
-    together: dict[tuple[str | None, str | None, str], list[tuple[str, str]]] = {}
+    stacks_by_source: dict[tuple[str | None, str | None, str], list[tuple[str, str]]] = {}
     for stack in file.stacks:
         bucket = stack.state_bucket or file.defaults.state_bucket
         prefix = stack.state_prefix or file.defaults.state_prefix or "cdkd"
-        together.setdefault((stack.role_arn, bucket, prefix), []).append((stack.name, stack.region))
-    for (role_arn, bucket, prefix), include in together.items():
-        yield Place(role_arn=role_arn, state_bucket=bucket, state_prefix=prefix, include=tuple(include))
+        stacks_by_source.setdefault((stack.role_arn, bucket, prefix), []).append((stack.name, stack.region))
+    for (role_arn, bucket, prefix), include in stacks_by_source.items():
+        yield StateSource(role_arn=role_arn, state_bucket=bucket, state_prefix=prefix, include=tuple(include))

@@ -13,13 +13,13 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from driftwarden.life.findings import TREND_DAYS, History, advanced
-from driftwarden.model import Level, StackId
-from driftwarden.report.document import Document, Tool
+from driftwarden.life.findings import TREND_DAYS, FindingHistory, apply_scan
+from driftwarden.model import SeverityLevel, StackId
+from driftwarden.report.document import ScanReport, ToolInfo
 from driftwarden.version import __version__
 from driftwarden.wording.json_model import JsonModel
-from driftwarden.wording.moments import timestamp
-from driftwarden.wording.plain_json import dumps, plain
+from driftwarden.wording.moments import format_timestamp
+from driftwarden.wording.plain_json import dumps, to_json_value
 
 
 class StackRow(JsonModel):
@@ -38,8 +38,8 @@ class StackRow(JsonModel):
     region: str
     stack: str
     owner: str = ""
-    level: Level | None = None
-    levels: dict[Level, int] = Field(default={})
+    level: SeverityLevel | None = None
+    levels: dict[SeverityLevel, int] = Field(default={})
     exit_status: Literal[0, 1, 2] | None = None
     resources: int | None = None
     checked: int | None = None
@@ -49,14 +49,14 @@ class StackRow(JsonModel):
     days: dict[str, str] = Field(default={})
 
 
-class Unread(JsonModel):
+class UnreadableSource(JsonModel):
     """An account or bucket that could not be listed, so its stacks are unknown."""
 
     place: str
     reason: str
 
 
-class Unwatched(JsonModel):
+class UnwatchedItem(JsonModel):
     """A stack, state bucket or account that no scan covers."""
 
     kind: Literal["stack", "bucket", "account"]
@@ -65,7 +65,7 @@ class Unwatched(JsonModel):
     region: str = ""
 
 
-class Totals(JsonModel):
+class FleetTotals(JsonModel):
     """Totals over all stacks.
 
     `by_level` counts each stack once, at its highest severity, or as `good` if it has no findings. `unowned`
@@ -86,23 +86,25 @@ class FleetReport(JsonModel):
     """The status of all stacks in a fleet, most severe first."""
 
     schema_version: Literal[1]
-    tool: Tool
+    tool: ToolInfo
     made_at: str
-    totals: Totals
+    totals: FleetTotals
     stacks: list[StackRow]
-    unread: list[Unread]
-    unwatched: list[Unwatched]
+    unread: list[UnreadableSource]
+    unwatched: list[UnwatchedItem]
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize as indented JSON, omitting default values."""
         return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json"), indent=True) + b"\n"
 
 
 GOOD: Final = "good"
-LEVELS: Final = (*(level.value for level in Level), GOOD)
+LEVELS: Final = (*(level.value for level in SeverityLevel), GOOD)
 
 
-def row_of(history: History, last: Document | None, *, now: datetime, owner: str = "") -> StackRow:
+def build_row_from_history(
+    history: FindingHistory, last_report: ScanReport | None, *, now: datetime, owner: str = ""
+) -> StackRow:
     """Build a stack's row from its finding history.
 
     Args:
@@ -111,60 +113,62 @@ def row_of(history: History, last: Document | None, *, now: datetime, owner: str
         now: End of the trend window.
         owner: Fallback if the history has no owner.
     """
-    found = Counter(life.level for life in history.open)
+    counts = Counter(finding.level for finding in history.open_findings)
     first_day = (now - timedelta(days=TREND_DAYS - 1)).date().isoformat()
-    summary = last.summary if last and last.report else None
+    summary = last_report.summary if last_report and last_report.report else None
     return StackRow(
         account=history.account,
-        region=plain(history.region),
-        stack=plain(history.stack),
-        owner=plain(history.owner or owner),
-        level=next((level for level in Level if found[level]), None),
-        levels={level: found[level] for level in Level if found[level]},
-        exit_status=last.exit_status if last else None,
+        region=to_json_value(history.region),
+        stack=to_json_value(history.stack),
+        owner=to_json_value(history.owner or owner),
+        level=next((level for level in SeverityLevel if counts[level]), None),
+        levels={level: counts[level] for level in SeverityLevel if counts[level]},
+        exit_status=last_report.exit_status if last_report else None,
         resources=summary.resources if summary else None,
         checked=summary.checked if summary else None,
         scanned_at=history.scanned_at or history.updated_at,
-        oldest_finding=min((life.first_seen for life in history.open), default=""),
-        problem=f"{last.error.error_class}: {last.error.message}" if last and last.error else "",
+        oldest_finding=min((finding.first_seen for finding in history.open_findings), default=""),
+        problem=f"{last_report.error.error_class}: {last_report.error.message}"
+        if last_report and last_report.error
+        else "",
         days={day: level for day, level in history.days.items() if day >= first_day},
     )
 
 
-def row_of_report(last: Document, *, now: datetime, owner: str = "") -> StackRow:
+def build_row_from_report(last_report: ScanReport, *, now: datetime, owner: str = "") -> StackRow:
     """Build the row of a stack that has a scan report but no finding history."""
-    empty = History(stack=last.stack, region=last.region, account=last.account)
-    return row_of(advanced(empty, last), last, now=now, owner=owner)
+    empty = FindingHistory(stack=last_report.stack, region=last_report.region, account=last_report.account)
+    return build_row_from_history(apply_scan(empty, last_report), last_report, now=now, owner=owner)
 
 
-def row_without_scan(stack: StackId, problem: str, *, owner: str = "") -> StackRow:
+def build_unscanned_row(stack: StackId, problem: str, *, owner: str = "") -> StackRow:
     """Build the row of a stack whose scan is missing. Like a failed scan, it has high severity."""
     return StackRow(
         account=stack.account,
-        region=plain(stack.region),
-        stack=plain(stack.name),
-        owner=plain(owner),
-        level=Level.HIGH,
-        levels={Level.HIGH: 1},
-        problem=plain(problem),
+        region=to_json_value(stack.region),
+        stack=to_json_value(stack.name),
+        owner=to_json_value(owner),
+        level=SeverityLevel.HIGH,
+        levels={SeverityLevel.HIGH: 1},
+        problem=to_json_value(problem),
     )
 
 
-def fleet_report(
+def build_fleet_report(
     rows: Iterable[StackRow],
     *,
     now: datetime,
-    unread: Iterable[Unread] = (),
-    unwatched: Iterable[Unwatched] = (),
+    unread: Iterable[UnreadableSource] = (),
+    unwatched: Iterable[UnwatchedItem] = (),
 ) -> FleetReport:
     """Sort the rows by severity and compute the totals. All text must already be redacted."""
-    stacks = sorted(rows, key=_importance)
+    stacks = sorted(rows, key=_get_sort_key)
     worst = Counter(row.level.value if row.level else GOOD for row in stacks)
     return FleetReport(
         schema_version=1,
-        tool=Tool(name="driftwarden", version=__version__),
-        made_at=timestamp(now),
-        totals=Totals(
+        tool=ToolInfo(name="driftwarden", version=__version__),
+        made_at=format_timestamp(now),
+        totals=FleetTotals(
             stacks=len(stacks),
             by_level={level: worst[level] for level in LEVELS},
             not_scanned=sum(bool(row.problem) for row in stacks),
@@ -180,15 +184,15 @@ def fleet_report(
     )
 
 
-def _importance(row: StackRow) -> tuple[Any, ...]:
-    rank = row.level.rank if row.level else len(Level)
+def _get_sort_key(row: StackRow) -> tuple[Any, ...]:
+    rank = row.level.rank if row.level else len(SeverityLevel)
     return rank, row.oldest_finding or "9", row.stack, row.account, row.region
 
 
-def schema_text() -> str:
+def render_schema() -> str:
     """Return the content of `fleet.schema.json`."""
     return dumps(FleetReport.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 
 if __name__ == "__main__":
-    Path(__file__).with_name("fleet.schema.json").write_text(schema_text(), encoding="utf-8")
+    Path(__file__).with_name("fleet.schema.json").write_text(render_schema(), encoding="utf-8")

@@ -11,19 +11,19 @@ from typing import Final, TypeAlias
 from pydantic import Field
 
 from driftwarden.errors import DriftwardenError
-from driftwarden.fleet.places import Place
+from driftwarden.fleet.places import StateSource
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
 from driftwarden.wording.json_model import LenientModel
 from driftwarden.wording.plain_json import dumps
 
-_AT_ONCE: Final = 16
+_MAX_WORKERS: Final = 16
 
-Lister: TypeAlias = Callable[[Place], Sequence[StackRef]]
+StackLister: TypeAlias = Callable[[StateSource], Sequence[StackRef]]
 """Lists the stacks in a state source, or raises DriftwardenError."""
 
 
-class Member(LenientModel):
+class FleetMember(LenientModel):
     """A stack in a fleet and the location of its state."""
 
     account: str
@@ -40,63 +40,63 @@ class Member(LenientModel):
         return StackId(account=self.account, region=self.region, name=self.stack)
 
     @property
-    def place(self) -> tuple[str, str | None, str]:
+    def source_key(self) -> tuple[str, str | None, str]:
         """The role, bucket and prefix that identify the stack's state source."""
         return self.role_arn, self.state_bucket, self.state_prefix
 
 
-class Gap(LenientModel):
+class DiscoveryFailure(LenientModel):
     """An account, bucket or state file that discovery could not use, and the reason."""
 
     place: str
     reason: str
 
 
-class Roster(LenientModel):
+class StackInventory(LenientModel):
     """The stacks of a fleet. Known stacks are retained while their source is unreadable."""
 
     fleet: str
-    members: list[Member] = Field(default=[])
-    gaps: list[Gap] = Field(default=[])
+    members: list[FleetMember] = Field(default=[])
+    gaps: list[DiscoveryFailure] = Field(default=[])
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize as compact JSON, omitting default values."""
         return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json")) + b"\n"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Look:
+class _SourceListing:
     """The stacks in one state source. `was_read` is false if listing failed."""
 
-    members: tuple[Member, ...] = ()
-    gaps: tuple[Gap, ...] = ()
+    members: tuple[FleetMember, ...] = ()
+    failures: tuple[DiscoveryFailure, ...] = ()
     was_read: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Changes:
+class InventoryChanges:
     """A new inventory and its differences from the previous one. `discovered` lists the stacks to scan."""
 
-    roster: Roster
-    found: tuple[Member, ...]
+    inventory: StackInventory
+    discovered: tuple[FleetMember, ...]
     new: tuple[StackId, ...]
-    vanished: tuple[StackId, ...]
-    new_gaps: tuple[Gap, ...]
+    removed: tuple[StackId, ...]
+    new_failures: tuple[DiscoveryFailure, ...]
 
     @property
-    def worth_telling(self) -> bool:
+    def needs_notification(self) -> bool:
         """Whether stacks were removed or new failures occurred. New stacks need no notification."""
-        return bool(self.vanished or self.new_gaps)
+        return bool(self.removed or self.new_failures)
 
 
-def taken(
+def refresh_inventory(
     fleet: str,
-    places: Sequence[Place],
-    list_stacks: Lister,
-    before: Roster,
+    sources: Sequence[StateSource],
+    list_stacks: StackLister,
+    previous: StackInventory,
     *,
-    safe: Callable[[str], str] = str,
-) -> Changes:
+    redact: Callable[[str], str] = str,
+) -> InventoryChanges:
     """List all state sources concurrently and compare the result with the previous inventory.
 
     Args:
@@ -106,74 +106,88 @@ def taken(
         previous: Inventory of the previous run.
         redact: Applied to error messages.
     """
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
-        looks = list(pool.map(partial(_look, list_stacks, safe), places))
-    members: dict[StackId, Member] = {}
-    gaps = [gap for look in looks for gap in look.gaps]
-    for one in chain.from_iterable(look.members for look in looks):
-        first = members.setdefault(one.stack_id, one)
-        if first is not one:
-            gaps.append(_twice(first, one))
-    unread = {_key(place) for place, look in zip(places, looks, strict=True) if not look.was_read}
-    kept = [one for one in before.members if one.place in unread and one.stack_id not in members]
-    roster = Roster(fleet=fleet, members=[*members.values(), *kept], gaps=gaps)
-    known = {one.stack_id for one in before.members}
-    told = {gap.place for gap in before.gaps}
-    return Changes(
-        roster=roster,
-        found=tuple(members.values()),
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        listings = list(pool.map(partial(_list_source, list_stacks, redact), sources))
+    members: dict[StackId, FleetMember] = {}
+    failures = [failure for listing in listings for failure in listing.failures]
+    for member in chain.from_iterable(listing.members for listing in listings):
+        first = members.setdefault(member.stack_id, member)
+        if first is not member:
+            failures.append(_build_duplicate_failure(first, member))
+    unread = {
+        _get_source_key(source)
+        for source, listing in zip(sources, listings, strict=True)
+        if not listing.was_read
+    }
+    retained = [
+        member
+        for member in previous.members
+        if member.source_key in unread and member.stack_id not in members
+    ]
+    inventory = StackInventory(fleet=fleet, members=[*members.values(), *retained], gaps=failures)
+    known = {member.stack_id for member in previous.members}
+    already_reported = {failure.place for failure in previous.gaps}
+    return InventoryChanges(
+        inventory=inventory,
+        discovered=tuple(members.values()),
         new=tuple(sorted(members.keys() - known)),
-        vanished=tuple(sorted(known - {one.stack_id for one in roster.members})),
-        new_gaps=tuple(gap for gap in gaps if gap.place not in told),
+        removed=tuple(sorted(known - {member.stack_id for member in inventory.members})),
+        new_failures=tuple(failure for failure in failures if failure.place not in already_reported),
     )
 
 
-def in_turn(members: Iterable[Member]) -> Iterator[Member]:
+def interleave_members(members: Iterable[FleetMember]) -> Iterator[FleetMember]:
     """Order stacks round-robin by account and region, so that concurrent scans share few API quotas."""
-    shared: dict[tuple[str, str], list[Member]] = {}
-    for one in members:
-        shared.setdefault((one.account, one.region), []).append(one)
-    rounds = chain.from_iterable(zip_longest(*shared.values()))
-    return (one for one in rounds if one is not None)
+    groups: dict[tuple[str, str], list[FleetMember]] = {}
+    for member in members:
+        groups.setdefault((member.account, member.region), []).append(member)
+    rounds = chain.from_iterable(zip_longest(*groups.values()))
+    return (member for member in rounds if member is not None)
 
 
-def _look(list_stacks: Lister, safe: Callable[[str], str], place: Place) -> _Look:
+def _list_source(
+    list_stacks: StackLister, redact: Callable[[str], str], source: StateSource
+) -> _SourceListing:
     try:
-        refs = [ref for ref in list_stacks(place) if place.takes(ref)]
+        refs = [ref for ref in list_stacks(source) if source.includes(ref)]
     except DriftwardenError as error:
-        return _Look(gaps=(Gap(place=str(place), reason=safe(str(error))),), was_read=False)
-    return _Look(
-        members=tuple(_member(place, ref) for ref in refs if ref.region),
-        gaps=tuple(_without_region(place, ref) for ref in refs if not ref.region),
+        return _SourceListing(
+            failures=(DiscoveryFailure(place=str(source), reason=redact(str(error))),), was_read=False
+        )
+    return _SourceListing(
+        members=tuple(_build_member(source, ref) for ref in refs if ref.region),
+        failures=tuple(_build_missing_region_failure(source, ref) for ref in refs if not ref.region),
     )
 
 
-def _key(place: Place) -> tuple[str | None, str | None, str]:
-    return place.role_arn, place.state_bucket, place.state_prefix
+def _get_source_key(source: StateSource) -> tuple[str | None, str | None, str]:
+    return source.role_arn, source.state_bucket, source.state_prefix
 
 
-def _member(place: Place, ref: StackRef) -> Member:
-    role = place.role_arn or ""
-    return Member(
+def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
+    role = source.role_arn or ""
+    return FleetMember(
         account=role.split(":")[4],
         region=ref.region,
         stack=ref.name,
         role_arn=role,
-        state_bucket=place.state_bucket,
-        state_prefix=place.state_prefix,
-        owner=place.owner_of(ref.name),
+        state_bucket=source.state_bucket,
+        state_prefix=source.state_prefix,
+        owner=source.get_owner(ref.name),
     )
 
 
-def _without_region(place: Place, ref: StackRef) -> Gap:
-    return Gap(
-        place=f"{place}, stack {ref.name}", reason="Its record names no region. Deploy the stack again."
+def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
+    return DiscoveryFailure(
+        place=f"{source}, stack {ref.name}", reason="Its record names no region. Deploy the stack again."
     )
 
 
-def _twice(first: Member, second: Member) -> Gap:
-    where = (f"{one.state_bucket or 'the default bucket'}/{one.state_prefix}" for one in (first, second))
-    return Gap(
+def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> DiscoveryFailure:
+    locations = (
+        f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
+    )
+    return DiscoveryFailure(
         place=f"stack {second.stack} in {second.region} of account {second.account}",
-        reason=f"It is recorded in {' and '.join(where)}. Only the first is compared; exclude the other.",
+        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; exclude the other.",
     )

@@ -36,19 +36,19 @@ def read_toml(path: Path, model: type[M], *, example: str) -> M:
     try:
         return model.model_validate(values, context={"folder": path.parent})
     except ValidationError as error:
-        raise ConfigurationError(_explain(path, text, error, example)) from error
+        raise ConfigurationError(_format_errors(path, text, error, example)) from error
 
 
-def _explain(path: Path, text: str, error: ValidationError, example: str) -> str:
-    faults = []
-    for fault in error.errors(include_url=False):
-        key = ".".join(str(part) for part in fault["loc"])
-        reason = _reason(fault["type"], fault["msg"], fault.get("ctx", {}), example)
-        faults.append(": ".join(filter(None, (f"{path}:{_line_of(text, fault['loc'])}", key, reason))))
-    return "\n".join(faults)
+def _format_errors(path: Path, text: str, error: ValidationError, example: str) -> str:
+    messages = []
+    for detail in error.errors(include_url=False):
+        key = ".".join(str(part) for part in detail["loc"])
+        reason = _describe_error(detail["type"], detail["msg"], detail.get("ctx", {}), example)
+        messages.append(": ".join(filter(None, (f"{path}:{_find_line(text, detail['loc'])}", key, reason))))
+    return "\n".join(messages)
 
 
-def _reason(kind: str, message: str, context: dict[str, Any], example: str) -> str:
+def _describe_error(kind: str, message: str, context: dict[str, Any], example: str) -> str:
     if kind == "extra_forbidden":
         return f"no such setting; {example} shows all of them"
     if kind == "string_pattern_mismatch":
@@ -56,7 +56,7 @@ def _reason(kind: str, message: str, context: dict[str, Any], example: str) -> s
     return message.removeprefix("Value error, ")
 
 
-def _line_of(text: str, loc: tuple[int | str, ...]) -> int:
+def _find_line(text: str, loc: tuple[int | str, ...]) -> int:
     """Return the line number of the key at `loc`, or of its table, or 1.
 
     tomllib keeps no positions, so this searches for headers and keys at the start of a line.
@@ -66,13 +66,13 @@ def _line_of(text: str, loc: tuple[int | str, ...]) -> int:
     if rest and isinstance(rest[0], int):
         nth, rest = rest[0], rest[1:]
     key = str(rest[0]) if rest else ""
-    found, seen, inside = 1, -1, False
+    best_line, seen, inside = 1, -1, False
     for number, line in enumerate(text.splitlines(), start=1):
         header = re.match(r"\s*\[\[?\s*([\w.-]+)\s*\]", line)
         if header:
             seen += header[1] == table
             inside = header[1] == table and seen == nth
-            found = number if inside else found
+            best_line = number if inside else best_line
         elif key and inside and re.match(rf"\s*[\"']?{re.escape(key)}[\"']?\s*=", line):
             return number
-    return found
+    return best_line

@@ -14,31 +14,31 @@ from driftwarden.clients import Clients
 from driftwarden.errors import PlanMismatch, PublishError, UnknownPlan
 from driftwarden.gate import keys
 from driftwarden.gate.documents import (
-    Approval,
+    ApprovalRequest,
     Decision,
     PlanDocument,
     ResourceResult,
     RunOutcome,
     Verification,
 )
-from driftwarden.gate.rules import already_decided, checked
+from driftwarden.gate.rules import build_already_decided_error, validate_plan
 from driftwarden.model import StackRef
-from driftwarden.refusals import code_of
-from driftwarden.remedy.digest import digest_of
-from driftwarden.remedy.steps import Status
+from driftwarden.refusals import get_error_code
+from driftwarden.remedy.digest import compute_digest
+from driftwarden.remedy.steps import RevertStatus
 from driftwarden.reports_bucket.bucket import ReportBucket
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.wording.json_model import StoredModel
 
-_TAKEN: Final = "PreconditionFailed"
+_PRECONDITION_FAILED: Final = "PreconditionFailed"
 # Returned during a concurrent write to the same key. A retry shows which writer won.
 _CONFLICT: Final = "ConditionalRequestConflict"
-_ATTEMPTS: Final = 4
+_MAX_ATTEMPTS: Final = 4
 
 M = TypeVar("M", bound=StoredModel)
 
 
-class Archive:
+class AuditStore:
     """Reads and writes plans, approval requests, decisions and results in S3.
 
     Every method raises PublishError if an S3 call fails.
@@ -52,49 +52,53 @@ class Archive:
     def __init__(self, clients: Clients, bucket: str, *, owner: str | None = None) -> None:
         self._bucket = ReportBucket(clients, bucket, owner=owner)
 
-    def location(self, key: str) -> ReportLocation:
+    def get_location(self, key: str) -> ReportLocation:
         """Return the location of the object at `key`, for use in links."""
-        return self._bucket.location(key)
+        return self._bucket.get_location(key)
 
-    def keep_plan(self, plan: PlanDocument) -> str:
+    def put_plan(self, plan: PlanDocument) -> str:
         """Store a plan unless it already exists, and return its object key."""
-        key = keys.plan_key(plan.plan.ref, plan.plan_id)
-        self._create(key, plan)
+        key = keys.build_plan_key(plan.plan.ref, plan.plan_id)
+        self._put_if_absent(key, plan)
         return key
 
-    def plan(self, ref: StackRef, plan_id: str) -> PlanDocument:
+    def get_plan(self, ref: StackRef, plan_id: str) -> PlanDocument:
         """Load a plan and verify that its content matches its id and stack.
 
         Raises:
             UnknownPlan: The plan does not exist or is not accessible.
             PlanMismatch: The stored plan was modified or belongs to another stack.
         """
-        found = self._get(keys.plan_key(ref, plan_id), PlanDocument)
-        if found is None:
+        stored = self._get(keys.build_plan_key(ref, plan_id), PlanDocument)
+        if stored is None:
             raise UnknownPlan(
                 f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or access was denied."
             )
-        return checked(found, plan_id, ref)
+        return validate_plan(stored, plan_id, ref)
 
-    def ask(self, approval: Approval) -> None:
+    def put_approval(self, approval: ApprovalRequest) -> None:
         """Store an approval request. Idempotent per task token."""
-        self._create(keys.approval_key(approval.plan_id, approval.number, approval.task_token), approval)
+        self._put_if_absent(
+            keys.build_approval_key(approval.plan_id, approval.number, approval.task_token), approval
+        )
 
-    def approvals(self, plan_id: str) -> list[Approval]:
+    def list_approvals(self, plan_id: str) -> list[ApprovalRequest]:
         """Return the approval requests for a plan, newest first.
 
         Raises:
             UnknownPlan: Approval was never requested for the plan.
         """
-        found = [self._get(key, Approval) for key in self._keys(keys.approval_prefix(plan_id))]
-        asked = [one for one in found if one is not None]
-        if not asked:
+        stored = [
+            self._get(key, ApprovalRequest) for key in self._list_keys(keys.build_approval_prefix(plan_id))
+        ]
+        approvals = [item for item in stored if item is not None]
+        if not approvals:
             raise UnknownPlan(
                 f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
             )
-        return sorted(asked, key=lambda one: (one.number, one.requested_at), reverse=True)
+        return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
 
-    def decide(self, decision: Decision) -> Decision:
+    def put_decision(self, decision: Decision) -> Decision:
         """Store a run's decision unless one already exists.
 
         Returns:
@@ -103,91 +107,97 @@ class Archive:
         Raises:
             AlreadyDecided: A different decision was stored first.
         """
-        if self._create(keys.decision_key(decision.plan_id, decision.number), decision):
+        if self._put_if_absent(keys.build_decision_key(decision.plan_id, decision.number), decision):
             return decision
-        standing = self.decision(decision.plan_id, decision.number)
-        if standing is None or decision.execution not in standing.executions:
-            raise already_decided(standing or decision)
-        return standing
+        existing = self.get_decision(decision.plan_id, decision.number)
+        if existing is None or decision.execution not in existing.executions:
+            raise build_already_decided_error(existing or decision)
+        return existing
 
-    def decision(self, plan_id: str, number: int) -> Decision | None:
+    def get_decision(self, plan_id: str, number: int) -> Decision | None:
         """Return the decision for run `number` of a plan, or None if there is none."""
-        return self._get(keys.decision_key(plan_id, number), Decision)
+        return self._get(keys.build_decision_key(plan_id, number), Decision)
 
     def is_decided(self, plan_id: str, number: int) -> bool:
         """Return whether any object, valid or not, exists at the run's decision key."""
-        return self._bucket.get(keys.decision_key(plan_id, number)) is not None
+        return self._bucket.get(keys.build_decision_key(plan_id, number)) is not None
 
-    def vote(self, decision: Decision) -> None:
+    def put_vote(self, decision: Decision) -> None:
         """Store one of several required approvals. Idempotent per `decide` execution."""
-        self._create(keys.vote_key(decision.plan_id, decision.number, decision.execution), decision)
+        self._put_if_absent(
+            keys.build_vote_key(decision.plan_id, decision.number, decision.execution), decision
+        )
 
-    def votes(self, plan_id: str, number: int) -> list[Decision]:
+    def list_votes(self, plan_id: str, number: int) -> list[Decision]:
         """Return the individual approvals stored for a run, skipping malformed objects."""
-        found = [self._bucket.get(key) for key in self._keys(keys.vote_prefix(plan_id, number))]
-        read = (_decision(one[0]) for one in found if one is not None)
-        return [one for one in read if one is not None]
+        stored = [self._bucket.get(key) for key in self._list_keys(keys.build_vote_prefix(plan_id, number))]
+        decisions = (_parse_decision(item[0]) for item in stored if item is not None)
+        return [item for item in decisions if item is not None]
 
-    def standing(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
+    def get_decision_with_etag(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
         """Load a run's decision without failing on malformed content.
 
         Returns:
             `(decision, etag)`; `(None, etag)` if the object is malformed; `(None, "")` if it does not exist.
         """
-        key = keys.decision_key(plan_id, number)
-        found = self._bucket.get(key)
-        if found is None:
+        key = keys.build_decision_key(plan_id, number)
+        stored = self._bucket.get(key)
+        if stored is None:
             return None, ""
-        return _decision(found[0]), found[1]
+        return _parse_decision(stored[0]), stored[1]
 
-    def set_right(self, decision: Decision, forged: str) -> None:
+    def replace_forged_decision(self, decision: Decision, forged_etag: str) -> None:
         """Overwrite a forged decision, provided that it still has the given ETag.
 
         Raises:
             AlreadyDecided: Another writer replaced the object first.
         """
         try:
-            self._put(keys.decision_key(decision.plan_id, decision.number), decision, IfMatch=forged)
+            self._put(
+                keys.build_decision_key(decision.plan_id, decision.number), decision, IfMatch=forged_etag
+            )
         except PublishError as error:
-            if code_of(error.__cause__) not in (_TAKEN, _CONFLICT):
+            if get_error_code(error.__cause__) not in (_PRECONDITION_FAILED, _CONFLICT):
                 raise
-            raise already_decided(self.decision(decision.plan_id, decision.number) or decision) from error
+            raise build_already_decided_error(
+                self.get_decision(decision.plan_id, decision.number) or decision
+            ) from error
 
-    def start(self, result: ResourceResult) -> None:
+    def put_initial_result(self, result: ResourceResult) -> None:
         """Record that a resource's revert has started, unless it already has a result."""
-        self._create(_result_key(result), result)
+        self._put_if_absent(_build_key_for_result(result), result)
 
-    def finish(self, result: ResourceResult) -> None:
+    def put_final_result(self, result: ResourceResult) -> None:
         """Store a resource's final result, overwriting any earlier one."""
-        self._put(_result_key(result), result)
+        self._put(_build_key_for_result(result), result)
 
-    def results(self, decision: Decision) -> dict[str, ResourceResult]:
+    def get_results(self, decision: Decision) -> dict[str, ResourceResult]:
         """Return the stored results of the approved resources, keyed by logical id."""
         ref, plan_id, number = decision.ref, decision.plan_id, decision.number
-        found = {
-            name: self._get(keys.result_key(ref, plan_id, number, name), ResourceResult)
+        stored = {
+            name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceResult)
             for name in decision.logical_ids
         }
-        return {name: result for name, result in found.items() if result is not None}
+        return {name: result for name, result in stored.items() if result is not None}
 
-    def keep_verification(self, verification: Verification) -> None:
+    def put_verification(self, verification: Verification) -> None:
         """Store the result of the rescan that follows a revert."""
-        key = keys.verification_key(verification.ref, verification.plan_id, verification.number)
+        key = keys.build_verification_key(verification.ref, verification.plan_id, verification.number)
         self._put(key, verification)
 
-    def verification(self, ref: StackRef, plan_id: str, number: int) -> Verification | None:
+    def get_verification(self, ref: StackRef, plan_id: str, number: int) -> Verification | None:
         """Return the result of a run's post-revert rescan, or None if there is none."""
-        return self._get(keys.verification_key(ref, plan_id, number), Verification)
+        return self._get(keys.build_verification_key(ref, plan_id, number), Verification)
 
-    def keep_outcome(self, outcome: RunOutcome, run: str) -> str:
+    def put_outcome(self, outcome: RunOutcome, run: str) -> str:
         """Store the outcome of the execution named `run`, and return its object key."""
-        key = keys.outcome_key(outcome.ref, run)
+        key = keys.build_outcome_key(outcome.ref, run)
         self._put(key, outcome)
         return key
 
-    def outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
+    def get_outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
         """Return the outcome of the execution named `run`, or None if there is none."""
-        return self._get(keys.outcome_key(ref, run), RunOutcome)
+        return self._get(keys.build_outcome_key(ref, run), RunOutcome)
 
     def find_plan(self, plan_id: str) -> PlanDocument:
         """Search all stacks for a plan by id. Requires s3:ListBucket.
@@ -196,61 +206,61 @@ class Archive:
             UnknownPlan: No plan has this id.
             PlanMismatch: The stored plan was modified.
         """
-        for key in self._keys("plans/"):
-            if key.endswith(f"/{plan_id}.json") and (found := self._get(key, PlanDocument)):
-                return checked(found, plan_id, found.plan.ref)
+        for key in self._list_keys("plans/"):
+            if key.endswith(f"/{plan_id}.json") and (stored := self._get(key, PlanDocument)):
+                return validate_plan(stored, plan_id, stored.plan.ref)
         raise UnknownPlan(f"There is no plan {plan_id} in s3://{self._bucket.name}/plans/.")
 
-    def _create(self, key: str, document: StoredModel) -> bool:
+    def _put_if_absent(self, key: str, document: StoredModel) -> bool:
         """Write the object unless it exists, and return whether it was written."""
-        for attempt in range(1, _ATTEMPTS + 1):
+        for attempt in range(1, _MAX_ATTEMPTS + 1):
             try:
                 self._put(key, document, IfNoneMatch="*")
             except PublishError as error:
-                code = code_of(error.__cause__)
-                if code == _TAKEN:
+                code = get_error_code(error.__cause__)
+                if code == _PRECONDITION_FAILED:
                     return False
-                if code != _CONFLICT or attempt == _ATTEMPTS:
+                if code != _CONFLICT or attempt == _MAX_ATTEMPTS:
                     raise
             else:
                 return True
         raise AssertionError("the last attempt returns or raises")
 
     def _put(self, key: str, document: StoredModel, **condition: str) -> None:
-        self._bucket.put(key, document.json_bytes(), **condition)
+        self._bucket.put(key, document.to_json_bytes(), **condition)
 
     def _get(self, key: str, model: type[M]) -> M | None:
-        found = self._bucket.get(key)
-        if found is None:
+        stored = self._bucket.get(key)
+        if stored is None:
             return None
         try:
-            return model.model_validate_json(found[0])
+            return model.model_validate_json(stored[0])
         except ValidationError:
             raise PlanMismatch(
                 f"s3://{self._bucket.name}/{key} is not a valid document. No action was taken. "
                 "Check the object's version history to find who wrote it."
             ) from None
 
-    def _keys(self, prefix: str) -> Iterator[str]:
-        return (entry["Key"] for entry in self._bucket.entries(prefix))
+    def _list_keys(self, prefix: str) -> Iterator[str]:
+        return (entry["Key"] for entry in self._bucket.list_objects(prefix))
 
 
-def _decision(body: bytes) -> Decision | None:
+def _parse_decision(body: bytes) -> Decision | None:
     try:
         return Decision.model_validate_json(body)
     except ValidationError:
         return None
 
 
-def digest(decision: Decision) -> str:
+def compute_decision_digest(decision: Decision) -> str:
     """Return the digest that Step Functions carries to detect tampering with the stored decision."""
-    return digest_of(decision.plain())
+    return compute_digest(decision.to_dict())
 
 
-def final(result: ResourceResult) -> bool:
+def is_final(result: ResourceResult) -> bool:
     """Return whether the resource's revert has finished, successfully or not."""
-    return result.status is not Status.STARTED
+    return result.status is not RevertStatus.STARTED
 
 
-def _result_key(result: ResourceResult) -> str:
-    return keys.result_key(result.ref, result.plan_id, result.number, result.logical_id)
+def _build_key_for_result(result: ResourceResult) -> str:
+    return keys.build_result_key(result.ref, result.plan_id, result.number, result.logical_id)

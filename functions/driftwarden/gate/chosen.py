@@ -7,21 +7,21 @@ from typing import Any, Final, Literal, TypeAlias
 
 from pydantic import Field, ValidationError
 
-from driftwarden.choice import Choice, read_path
+from driftwarden.choice import ResourceSelector, parse_path_argument
 from driftwarden.errors import NotInPlan, UsageError
-from driftwarden.gate.documents import Chosen, ChosenPaths
+from driftwarden.gate.documents import SelectedPaths, SelectionEntry
 from driftwarden.model import Path
 from driftwarden.remedy.steps import PlanContent
 from driftwarden.wording.json_model import LenientModel
-from driftwarden.wording.paths import dotted
+from driftwarden.wording.paths import format_path
 
 ALL: Final[Literal["all"]] = "all"
-Removals: TypeAlias = Sequence[Chosen] | Literal["all"]
-Offer: TypeAlias = Mapping[str, Sequence[str]]
+RemovalSelection: TypeAlias = Sequence[SelectionEntry] | Literal["all"]
+PathsByLogicalId: TypeAlias = Mapping[str, Sequence[str]]
 """Dotted property paths, keyed by logical id."""
 
 
-class Wanted(LenientModel):
+class ApprovedSelection(LenientModel):
     """The part of a plan that an approver selects.
 
     Attributes:
@@ -29,83 +29,92 @@ class Wanted(LenientModel):
         removals: Undeclared values to remove. By default, none are removed.
     """
 
-    resources: list[Chosen] | None = None
-    removals: list[Chosen] | Literal["all"] = Field(default=[])
+    resources: list[SelectionEntry] | None = None
+    removals: list[SelectionEntry] | Literal["all"] = Field(default=[])
 
     @classmethod
-    def said(cls, given: Mapping[str, Any]) -> Wanted | None:
+    def from_input(cls, execution_input: Mapping[str, Any]) -> ApprovedSelection | None:
         """Parse the selection from a `decide` execution's input. Return None if it is invalid."""
         try:
-            return cls.model_validate(given)
+            return cls.model_validate(execution_input)
         except ValidationError:
             return None
 
 
-def name_of(one: Chosen) -> str:
+def get_logical_id(entry: SelectionEntry) -> str:
     """Return the logical id of a selection entry."""
-    return one if isinstance(one, str) else one.logical_id
+    return entry if isinstance(entry, str) else entry.logical_id
 
 
-def named(texts: Iterable[str]) -> list[Chosen]:
+def parse_selection(texts: Iterable[str]) -> list[SelectionEntry]:
     """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` command-line arguments.
 
     Raises:
         UsageError: A path is malformed.
     """
-    choice = Choice.of(texts)
+    selector = ResourceSelector.parse(texts)
     return [
-        ChosenPaths(logical_id=name, paths=[dotted(path) for path in paths]) if paths else name
-        for name, paths in choice.paths.items()
+        SelectedPaths(logical_id=name, paths=[format_path(path) for path in paths]) if paths else name
+        for name, paths in selector.paths.items()
     ]
 
 
-def tidy(chosen: Iterable[Chosen]) -> list[Chosen]:
+def normalize_selection(selection: Iterable[SelectionEntry]) -> list[SelectionEntry]:
     """Sort entries and merge them per resource. A bare logical id overrides individual paths.
 
     Raises:
         UsageError: A path is malformed.
     """
     paths: dict[str, set[str]] = {}
-    whole = set()
-    for one in chosen:
-        name = name_of(one)
-        if isinstance(one, str):
-            whole.add(name)
-        mine = paths.setdefault(name, set())
-        mine.update(dotted(read_path(path)) for path in (one.paths if isinstance(one, ChosenPaths) else ()))
+    whole_resources = set()
+    for entry in selection:
+        name = get_logical_id(entry)
+        if isinstance(entry, str):
+            whole_resources.add(name)
+        resource_paths = paths.setdefault(name, set())
+        resource_paths.update(
+            format_path(parse_path_argument(path))
+            for path in (entry.paths if isinstance(entry, SelectedPaths) else ())
+        )
     return [
-        name if name in whole else ChosenPaths(logical_id=name, paths=sorted(paths[name]))
+        name if name in whole_resources else SelectedPaths(logical_id=name, paths=sorted(paths[name]))
         for name in sorted(paths)
     ]
 
 
-def same(one: Iterable[Chosen], other: Iterable[Chosen]) -> bool:
+def is_same_selection(left: Iterable[SelectionEntry], right: Iterable[SelectionEntry]) -> bool:
     """Return whether two selections are valid and equal after normalization."""
     try:
-        return tidy(one) == tidy(other)
+        return normalize_selection(left) == normalize_selection(right)
     except UsageError:
         return False
 
 
-def covers(one: Chosen, shown: str) -> bool:
+def covers_path(entry: SelectionEntry, change_path: str) -> bool:
     """Return whether the entry selects the path, one of its ancestors, or the whole resource."""
-    if isinstance(one, str):
+    if isinstance(entry, str):
         return True
-    return any(shown == path or shown.startswith((f"{path}.", f"{path}[")) for path in one.paths)
+    return any(
+        change_path == path or change_path.startswith((f"{path}.", f"{path}[")) for path in entry.paths
+    )
 
 
-def pushed_back(plan: PlanContent) -> Offer:
+def get_revertible_paths(plan: PlanContent) -> PathsByLogicalId:
     """Return the property paths that the plan can revert, keyed by logical id."""
-    return {one.logical_id: [change.path for change in one.changes] for one in plan.resources}
+    return {entry.logical_id: [change.path for change in entry.changes] for entry in plan.resources}
 
 
-def removable(plan: PlanContent) -> Offer:
+def get_removable_paths(plan: PlanContent) -> PathsByLogicalId:
     """Return the paths of the undeclared values that the plan can remove, keyed by logical id."""
-    found = {one.logical_id: [item.path for item in one.items if not item.cannot] for one in plan.removals}
-    return {name: paths for name, paths in found.items() if paths}
+    paths_by_id = {
+        entry.logical_id: [item.path for item in entry.items if not item.cannot] for entry in plan.removals
+    }
+    return {name: paths for name, paths in paths_by_id.items() if paths}
 
 
-def approved(plan: PlanContent, wanted: Wanted) -> tuple[list[Chosen], list[Chosen]]:
+def resolve_selection(
+    plan: PlanContent, selection: ApprovedSelection
+) -> tuple[list[SelectionEntry], list[SelectionEntry]]:
     """Expand an approver's selection and validate it against the plan.
 
     Returns:
@@ -115,69 +124,96 @@ def approved(plan: PlanContent, wanted: Wanted) -> tuple[list[Chosen], list[Chos
         NotInPlan: A selected resource or path is not in the plan.
         UsageError: The selection is empty or has a malformed path.
     """
-    offered, going = pushed_back(plan), removable(plan)
-    resources = list[Chosen](sorted(offered)) if wanted.resources is None else tidy(wanted.resources)
-    removals = list[Chosen](sorted(going)) if wanted.removals == ALL else tidy(wanted.removals)
+    available_paths, removable_paths = get_revertible_paths(plan), get_removable_paths(plan)
+    resources = (
+        list[SelectionEntry](sorted(available_paths))
+        if selection.resources is None
+        else normalize_selection(selection.resources)
+    )
+    removals = (
+        list[SelectionEntry](sorted(removable_paths))
+        if selection.removals == ALL
+        else normalize_selection(selection.removals)
+    )
     if not resources and not removals:
-        more = " Undeclared values must be listed in removals." if going and not offered else ""
-        raise UsageError(
-            f"The approval selects nothing. Select at least one resource, or reject the plan.{more}"
+        hint = (
+            " Undeclared values must be listed in removals."
+            if removable_paths and not available_paths
+            else ""
         )
-    _check(resources, offered, {one.logical_id for one in plan.refused}, "revert")
-    _check(removals, going, {one.logical_id for one in plan.removals}, "remove")
+        raise UsageError(
+            f"The approval selects nothing. Select at least one resource, or reject the plan.{hint}"
+        )
+    _check_selection(resources, available_paths, {entry.logical_id for entry in plan.refused}, "revert")
+    _check_selection(removals, removable_paths, {entry.logical_id for entry in plan.removals}, "remove")
     return resources, removals
 
 
-def _check(chosen: Iterable[Chosen], offered: Offer, refused: set[str], verb: str) -> None:
-    chosen = list(chosen)
-    unknown = sorted({name_of(one) for one in chosen} - offered.keys())
+def _check_selection(
+    selection: Iterable[SelectionEntry], available_paths: PathsByLogicalId, refused: set[str], verb: str
+) -> None:
+    selection = list(selection)
+    unknown = sorted({get_logical_id(entry) for entry in selection} - available_paths.keys())
     if unknown:
-        why = f"the plan cannot {verb}" if set(unknown) <= refused else "the plan does not contain"
+        problem = f"the plan cannot {verb}" if set(unknown) <= refused else "the plan does not contain"
         raise NotInPlan(
-            f"The decision selects resources that {why}: {', '.join(unknown)}. "
-            f"Valid choices: {', '.join(sorted(offered)) or 'nothing'}."
+            f"The decision selects resources that {problem}: {', '.join(unknown)}. "
+            f"Valid choices: {', '.join(sorted(available_paths)) or 'nothing'}."
         )
-    for one in chosen:
-        if isinstance(one, ChosenPaths):
-            _check_paths(one, offered[one.logical_id], verb)
+    for entry in selection:
+        if isinstance(entry, SelectedPaths):
+            _check_paths(entry, available_paths[entry.logical_id], verb)
 
 
-def _check_paths(one: ChosenPaths, shown: Sequence[str], verb: str) -> None:
-    for path in one.paths:
-        if not any(covers(ChosenPaths(logical_id=one.logical_id, paths=[path]), each) for each in shown):
+def _check_paths(entry: SelectedPaths, plan_paths: Sequence[str], verb: str) -> None:
+    for path in entry.paths:
+        if not any(
+            covers_path(SelectedPaths(logical_id=entry.logical_id, paths=[path]), plan_path)
+            for plan_path in plan_paths
+        ):
             raise NotInPlan(
-                f"The decision selects {path} of {one.logical_id}, where there is nothing to {verb}. "
-                f"Valid choices: {', '.join(shown)}."
+                f"The decision selects {path} of {entry.logical_id}, where there is nothing to {verb}. "
+                f"Valid choices: {', '.join(plan_paths)}."
             )
 
 
-def steps_of(plan: PlanContent, chosen: Iterable[Chosen]) -> Choice | None:
+def build_revert_selector(plan: PlanContent, selection: Iterable[SelectionEntry]) -> ResourceSelector | None:
     """Build a selector for the selected changes.
 
     Returns:
         None if nothing is selected, because an empty selector would match everything.
     """
-    shown = {step.logical_id: {one.path: one.at for one in step.changes} for step in plan.resources}
-    return _choice(shown, chosen)
+    plan_paths = {
+        step.logical_id: {entry.path: entry.path_segments for entry in step.changes}
+        for step in plan.resources
+    }
+    return _build_selector(plan_paths, selection)
 
 
-def removals_of(plan: PlanContent, chosen: Iterable[Chosen]) -> Choice | None:
+def build_removal_selector(plan: PlanContent, selection: Iterable[SelectionEntry]) -> ResourceSelector | None:
     """Build a selector for the selected removals, or return None if there are none.
 
     Paths are looked up in the plan instead of parsed, because a displayed path may have a redacted segment.
     """
-    shown = {removal.logical_id: {item.path: item.at for item in removal.items} for removal in plan.removals}
-    return _choice(shown, chosen)
+    plan_paths = {
+        removal.logical_id: {item.path: item.path_segments for item in removal.items}
+        for removal in plan.removals
+    }
+    return _build_selector(plan_paths, selection)
 
 
-def _choice(shown: Mapping[str, Mapping[str, Path]], chosen: Iterable[Chosen]) -> Choice | None:
+def _build_selector(
+    plan_paths: Mapping[str, Mapping[str, Path]], selection: Iterable[SelectionEntry]
+) -> ResourceSelector | None:
     paths: dict[str, tuple[Path, ...]] = {}
-    for one in chosen:
-        name = name_of(one)
-        if isinstance(one, str):
+    for entry in selection:
+        name = get_logical_id(entry)
+        if isinstance(entry, str):
             paths[name] = ()
             continue
-        mine = tuple(path for text, path in shown.get(name, {}).items() if covers(one, text))
-        if mine:
-            paths[name] = mine
-    return Choice(paths=paths) if paths else None
+        resource_paths = tuple(
+            path for text, path in plan_paths.get(name, {}).items() if covers_path(entry, text)
+        )
+        if resource_paths:
+            paths[name] = resource_paths
+    return ResourceSelector(paths=paths) if paths else None

@@ -14,11 +14,11 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, GateError
 from driftwarden.frozen import dataclass
-from driftwarden.gate.archive import Archive
-from driftwarden.gate.chosen import Removals
-from driftwarden.gate.documents import Answer, Chosen, Decision, PlanDocument, RunOutcome
-from driftwarden.gate.keys import run_name
-from driftwarden.refusals import describe
+from driftwarden.gate.archive import AuditStore
+from driftwarden.gate.chosen import RemovalSelection
+from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, RunOutcome, SelectionEntry
+from driftwarden.gate.keys import build_run_name
+from driftwarden.refusals import format_aws_error
 
 _OUTPUTS: Final = {
     "reports": "ReportsBucket",
@@ -26,11 +26,11 @@ _OUTPUTS: Final = {
     "run": "RunStateMachineArn",
     "decide": "DecideStateMachineArn",
 }
-_PATIENCE: Final = 900.0
+_TIMEOUT_SECONDS: Final = 900.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Deployed:
+class GateResources:
     """The reports bucket name and the state machine ARNs of a deployed gate."""
 
     reports: str
@@ -40,7 +40,7 @@ class Deployed:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OnRecord:
+class PlanRecord:
     """A plan and its latest run. If it has no run, `number` is 0 and `status` is empty."""
 
     plan: PlanDocument
@@ -52,35 +52,41 @@ class OnRecord:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Desk:
+class ApprovalClient:
     """Calls a deployment's approval gate with the caller's own credentials."""
 
     clients: Clients
-    deployed: Deployed
+    gate_resources: GateResources
     sleep: Callable[[float], None] = field(default=time.sleep)
 
     @classmethod
-    def find(cls, clients: Clients, deployment: str) -> Desk:
+    def from_deployment(cls, clients: Clients, deployment: str) -> ApprovalClient:
         """Create a client from the outputs of the CloudFormation stack `deployment`.
 
         Raises:
             ConfigurationError: DescribeStacks failed, or the stack has no approval gate.
         """
         try:
-            answer = clients.reader("cloudformation").describe_stacks(StackName=deployment)
+            response = clients.retrying_client("cloudformation").describe_stacks(StackName=deployment)
         except (BotoCoreError, ClientError) as error:
             raise ConfigurationError(
-                f"The deployment {deployment} was not found ({describe(error)}). Name the CloudFormation "
+                f"The deployment {deployment} was not found ({format_aws_error(error)}). "
+                f"Name the CloudFormation "
                 "stack of Driftwarden with --deployment, and check account and region."
             ) from error
-        told = {each["OutputKey"]: each["OutputValue"] for each in answer["Stacks"][0].get("Outputs", [])}
-        missing = sorted(name for name in _OUTPUTS.values() if name not in told)
+        outputs = {
+            output["OutputKey"]: output["OutputValue"] for output in response["Stacks"][0].get("Outputs", [])
+        }
+        missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
                 f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). Set "
                 "revert = true for a stack in infra/watched-stacks.toml, and deploy."
             )
-        return cls(clients=clients, deployed=Deployed(**{key: told[name] for key, name in _OUTPUTS.items()}))
+        return cls(
+            clients=clients,
+            gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
+        )
 
     def request(self, stack: str, region: str, reason: str) -> dict[str, Any]:
         """Start the `revert` state machine and wait for the plan.
@@ -91,9 +97,14 @@ class Desk:
         Raises:
             GateError: The execution could not be started or did not succeed.
         """
-        given = {"stack": stack, "region": region, "reason": reason, "requestedBy": self.caller()}
-        answer: dict[str, Any] = self._run(self.deployed.revert, given)["plan"]
-        return answer
+        execution_input = {
+            "stack": stack,
+            "region": region,
+            "reason": reason,
+            "requestedBy": self.get_caller_arn(),
+        }
+        response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
+        return response
 
     def cancel(self, plan_id: str, reason: str) -> dict[str, Any]:
         """Cancel a pending request and return the execution's output.
@@ -101,17 +112,17 @@ class Desk:
         Raises:
             GateError: The execution failed, for example because the plan was already decided.
         """
-        given = {"cancel": plan_id, "reason": reason, "requestedBy": self.caller()}
-        return self._run(self.deployed.revert, given)
+        execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.get_caller_arn()}
+        return self._start_and_wait(self.gate_resources.revert, execution_input)
 
     def decide(
         self,
         plan_id: str,
-        answer: Answer,
+        decision: DecisionType,
         *,
         reason: str,
-        resources: Sequence[Chosen] | None = None,
-        removals: Removals = (),
+        resources: Sequence[SelectionEntry] | None = None,
+        removals: RemovalSelection = (),
         digest: str | None = None,
     ) -> dict[str, Any]:
         """Approve or reject a plan by running the `decide` state machine.
@@ -130,16 +141,20 @@ class Desk:
         Raises:
             GateError: The decision was not accepted.
         """
-        given: dict[str, Any] = {"planId": plan_id, "decision": answer, "reason": reason}
+        execution_input: dict[str, Any] = {"planId": plan_id, "decision": decision, "reason": reason}
         if resources is not None:
-            given["resources"] = [_plain(one) for one in resources]
+            execution_input["resources"] = [_serialize_entry(entry) for entry in resources]
         if removals:
-            given["removals"] = removals if isinstance(removals, str) else [_plain(one) for one in removals]
+            execution_input["removals"] = (
+                removals if isinstance(removals, str) else [_serialize_entry(entry) for entry in removals]
+            )
         if digest is not None:
-            given["digest"] = digest
-        return self._run(self.deployed.decide, {**given, "decidedBy": self.caller()})
+            execution_input["digest"] = digest
+        return self._start_and_wait(
+            self.gate_resources.decide, {**execution_input, "decidedBy": self.get_caller_arn()}
+        )
 
-    def show(self, plan_id: str) -> OnRecord:
+    def get_plan_record(self, plan_id: str) -> PlanRecord:
         """Load a plan with the status, decision and outcome of its latest run.
 
         Raises:
@@ -147,71 +162,74 @@ class Desk:
             PlanMismatch: A stored document is invalid.
             PublishError: An S3 call failed.
         """
-        archive = Archive(self.clients, self.deployed.reports)
-        plan = archive.find_plan(plan_id)
-        runs = self.deployed.run.replace(":stateMachine:", ":execution:")
+        audit_store = AuditStore(self.clients, self.gate_resources.reports)
+        plan = audit_store.find_plan(plan_id)
+        arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
         number, status = 0, ""
-        while found := self._status(f"{runs}:{run_name(plan_id, number + 1)}"):
-            number, status = number + 1, found
-        name = run_name(plan_id, number)
-        return OnRecord(
+        while next_status := self._get_status(f"{arn_prefix}:{build_run_name(plan_id, number + 1)}"):
+            number, status = number + 1, next_status
+        name = build_run_name(plan_id, number)
+        return PlanRecord(
             plan=plan,
             number=number,
-            execution=f"{runs}:{name}" if number else "",
+            execution=f"{arn_prefix}:{name}" if number else "",
             status=status,
-            decision=archive.decision(plan_id, number) if number else None,
-            outcome=archive.outcome(plan.plan.ref, name) if number else None,
+            decision=audit_store.get_decision(plan_id, number) if number else None,
+            outcome=audit_store.get_outcome(plan.plan.ref, name) if number else None,
         )
 
-    def caller(self) -> str:
+    def get_caller_arn(self) -> str:
         """Return the caller's ARN from sts:GetCallerIdentity."""
         try:
-            return str(self.clients.reader("sts").get_caller_identity()["Arn"])
+            return str(self.clients.retrying_client("sts").get_caller_identity()["Arn"])
         except (BotoCoreError, ClientError) as error:
             raise ConfigurationError(
-                f"sts:GetCallerIdentity failed ({describe(error)}). Check your credentials."
+                f"sts:GetCallerIdentity failed ({format_aws_error(error)}). Check your credentials."
             ) from error
 
-    def _run(self, machine: str, given: dict[str, Any]) -> dict[str, Any]:
-        client = self.clients.reader("stepfunctions")
+    def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
+        client = self.clients.retrying_client("stepfunctions")
         # An explicit name makes StartExecution idempotent across retries.
         name = str(uuid.uuid4())
         try:
-            started = client.start_execution(stateMachineArn=machine, name=name, input=json.dumps(given))
+            started = client.start_execution(
+                stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)
+            )
             arn = started["executionArn"]
-            for _ in range(int(_PATIENCE)):
-                found = client.describe_execution(executionArn=arn)
-                if found["status"] != "RUNNING":
+            for _ in range(int(_TIMEOUT_SECONDS)):
+                description = client.describe_execution(executionArn=arn)
+                if description["status"] != "RUNNING":
                     break
                 self.sleep(1)
         except (BotoCoreError, ClientError) as error:
             raise GateError(
-                f"{machine.rpartition(':')[2]} could not be started or polled ({describe(error)})."
+                f"{state_machine_arn.rpartition(':')[2]} could not be started or polled "
+                f"({format_aws_error(error)})."
             ) from error
-        if found["status"] != "SUCCEEDED":
-            raise GateError(f"{_cause(found)} (execution {arn})")
-        output: dict[str, Any] = json.loads(found["output"])
+        if description["status"] != "SUCCEEDED":
+            raise GateError(f"{_get_failure_cause(description)} (execution {arn})")
+        output: dict[str, Any] = json.loads(description["output"])
         return output
 
-    def _status(self, execution: str) -> str:
-        client = self.clients.reader("stepfunctions")
+    def _get_status(self, execution: str) -> str:
+        client = self.clients.retrying_client("stepfunctions")
         try:
             return str(client.describe_execution(executionArn=execution)["status"])
         except client.exceptions.ExecutionDoesNotExist:
             return ""
         except (BotoCoreError, ClientError) as error:
-            raise GateError(f"{execution} could not be looked up ({describe(error)}).") from error
+            raise GateError(f"{execution} could not be looked up ({format_aws_error(error)}).") from error
 
 
-def _plain(one: Chosen) -> Any:
-    return one if isinstance(one, str) else one.plain()
+def _serialize_entry(entry: SelectionEntry) -> Any:
+    return entry if isinstance(entry, str) else entry.to_dict()
 
 
-def _cause(found: dict[str, Any]) -> str:
+def _get_failure_cause(description: dict[str, Any]) -> str:
     """Return the cause of a failed execution, preferring the Lambda error message."""
-    cause = str(found.get("cause") or found["status"])
+    cause = str(description.get("cause") or description["status"])
     try:
-        told = json.loads(cause)
-        return str(told["errorMessage"])
+        payload = json.loads(cause)
+        return str(payload["errorMessage"])
     except (ValueError, KeyError, TypeError):
-        return f"{found.get('error', '')}: {cause}".removeprefix(": ")
+        return f"{description.get('error', '')}: {cause}".removeprefix(": ")

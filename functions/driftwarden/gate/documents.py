@@ -13,28 +13,28 @@ from typing import Final, Literal, TypeAlias
 from pydantic import Field
 
 from driftwarden.model import StackRef
-from driftwarden.remedy.steps import ChangeEntry, PlanContent, Status
+from driftwarden.remedy.steps import PlanContent, PlannedChange, RevertStatus
 from driftwarden.wording.json_model import StoredModel
 from driftwarden.wording.plain_json import dumps
 
 SCHEMA_VERSION: Final = 1
-PLAN_ID: Final = r"^[0-9a-f]{64}$"
+PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
 
 
 class PlanDocument(StoredModel):
     """A revert plan, stored at `plans/{stack}/{region}/{planId}.json`."""
 
     schema_version: Literal[1]
-    plan_id: str = Field(pattern=PLAN_ID)
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     planned_at: str
     plan: PlanContent
 
 
-class _OfPlan(StoredModel):
+class _RunDocument(StoredModel):
     """Base class for documents about one run of a plan. `number` counts the plan's runs from 1."""
 
     schema_version: Literal[1]
-    plan_id: str = Field(pattern=PLAN_ID)
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
     number: int = Field(ge=1)
     stack: str
     region: str
@@ -45,7 +45,7 @@ class _OfPlan(StoredModel):
         return StackRef(self.stack, self.region)
 
 
-class Approval(_OfPlan):
+class ApprovalRequest(_RunDocument):
     """A request for approval and its task token, stored at `approvals/{planId}/{number}-{hash}.json`.
 
     `requested_by` is self-reported. Use the `execution` ARN to find the verified identity in CloudTrail.
@@ -61,30 +61,30 @@ class Approval(_OfPlan):
     """Number of plan warnings that did not fit in the notification."""
 
 
-class ChosenPaths(StoredModel):
+class SelectedPaths(StoredModel):
     """Selected property paths of one resource. A path includes its descendants."""
 
     logical_id: str = Field(min_length=1)
     paths: list[str] = Field(min_length=1)
 
 
-Chosen: TypeAlias = str | ChosenPaths
+SelectionEntry: TypeAlias = str | SelectedPaths
 """A logical id, which selects the whole resource, or individual paths of a resource."""
 
-Answer: TypeAlias = Literal["approve", "reject", "cancel"]
+DecisionType: TypeAlias = Literal["approve", "reject", "cancel"]
 """Approvers may `approve` or `reject`; requesters may `cancel`."""
 
 
-class Decision(_OfPlan):
+class Decision(_RunDocument):
     """The decision on a run, stored at `decisions/{planId}/{number}.json`.
 
     `resources` lists everything that may be reverted, and `removals` the undeclared values that may be
     removed.
     """
 
-    decision: Answer
-    resources: list[Chosen]
-    removals: list[Chosen] = Field(default=[])
+    decision: DecisionType
+    resources: list[SelectionEntry]
+    removals: list[SelectionEntry] = Field(default=[])
     votes: list[str] = Field(default=[])
     """ARNs of the other `decide` executions that approved this selection, if several are required."""
     reason: str
@@ -100,11 +100,11 @@ class Decision(_OfPlan):
     @property
     def logical_ids(self) -> list[str]:
         """The sorted logical ids of all resources that may be modified."""
-        named = (*self.resources, *self.removals)
-        return sorted({one if isinstance(one, str) else one.logical_id for one in named})
+        entries = (*self.resources, *self.removals)
+        return sorted({entry if isinstance(entry, str) else entry.logical_id for entry in entries})
 
 
-class ResourceResult(_OfPlan):
+class ResourceResult(_RunDocument):
     """The result of reverting one resource. `remaining` lists the properties that still differ.
 
     Stored at `results/{stack}/{region}/{planId}/{number}/{logicalId}.json`.
@@ -112,14 +112,14 @@ class ResourceResult(_OfPlan):
 
     logical_id: str
     type: str
-    status: Status
+    status: RevertStatus
     reason: str
-    remaining: list[ChangeEntry]
+    remaining: list[PlannedChange]
     at: str
     execution: str
 
 
-class Proof(StrEnum):
+class VerificationStatus(StrEnum):
     """Drift status of a resource when it is rescanned after a revert."""
 
     IN_SYNC = "inSync"
@@ -131,18 +131,18 @@ class VerifiedResource(StoredModel):
     """The post-revert drift status of one approved resource."""
 
     logical_id: str
-    proof: Proof
+    proof: VerificationStatus
     reason: str
 
 
-class Verification(_OfPlan):
+class Verification(_RunDocument):
     """The post-revert rescan, stored at `verifications/{stack}/{region}/{planId}/{number}.json`."""
 
     verified_at: str
     resources: list[VerifiedResource]
 
 
-class Ending(StrEnum):
+class RunStatus(StrEnum):
     """Final status of a run."""
 
     REVERTED = "reverted"
@@ -161,7 +161,7 @@ class RunOutcome(StoredModel):
     """
 
     schema_version: Literal[1]
-    ending: Ending
+    ending: RunStatus
     stack: str
     region: str
     plan_id: str | None
@@ -184,9 +184,9 @@ class RunOutcome(StoredModel):
         return StackRef(self.stack, self.region)
 
 
-DOCUMENTS: Final[dict[str, type[StoredModel]]] = {
+DOCUMENT_MODELS: Final[dict[str, type[StoredModel]]] = {
     "plan": PlanDocument,
-    "approval": Approval,
+    "approval": ApprovalRequest,
     "decision": Decision,
     "result": ResourceResult,
     "verification": Verification,
@@ -194,19 +194,19 @@ DOCUMENTS: Final[dict[str, type[StoredModel]]] = {
 }
 
 
-_PUBLISHED: Final = {"Refusal": "Kind", "RunOutcome": "Outcome"}
+_SCHEMA_NAMES: Final = {"RefusalKind": "Kind", "RunOutcome": "Outcome"}
 """Maps class names to the names that version 1 of the schemas uses."""
 
 
-def schema_text(name: str) -> str:
+def render_schema(name: str) -> str:
     """Return the JSON Schema text for `name`, a key of `DOCUMENT_MODELS`."""
-    text = dumps(DOCUMENTS[name].model_json_schema(by_alias=True), indent=True).decode()
-    for ours, published in _PUBLISHED.items():
-        text = re.sub(rf'(["/]){ours}"', rf'\1{published}"', text)
+    text = dumps(DOCUMENT_MODELS[name].model_json_schema(by_alias=True), indent=True).decode()
+    for class_name, published in _SCHEMA_NAMES.items():
+        text = re.sub(rf'(["/]){class_name}"', rf'\1{published}"', text)
     return text + "\n"
 
 
 if __name__ == "__main__":
-    for each in DOCUMENTS:
-        path = Path(__file__).parent / "schemas" / f"{each}.schema.json"
-        path.write_text(schema_text(each), encoding="utf-8")
+    for document_name in DOCUMENT_MODELS:
+        path = Path(__file__).parent / "schemas" / f"{document_name}.schema.json"
+        path.write_text(render_schema(document_name), encoding="utf-8")

@@ -8,39 +8,39 @@ from datetime import datetime
 
 from driftwarden.errors import GateError, PlanMismatch
 from driftwarden.frozen import dataclass
-from driftwarden.gate.archive import Archive, final
-from driftwarden.gate.chosen import name_of, removals_of, steps_of
+from driftwarden.gate.archive import AuditStore, is_final
+from driftwarden.gate.chosen import build_removal_selector, build_revert_selector, get_logical_id
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
-    Chosen,
     Decision,
     PlanDocument,
     ResourceResult,
+    SelectionEntry,
 )
-from driftwarden.gate.rules import Planned, unchanged, what_changed
-from driftwarden.gate.watched import Watched
-from driftwarden.remedy.revert import CONCURRENCY, RECORDED_ANEW, Result
+from driftwarden.gate.rules import PlanEntry, describe_plan_change, is_unchanged
+from driftwarden.gate.watched import RevertibleStack
+from driftwarden.remedy.revert import DEFAULT_CONCURRENCY, STATE_CHANGED_REASON, RevertResult
 from driftwarden.remedy.steps import (
-    ChangeEntry,
     PlanContent,
+    PlannedChange,
     PlannedResource,
-    Refusal,
+    RefusalKind,
     RefusedResource,
     RemovableResource,
-    Status,
+    RevertStatus,
 )
-from driftwarden.wording.moments import timestamp
+from driftwarden.wording.moments import format_timestamp
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Executor:
+class PlanExecutor:
     """Executes one approved plan. Results are recorded under the `execution` ARN."""
 
-    archive: Archive
-    watched: Watched
+    audit_store: AuditStore
+    stack: RevertibleStack
     execution: str
     clock: Callable[[], datetime]
-    go_on: Callable[[], None]
+    before_batch: Callable[[], None]
     """Called before each batch of resources. It raises to stop the revert."""
 
     def __call__(self, plan: PlanDocument, decision: Decision) -> list[ResourceResult]:
@@ -63,138 +63,157 @@ class Executor:
             or decision.ref != plan.plan.ref
         ):
             raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
-        known = self.archive.results(decision)
-        approved = [task for task in _tasks(plan.plan, decision) if not _finished(known, task.logical_id)]
+        previous_results = self.audit_store.get_results(decision)
+        approved = [
+            task
+            for task in _build_tasks(plan.plan, decision)
+            if not _is_finished(previous_results, task.logical_id)
+        ]
         if approved:
-            self._work(plan, decision, approved, known)
-        return sorted(self.archive.results(decision).values(), key=lambda result: result.logical_id)
+            self._execute_tasks(plan, decision, approved, previous_results)
+        return sorted(self.audit_store.get_results(decision).values(), key=lambda result: result.logical_id)
 
-    def _work(
-        self, plan: PlanDocument, decision: Decision, approved: list[Task], known: dict[str, ResourceResult]
+    def _execute_tasks(
+        self,
+        plan: PlanDocument,
+        decision: Decision,
+        approved: list[RevertTask],
+        previous_results: dict[str, ResourceResult],
     ) -> None:
-        if known:
-            self.watched.check_unlocked()
-        current = self.watched.plan()
+        if previous_results:
+            self.stack.check_unlocked()
+        current = self.stack.create_plan()
         if current.account != plan.plan.account:
             raise PlanMismatch(
                 f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
                 f"{current.account}. No action was taken."
             )
-        record = _Recorder(self, decision)
-        go = []
+        record = _ResultRecorder(self, decision)
+        ready = []
         for task in approved:
-            left, why = _held_against(task, current)
-            if why and task.logical_id in known:
+            remaining, conflict = _revalidate_task(task, current)
+            if conflict and task.logical_id in previous_results:
                 record(
                     task,
-                    Status.FAILED,
+                    RevertStatus.FAILED,
                     "an earlier attempt was interrupted while reverting this resource, which now matches "
                     "neither the plan nor the baseline; inspect it, then request a new revert",
                 )
-            elif why:
-                record(task, Status.CHANGED, f"changed since approval: {why}; request a new revert")
-            elif left is None and current.state != plan.plan.state:
-                record(task, Status.CHANGED, RECORDED_ANEW)
-            elif left is None:
-                record(task, Status.REVERTED, "already matches the baseline; no update was sent")
+            elif conflict:
+                record(
+                    task, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
+                )
+            elif remaining is None and current.state != plan.plan.state:
+                record(task, RevertStatus.CHANGED, STATE_CHANGED_REASON)
+            elif remaining is None:
+                record(task, RevertStatus.REVERTED, "already matches the baseline; no update was sent")
             else:
-                go.append(left)
-        self._push(current, decision, go, record)
+                ready.append(remaining)
+        self._revert_in_batches(current, decision, ready, record)
 
-    def _push(self, current: PlanContent, decision: Decision, tasks: list[Task], record: _Recorder) -> None:
+    def _revert_in_batches(
+        self, current: PlanContent, decision: Decision, tasks: list[RevertTask], record: _ResultRecorder
+    ) -> None:
         """Revert one batch at a time, so that a stop or a deadline takes effect between batches."""
-        of = {task.logical_id: task for task in tasks}
-        tasks = [of[name] for name in current.order if name in of]
-        for start in range(0, len(tasks), CONCURRENCY):
-            group = tasks[start : start + CONCURRENCY]
-            self.go_on()
-            self.watched.reverter().revert(
+        tasks_by_id = {task.logical_id: task for task in tasks}
+        tasks = [tasks_by_id[name] for name in current.order if name in tasks_by_id]
+        for start in range(0, len(tasks), DEFAULT_CONCURRENCY):
+            batch = tasks[start : start + DEFAULT_CONCURRENCY]
+            self.before_batch()
+            self.stack.create_reverter().revert(
                 current,
-                only=steps_of(current, [one.pushed for one in group if one.pushed is not None]),
-                removals=removals_of(current, [one.removed for one in group if one.removed is not None]),
-                sending=lambda logical_id: record.started(of[logical_id]),
-                told=lambda result: record.finished(of[result.logical_id], result),
+                only=build_revert_selector(
+                    current, [entry.selected_changes for entry in batch if entry.selected_changes is not None]
+                ),
+                removals=build_removal_selector(
+                    current,
+                    [entry.selected_removals for entry in batch if entry.selected_removals is not None],
+                ),
+                before_write=lambda logical_id: record.record_start(tasks_by_id[logical_id]),
+                on_result=lambda result: record.record_finish(tasks_by_id[result.logical_id], result),
             )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Task:
+class RevertTask:
     """One resource's planned changes and removals, with the approved selection of each."""
 
     logical_id: str
     type: str
-    pushed: Chosen | None = None
+    selected_changes: SelectionEntry | None = None
     step: PlannedResource | None = None
-    removed: Chosen | None = None
+    selected_removals: SelectionEntry | None = None
     removal: RemovableResource | None = None
 
 
-def _tasks(plan: PlanContent, decision: Decision) -> list[Task]:
-    pushed = {name_of(one): one for one in decision.resources}
-    removed = {name_of(one): one for one in decision.removals}
-    steps = {one.logical_id: one for one in plan.resources if one.logical_id in pushed}
-    removals = {one.logical_id: one for one in plan.removals if one.logical_id in removed}
+def _build_tasks(plan: PlanContent, decision: Decision) -> list[RevertTask]:
+    selected_changes = {get_logical_id(entry): entry for entry in decision.resources}
+    selected_removals = {get_logical_id(entry): entry for entry in decision.removals}
+    steps = {entry.logical_id: entry for entry in plan.resources if entry.logical_id in selected_changes}
+    removals = {entry.logical_id: entry for entry in plan.removals if entry.logical_id in selected_removals}
     return [
-        Task(
+        RevertTask(
             logical_id=name,
             type=(steps.get(name) or removals[name]).type,
-            pushed=pushed.get(name),
+            selected_changes=selected_changes.get(name),
             step=steps.get(name),
-            removed=removed.get(name),
+            selected_removals=selected_removals.get(name),
             removal=removals.get(name),
         )
         for name in sorted(steps.keys() | removals.keys())
     ]
 
 
-def _held_against(task: Task, now: PlanContent) -> tuple[Task | None, str]:
+def _revalidate_task(task: RevertTask, current: PlanContent) -> tuple[RevertTask | None, str]:
     """Compare a task with a fresh plan. Return the remaining work and the conflict, if any."""
     name = task.logical_id
-    step = next((one for one in now.resources if one.logical_id == name), None)
-    removal = next((one for one in now.removals if one.logical_id == name), None)
-    refused = [one for one in now.refused if one.logical_id == name]
-    unseen = [one for one in refused if one.kind in (Refusal.NOT_COMPARED, Refusal.DELETED)]
-    reasons = (_why_not(task.step, step, refused), _why_not(task.removal, removal, unseen))
-    why = " and ".join(dict.fromkeys(filter(None, reasons)))
-    left = replace(
+    step = next((entry for entry in current.resources if entry.logical_id == name), None)
+    removal = next((entry for entry in current.removals if entry.logical_id == name), None)
+    refused = [entry for entry in current.refused if entry.logical_id == name]
+    unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
+    reasons = (_find_conflict(task.step, step, refused), _find_conflict(task.removal, removal, unreadable))
+    conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
+    remaining = replace(
         task,
-        pushed=None if step is None else task.pushed,
-        removed=None if removal is None else task.removed,
+        selected_changes=None if step is None else task.selected_changes,
+        selected_removals=None if removal is None else task.selected_removals,
     )
-    nothing = left.pushed is None and left.removed is None
-    return (None if why or nothing else left), why
+    is_done = remaining.selected_changes is None and remaining.selected_removals is None
+    return (None if conflict or is_done else remaining), conflict
 
 
-def _why_not(before: Planned | None, now: Planned | None, refused: Sequence[RefusedResource]) -> str:
+def _find_conflict(
+    before: PlanEntry | None, current: PlanEntry | None, refused: Sequence[RefusedResource]
+) -> str:
     """Describe the conflict, or return an empty string if the step is unchanged or already done."""
-    if before is None or (now is not None and unchanged(before, now)):
+    if before is None or (current is not None and is_unchanged(before, current)):
         return ""
-    if now is None:
+    if current is None:
         return refused[0].reason if refused else ""
-    return what_changed(before, now)
+    return describe_plan_change(before, current)
 
 
 @dataclass(frozen=True, slots=True)
-class _Recorder:
+class _ResultRecorder:
     """Stores the per-resource results of one decision."""
 
-    executor: Executor
+    executor: PlanExecutor
     decision: Decision
 
-    def __call__(self, task: Task, status: Status, reason: str) -> None:
-        self.executor.archive.finish(self.result(task, status, reason))
+    def __call__(self, task: RevertTask, status: RevertStatus, reason: str) -> None:
+        self.executor.audit_store.put_final_result(self.build_result(task, status, reason))
 
-    def started(self, task: Task) -> None:
+    def record_start(self, task: RevertTask) -> None:
         """Record that an update is about to be sent, unless an earlier attempt already did."""
-        self.executor.archive.start(self.result(task, Status.STARTED, ""))
+        self.executor.audit_store.put_initial_result(self.build_result(task, RevertStatus.STARTED, ""))
 
-    def finished(self, task: Task, result: Result) -> None:
+    def record_finish(self, task: RevertTask, result: RevertResult) -> None:
         """Store the result that the reverter reported."""
-        made = self.result(task, result.status, result.reason)
-        remaining = [ChangeEntry.of(change) for change in result.remaining]
-        self.executor.archive.finish(made.model_copy(update={"remaining": remaining}))
+        document = self.build_result(task, result.status, result.reason)
+        remaining = [PlannedChange.from_change(change) for change in result.remaining]
+        self.executor.audit_store.put_final_result(document.model_copy(update={"remaining": remaining}))
 
-    def result(self, task: Task, status: Status, reason: str) -> ResourceResult:
+    def build_result(self, task: RevertTask, status: RevertStatus, reason: str) -> ResourceResult:
         """Build a result document with a redacted reason."""
         return ResourceResult(
             schema_version=SCHEMA_VERSION,
@@ -205,12 +224,12 @@ class _Recorder:
             logical_id=task.logical_id,
             type=task.type,
             status=status,
-            reason=self.executor.watched.redactor.redact_text(reason),
+            reason=self.executor.stack.redactor.redact_text(reason),
             remaining=[],
-            at=timestamp(self.executor.clock()),
+            at=format_timestamp(self.executor.clock()),
             execution=self.executor.execution,
         )
 
 
-def _finished(known: dict[str, ResourceResult], name: str) -> bool:
-    return name in known and final(known[name])
+def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:
+    return name in previous_results and is_final(previous_results[name])

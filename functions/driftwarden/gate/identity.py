@@ -14,13 +14,13 @@ from driftwarden.clients import Clients
 from driftwarden.errors import IdentityUnknown, NotAllowed
 from driftwarden.frozen import dataclass
 from driftwarden.gate.documents import Decision
-from driftwarden.gate.witness import Seen, Witness
-from driftwarden.refusals import describe
+from driftwarden.gate.witness import ExecutionInfo, ExecutionVerifier
+from driftwarden.refusals import format_aws_error
 
 # The CloudTrail event time and the execution's start time differ slightly.
-_BEFORE: Final = timedelta(seconds=30)
-_AFTER: Final = timedelta(seconds=60)
-_SSO: Final = ":role/aws-reserved/sso.amazonaws.com/"
+_WINDOW_BEFORE: Final = timedelta(seconds=30)
+_WINDOW_AFTER: Final = timedelta(seconds=60)
+_SSO_ROLE_PATH: Final = ":role/aws-reserved/sso.amazonaws.com/"
 """Role path reserved for IAM Identity Center.
 
 Only that service can create or assume these roles, and it names sessions after the user (IAM Identity Center
@@ -29,7 +29,7 @@ User Guide, "Referencing permission sets").
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Identity:
+class CallerIdentity:
     """The principal that started an execution.
 
     Attributes:
@@ -42,17 +42,17 @@ class Identity:
 
     arn: str
     person: str
-    known_as: str
+    canonical_arn: str
     directory: str = ""
 
-    def is_apart_from(self, other: Identity) -> bool:
+    def is_distinct_from(self, other: CallerIdentity) -> bool:
         """Return whether the two identities are known to be different people."""
         comparable = self.directory == other.directory or not (self.directory and other.directory)
         return comparable and self.person != other.person
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class People:
+class ApproverPolicy:
     """A deployment's rules for who may approve, as ARN glob patterns.
 
     Attributes:
@@ -63,9 +63,11 @@ class People:
 
     approvers: Sequence[str] = ()
     groups: Mapping[str, Sequence[str]]
-    personal: Sequence[str] = ()
+    personal_identities: Sequence[str] = ()
 
-    def behind(self, run: Seen, decision: Decision, witness: Witness) -> tuple[Identity, list[Identity]]:
+    def verify_identities(
+        self, run: ExecutionInfo, decision: Decision, verifier: ExecutionVerifier
+    ) -> tuple[CallerIdentity, list[CallerIdentity]]:
         """Look up a run's requester and approvers in CloudTrail and check them against this policy.
 
         Returns:
@@ -75,54 +77,61 @@ class People:
             IdentityUnknown: CloudTrail does not have all the events yet. This can take minutes.
             NotAllowed: The identities violate the policy.
         """
-        asked = witness.described(str(run.given["request"]), witness.machines.revert)
-        decided = [witness.described(one, witness.machines.decide) for one in decision.executions]
-        requester, *approvers = (self._starter(one, witness.clients) for one in (asked, *decided))
+        request = verifier.require_execution(str(run.input["request"]), verifier.machines.revert)
+        decisions = [
+            verifier.require_execution(execution, verifier.machines.decide)
+            for execution in decision.executions
+        ]
+        requester, *approvers = (
+            self._identify_caller(execution, verifier.clients) for execution in (request, *decisions)
+        )
         self.check(requester, approvers)
         return requester, approvers
 
-    def _starter(self, seen: Seen, clients: Clients) -> Identity:
-        return identity_of(caller(clients, seen.arn, seen.started), self.personal)
+    def _identify_caller(self, execution: ExecutionInfo, clients: Clients) -> CallerIdentity:
+        return parse_identity(
+            lookup_execution_caller(clients, execution.arn, execution.started_at), self.personal_identities
+        )
 
-    def check(self, requester: Identity, approvers: Sequence[Identity]) -> None:
+    def check(self, requester: CallerIdentity, approvers: Sequence[CallerIdentity]) -> None:
         """Enforce the four-eyes rule and the approver lists.
 
         Raises:
             NotAllowed: A principal is shared, two principals may be the same person, an approver is not
                 allowed, or a required group did not approve.
         """
-        for one in (requester, *approvers):
-            if not one.person:
+        for identity in (requester, *approvers):
+            if not identity.person:
                 raise NotAllowed(
-                    f"{one.arn} does not identify an individual, and a revert requires two people. "
+                    f"{identity.arn} does not identify an individual, and a revert requires two people. "
                     "Nothing was changed. Request and approve as IAM Identity Center or IAM users, "
                     "or add the role to personal_identities."
                 )
         for number, approver in enumerate(approvers):
-            if not approver.is_apart_from(requester):
+            if not approver.is_distinct_from(requester):
                 raise NotAllowed(
                     f"Approver {approver.arn} and requester {requester.arn} may be the same person, and a "
                     "revert requires two people. Nothing was changed. Request the revert again and use a "
                     "different approver."
                 )
             for other in approvers[:number]:
-                if not approver.is_apart_from(other):
+                if not approver.is_distinct_from(other):
                     raise NotAllowed(
                         f"Approvers {other.arn} and {approver.arn} may be the same person, so they count "
                         "once. Nothing was changed. Request the revert again and add a different approver."
                     )
-            if self.approvers and not _is_any(approver.known_as, self.approvers):
+            if self.approvers and not _matches_any(approver.canonical_arn, self.approvers):
                 raise NotAllowed(
                     f"{approver.arn} is not an allowed approver. Nothing was changed. Request the revert "
                     "again and use one of the configured approvers."
                 )
         self._check_groups(approvers)
 
-    def _check_groups(self, approvers: Sequence[Identity]) -> None:
+    def _check_groups(self, approvers: Sequence[CallerIdentity]) -> None:
         missing = [
             name
             for name, members in self.groups.items()
-            if not any(_is_any(one.known_as, members) for one in approvers)
+            if not any(_matches_any(identity.canonical_arn, members) for identity in approvers)
         ]
         if missing:
             raise NotAllowed(
@@ -131,7 +140,7 @@ class People:
             )
 
 
-def caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, Any]:
+def lookup_execution_caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, Any]:
     """Find the principal that started an execution, using cloudtrail:LookupEvents.
 
     Repeating StartExecution with the same name and input succeeds and logs another event (API reference,
@@ -148,31 +157,34 @@ def caller(clients: Clients, execution: str, started: datetime) -> Mapping[str, 
     Raises:
         IdentityUnknown: The lookup failed or the event is not available yet.
     """
-    who: Mapping[str, Any] | None = None
-    pages = clients.reader("cloudtrail").get_paginator("lookup_events")
+    user_identity: Mapping[str, Any] | None = None
+    paginator = clients.retrying_client("cloudtrail").get_paginator("lookup_events")
     try:
-        found = pages.paginate(
+        results = paginator.paginate(
             LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "StartExecution"}],
-            StartTime=started - _BEFORE,
-            EndTime=started + _AFTER,
+            StartTime=started - _WINDOW_BEFORE,
+            EndTime=started + _WINDOW_AFTER,
         )
-        for page in found:
+        for page in results:
             for event in page["Events"]:
-                told = json.loads(event["CloudTrailEvent"])
-                if (told.get("responseElements") or {}).get("executionArn") == execution:
-                    who = told["userIdentity"]
+                record = json.loads(event["CloudTrailEvent"])
+                if (record.get("responseElements") or {}).get("executionArn") == execution:
+                    user_identity = record["userIdentity"]
     except (BotoCoreError, ClientError) as error:
         raise IdentityUnknown(
-            f"Failed to look up who started {execution} ({describe(error)}). Allow cloudtrail:LookupEvents."
+            f"Failed to look up who started {execution} ({format_aws_error(error)}). "
+            f"Allow cloudtrail:LookupEvents."
         ) from error
-    if who is None:
+    if user_identity is None:
         raise IdentityUnknown(
             f"CloudTrail has no StartExecution event for {execution} yet. The revert cannot run without it."
         )
-    return who
+    return user_identity
 
 
-def identity_of(told: Mapping[str, Any], personal: Sequence[str] = ()) -> Identity:
+def parse_identity(
+    user_identity: Mapping[str, Any], personal_identities: Sequence[str] = ()
+) -> CallerIdentity:
     """Convert a CloudTrail `userIdentity` object to a CallerIdentity.
 
     One person can assume several roles and choose the session name and source identity (IAM User Guide,
@@ -182,37 +194,50 @@ def identity_of(told: Mapping[str, Any], personal: Sequence[str] = ()) -> Identi
     Raises:
         IdentityUnknown: The object has neither `arn` nor `invokedBy`.
     """
-    arn = str(told.get("arn") or told.get("invokedBy") or "")
+    arn = str(user_identity.get("arn") or user_identity.get("invokedBy") or "")
     if not arn:
         raise IdentityUnknown("The CloudTrail event does not identify the caller. The revert cannot run.")
-    context = told.get("sessionContext") or {}
+    context = user_identity.get("sessionContext") or {}
     issuer = context.get("sessionIssuer") or {}
-    match told.get("type"):
+    match user_identity.get("type"):
         case "IAMUser":
-            return _user(arn, arn, personal)
+            return _identify_user(arn, arn, personal_identities)
         case "FederatedUser" if issuer.get("type") == "IAMUser":
             # The caller chooses the federated user's name, so use the issuing user.
-            return _user(arn, str(issuer["arn"]), personal)
+            return _identify_user(arn, str(issuer["arn"]), personal_identities)
         case "AssumedRole":
-            return _session(arn, str(issuer.get("arn") or ""), context.get("sourceIdentity"), personal)
+            return _identify_session(
+                arn, str(issuer.get("arn") or ""), context.get("sourceIdentity"), personal_identities
+            )
         case _:
             # AWS services and the root user do not identify an individual.
-            return Identity(arn=arn, person="", known_as=arn)
+            return CallerIdentity(arn=arn, person="", canonical_arn=arn)
 
 
-def _user(arn: str, user: str, personal: Sequence[str]) -> Identity:
-    return Identity(arn=arn, person=user, known_as=user, directory="" if _is_any(user, personal) else "IAM")
+def _identify_user(arn: str, user: str, personal_identities: Sequence[str]) -> CallerIdentity:
+    return CallerIdentity(
+        arn=arn,
+        person=user,
+        canonical_arn=user,
+        directory="" if _matches_any(user, personal_identities) else "IAM",
+    )
 
 
-def _session(arn: str, issuer: str, source: str | None, personal: Sequence[str]) -> Identity:
+def _identify_session(
+    arn: str, issuer: str, source: str | None, personal_identities: Sequence[str]
+) -> CallerIdentity:
     role, _, session = arn.rpartition("/")
-    if _SSO in issuer:
-        return Identity(arn=arn, person=f"user {session}", known_as=arn, directory="IAM Identity Center")
+    if _SSO_ROLE_PATH in issuer:
+        return CallerIdentity(
+            arn=arn, person=f"user {session}", canonical_arn=arn, directory="IAM Identity Center"
+        )
     any_session = f"{role}/*"
-    if not _is_any(any_session, personal):
-        return Identity(arn=arn, person="", known_as=any_session)
-    return Identity(arn=arn, person=f"source identity {source}" if source else role, known_as=any_session)
+    if not _matches_any(any_session, personal_identities):
+        return CallerIdentity(arn=arn, person="", canonical_arn=any_session)
+    return CallerIdentity(
+        arn=arn, person=f"source identity {source}" if source else role, canonical_arn=any_session
+    )
 
 
-def _is_any(known_as: str, patterns: Sequence[str]) -> bool:
-    return any(fnmatch.fnmatchcase(known_as, pattern) for pattern in patterns)
+def _matches_any(canonical_arn: str, patterns: Sequence[str]) -> bool:
+    return any(fnmatch.fnmatchcase(canonical_arn, pattern) for pattern in patterns)

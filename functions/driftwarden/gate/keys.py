@@ -5,64 +5,67 @@ from __future__ import annotations
 import hashlib
 
 from driftwarden.model import StackRef
-from driftwarden.reports_bucket.keys import segment
+from driftwarden.reports_bucket.keys import encode_segment
 
 
-def plan_key(ref: StackRef, plan_id: str) -> str:
+def build_plan_key(ref: StackRef, plan_id: str) -> str:
     """Return the key of a plan. Plans are immutable."""
-    return f"plans/{_place(ref)}/{segment(plan_id)}.json"
+    return f"plans/{_build_stack_path(ref)}/{encode_segment(plan_id)}.json"
 
 
-def approval_prefix(plan_id: str) -> str:
+def build_approval_prefix(plan_id: str) -> str:
     """Return the key prefix of all approval requests for a plan."""
-    return f"approvals/{segment(plan_id)}/"
+    return f"approvals/{encode_segment(plan_id)}/"
 
 
-def approval_key(plan_id: str, number: int, task_token: str) -> str:
+def build_approval_key(plan_id: str, number: int, task_token: str) -> str:
     """Return the key of an approval request. Each retry has a new task token and therefore a new key."""
-    return f"{approval_prefix(plan_id)}{number}-{hashlib.sha256(task_token.encode()).hexdigest()[:16]}.json"
+    return f"{build_approval_prefix(plan_id)}{number}-{hashlib.sha256(task_token.encode()).hexdigest()[:16]}.json"
 
 
-def decision_key(plan_id: str, number: int) -> str:
+def build_decision_key(plan_id: str, number: int) -> str:
     """Return the key of a run's single decision."""
-    return f"decisions/{segment(plan_id)}/{number}.json"
+    return f"decisions/{encode_segment(plan_id)}/{number}.json"
 
 
-def vote_prefix(plan_id: str, number: int) -> str:
+def build_vote_prefix(plan_id: str, number: int) -> str:
     """Return the key prefix of a run's individual approvals, used when several are required."""
-    return f"decisions/{segment(plan_id)}/{number}/"
+    return f"decisions/{encode_segment(plan_id)}/{number}/"
 
 
-def vote_key(plan_id: str, number: int, execution: str) -> str:
+def build_vote_key(plan_id: str, number: int, execution: str) -> str:
     """Return the key of the approval given by one `decide` execution."""
-    return f"{vote_prefix(plan_id, number)}{hashlib.sha256(execution.encode()).hexdigest()[:32]}.json"
+    return f"{build_vote_prefix(plan_id, number)}{hashlib.sha256(execution.encode()).hexdigest()[:32]}.json"
 
 
-def result_key(ref: StackRef, plan_id: str, number: int, logical_id: str) -> str:
+def build_result_key(ref: StackRef, plan_id: str, number: int, logical_id: str) -> str:
     """Return the key of one resource's revert result."""
-    return f"results/{_place(ref)}/{segment(plan_id)}/{number}/{segment(logical_id)}.json"
+    return (
+        f"results/{_build_stack_path(ref)}/{encode_segment(plan_id)}/{number}/"
+        f"{encode_segment(logical_id)}.json"
+    )
 
 
-def verification_key(ref: StackRef, plan_id: str, number: int) -> str:
+def build_verification_key(ref: StackRef, plan_id: str, number: int) -> str:
     """Return the key of a run's post-revert verification."""
-    return f"verifications/{_place(ref)}/{segment(plan_id)}/{number}.json"
+    return f"verifications/{_build_stack_path(ref)}/{encode_segment(plan_id)}/{number}.json"
 
 
-def outcome_key(ref: StackRef, run: str) -> str:
+def build_outcome_key(ref: StackRef, run: str) -> str:
     """Return the key of the outcome of the execution named `run`."""
-    return f"outcomes/{_place(ref)}/{segment(run)}.json"
+    return f"outcomes/{_build_stack_path(ref)}/{encode_segment(run)}.json"
 
 
-def request_name(execution: str) -> str:
+def build_request_name(execution: str) -> str:
     """Return the outcome name for a request that started no run. It cannot collide with a run name."""
     return f"request-{execution}"
 
 
-def run_name(plan_id: str, number: int) -> str:
+def build_run_name(plan_id: str, number: int) -> str:
     """Return a run's execution name. It is deterministic, so that a run cannot be started twice."""
     return f"{plan_id}-{number}"
 
 
-def _place(ref: StackRef) -> str:
+def _build_stack_path(ref: StackRef) -> str:
     """Return `{stack}/{region}`. The account is omitted because the plan id already depends on it."""
-    return f"{segment(ref.name)}/{segment(ref.region)}"
+    return f"{encode_segment(ref.name)}/{encode_segment(ref.region)}"

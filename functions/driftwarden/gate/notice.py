@@ -7,54 +7,59 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from driftwarden.alert.message import MAX_SUBJECT, Alert
+from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert
 from driftwarden.frozen import dataclass
-from driftwarden.gate.chosen import pushed_back, removable
-from driftwarden.gate.console import execution_page, start_page
+from driftwarden.gate.chosen import get_removable_paths, get_revertible_paths
+from driftwarden.gate.console import build_execution_url, build_state_machine_url
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
-    Approval,
-    Ending,
+    ApprovalRequest,
     PlanDocument,
     RunOutcome,
+    RunStatus,
 )
 from driftwarden.gate.notice_parts import (
-    NAME,
-    PROSE,
-    counted,
-    maybe,
-    omitted,
-    refused_entry,
-    removal_entry,
-    resource_entry,
-    result_entry,
+    MAX_NAME_LENGTH,
+    MAX_TEXT_LENGTH,
+    build_refused_entry,
+    build_removal_entry,
+    build_resource_entry,
+    build_result_entry,
+    count_omitted,
+    format_count,
+    truncate_optional,
 )
-from driftwarden.gate.notice_text import approval_text, outcome_text, refused_call_text, waiting_text
+from driftwarden.gate.notice_text import (
+    render_approval_text,
+    render_outcome_text,
+    render_rejected_invocation_text,
+    render_waiting_text,
+)
 from driftwarden.model import StackRef
-from driftwarden.remedy.steps import PlanContent, Status
+from driftwarden.remedy.steps import PlanContent, RevertStatus
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_json import dumps
 
 MAX_BYTES: Final = 250_000
 """The SNS limit is 262,144 bytes, including message attributes."""
-WAITING: Final = "waitingForLock"
+WAITING_KIND: Final = "waitingForLock"
 """The `kind` of a lock-wait notification. Outcome notifications use the run status as their `kind`."""
-_FIRST: Final = 16
+_INITIAL_LIST_LIMIT: Final = 16
 """List length to try first. Rendering a very large plan in full takes seconds."""
 _SUBJECTS: Final = {
-    Ending.REVERTED: "reverted",
-    Ending.PARTIALLY_REVERTED: "partially reverted",
-    Ending.REJECTED: "rejected, nothing was changed",
-    Ending.EXPIRED: "expired, nothing was changed",
-    Ending.CANCELLED: "cancelled, nothing was changed",
-    Ending.STOPPED: "the run was stopped",
-    Ending.FAILED: "the revert failed",
+    RunStatus.REVERTED: "reverted",
+    RunStatus.PARTIALLY_REVERTED: "partially reverted",
+    RunStatus.REJECTED: "rejected, nothing was changed",
+    RunStatus.EXPIRED: "expired, nothing was changed",
+    RunStatus.CANCELLED: "cancelled, nothing was changed",
+    RunStatus.STOPPED: "the run was stopped",
+    RunStatus.FAILED: "the revert failed",
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Where:
+class NotificationLinks:
     """Link targets of a notification: a stored document and the `decide` and `revert` state machine ARNs."""
 
     document: ReportLocation
@@ -64,249 +69,293 @@ class Where:
     """Number of approvals required."""
 
 
-class Notice(Alert):
+class GateNotification(Alert):
     """An alert that sends its JSON only as the default SNS message, which leaves space for more detail."""
 
     __slots__ = ()
 
-    def message(self) -> str:
+    def to_sns_message(self) -> str:
         """Return the `MessageStructure=json` body: text for email, the subject for SMS, otherwise JSON."""
         return json.dumps({"default": self.json, "email": self.text, "sms": self.subject}, ensure_ascii=False)
 
 
-def approval_notice(approval: Approval, plan: PlanDocument, where: Where) -> Alert:
+def build_approval_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+) -> Alert:
     """Build the notification that requests approval of a plan. It never includes the task token."""
-    return _asking(approval, plan, where, "approvalWanted", "to approve")
+    return _build_request_notification(approval, plan, links, "approvalWanted", "to approve")
 
 
-def reminder_notice(approval: Approval, plan: PlanDocument, where: Where) -> Alert:
+def build_reminder_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+) -> Alert:
     """Build the reminder that is sent before an approval request expires."""
-    return _asking(approval, plan, where, "approvalReminder", "still to approve")
+    return _build_request_notification(approval, plan, links, "approvalReminder", "still to approve")
 
 
-def outcome_notice(outcome: RunOutcome, where: Where) -> Alert:
+def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
     """Build the notification of a run's outcome, truncated to the SNS size limit."""
-    return _fullest(
-        lambda limit: _made(_ended(outcome, where, limit), outcome_text, _SUBJECTS[outcome.ending]),
+    return _build_largest_fitting(
+        lambda limit: _build_stack_notification(
+            _build_outcome_payload(outcome, links, limit), render_outcome_text, _SUBJECTS[outcome.ending]
+        ),
         max(len(outcome.results), len(outcome.verification.resources) if outcome.verification else 0),
     )
 
 
-def waiting_notice(ref: StackRef, plan_id: str, number: int, execution: str, why: str) -> Alert:
+def build_waiting_notification(
+    ref: StackRef, plan_id: str, number: int, execution: str, reason: str
+) -> Alert:
     """Build the notification that an approved revert is waiting for the stack lock."""
-    told = {
+    payload = {
         "schemaVersion": SCHEMA_VERSION,
-        "kind": WAITING,
+        "kind": WAITING_KIND,
         "planId": plan_id,
         "number": number,
-        "stack": shorten(ref.name, NAME),
-        "region": shorten(ref.region, NAME),
-        "reason": shorten(why, PROSE),
+        "stack": shorten(ref.name, MAX_NAME_LENGTH),
+        "region": shorten(ref.region, MAX_NAME_LENGTH),
+        "reason": shorten(reason, MAX_TEXT_LENGTH),
         "execution": execution,
-        "watch": execution_page(execution),
+        "watch": build_execution_url(execution),
     }
-    return _made(told, waiting_text, "approved, waiting for the stack lock")
+    return _build_stack_notification(payload, render_waiting_text, "approved, waiting for the stack lock")
 
 
-def refused_call(why: str, *, function: str) -> Alert:
+def build_rejected_invocation_notification(reason: str, *, function: str) -> Alert:
     """Build the notification that a gate function rejected an invocation that it could not verify."""
-    told = {
+    payload = {
         "schemaVersion": SCHEMA_VERSION,
         "kind": "callRefused",
         "planId": None,
         "stack": "-",
         "region": "-",
-        "function": shorten(function, NAME),
-        "reason": shorten(why, 2 * PROSE),
+        "function": shorten(function, MAX_NAME_LENGTH),
+        "reason": shorten(reason, 2 * MAX_TEXT_LENGTH),
     }
-    return _notice(told, refused_call_text, "[revert] The approval gate rejected an invocation")
-
-
-def hidden_warnings(notice: Alert) -> int:
-    """Return the number of plan warnings omitted from an approval notification."""
-    return int(json.loads(notice.json)["hidden"].get("warnings", 0))
-
-
-def _asking(approval: Approval, plan: PlanDocument, where: Where, kind: str, wanted: str) -> Alert:
-    facts = f"{counted(_concerned(plan.plan), 'resource')} {wanted}"
-    warnings = _warnings(plan.plan)
-
-    def make(limit: int, warned: int = len(warnings)) -> Alert:
-        told = _question(approval, plan, where, limit=limit, warnings=warnings, warned=warned)
-        return _made({**told, "kind": kind}, approval_text, facts)
-
-    most = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
-    found = _fullest(make, most)
-    # Warnings have priority. They are truncated only if they exceed the limit on their own.
-    return found if _fits(found) else _fullest(lambda warned: make(0, warned), len(warnings))
-
-
-def _fullest(make: Callable[[int], Alert], most: int) -> Alert:
-    """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
-    low, high, found = 0, min(most, _FIRST), make(0)
-    while _fits(made := make(high)):
-        low, found = high, made
-        if high == most:
-            return found
-        high = min(most, 2 * high)
-    while low + 1 < high:
-        middle = (low + high) // 2
-        if _fits(made := make(middle)):
-            low, found = middle, made
-        else:
-            high = middle
-    return found
-
-
-def _fits(made: Alert) -> bool:
-    return len(made.message().encode()) <= MAX_BYTES
-
-
-def _made(told: dict[str, Any], text: Callable[[dict[str, Any]], str], facts: str) -> Alert:
-    tail = f" {told['region']}: {facts}"
-    room = MAX_SUBJECT - len("[revert] ") - len(tail)
-    stack = told["stack"] if len(told["stack"]) <= room else f"{told['stack'][: max(room - 3, 0)]}..."
-    return _notice(told, text, f"[revert] {stack}{tail}")
-
-
-def _notice(told: dict[str, Any], text: Callable[[dict[str, Any]], str], subject: str) -> Alert:
-    attributes = {"stack": told["stack"], "region": told["region"], "kind": told["kind"]}
-    return Notice(
-        subject=subject[:MAX_SUBJECT].encode("ascii", "replace").decode(),
-        text=text(told),
-        json=dumps(told).decode(),
-        attributes=attributes | ({"planId": told["planId"]} if told["planId"] else {}),
+    return _build_notification(
+        payload, render_rejected_invocation_text, "[revert] The approval gate rejected an invocation"
     )
 
 
-def _question(
-    approval: Approval,
+def count_hidden_warnings(notification: Alert) -> int:
+    """Return the number of plan warnings omitted from an approval notification."""
+    return int(json.loads(notification.json)["hidden"].get("warnings", 0))
+
+
+def _build_request_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, kind: str, subject_suffix: str
+) -> Alert:
+    summary = f"{format_count(_count_affected_resources(plan.plan), 'resource')} {subject_suffix}"
+    warnings = _collect_warnings(plan.plan)
+
+    def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
+        payload = _build_request_payload(
+            approval, plan, links, limit=limit, warnings=warnings, warning_limit=warning_limit
+        )
+        return _build_stack_notification({**payload, "kind": kind}, render_approval_text, summary)
+
+    max_items = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
+    best = _build_largest_fitting(make, max_items)
+    # Warnings have priority. They are truncated only if they exceed the limit on their own.
+    return (
+        best
+        if _fits(best)
+        else _build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
+    )
+
+
+def _build_largest_fitting(make: Callable[[int], Alert], max_items: int) -> Alert:
+    """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
+    low, high, best = 0, min(max_items, _INITIAL_LIST_LIMIT), make(0)
+    while _fits(candidate := make(high)):
+        low, best = high, candidate
+        if high == max_items:
+            return best
+        high = min(max_items, 2 * high)
+    while low + 1 < high:
+        middle = (low + high) // 2
+        if _fits(candidate := make(middle)):
+            low, best = middle, candidate
+        else:
+            high = middle
+    return best
+
+
+def _fits(candidate: Alert) -> bool:
+    return len(candidate.to_sns_message().encode()) <= MAX_BYTES
+
+
+def _build_stack_notification(
+    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], summary: str
+) -> Alert:
+    tail = f" {payload['region']}: {summary}"
+    max_length = MAX_SUBJECT_LENGTH - len("[revert] ") - len(tail)
+    stack = (
+        payload["stack"]
+        if len(payload["stack"]) <= max_length
+        else f"{payload['stack'][: max(max_length - 3, 0)]}..."
+    )
+    return _build_notification(payload, render_text, f"[revert] {stack}{tail}")
+
+
+def _build_notification(
+    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], subject: str
+) -> Alert:
+    attributes = {"stack": payload["stack"], "region": payload["region"], "kind": payload["kind"]}
+    return GateNotification(
+        subject=subject[:MAX_SUBJECT_LENGTH].encode("ascii", "replace").decode(),
+        text=render_text(payload),
+        json=dumps(payload).decode(),
+        attributes=attributes | ({"planId": payload["planId"]} if payload["planId"] else {}),
+    )
+
+
+def _build_request_payload(
+    approval: ApprovalRequest,
     plan: PlanDocument,
-    where: Where,
+    links: NotificationLinks,
     *,
     limit: int,
     warnings: list[dict[str, str]],
-    warned: int,
+    warning_limit: int,
 ) -> dict[str, Any]:
     content = plan.plan
-    ordered = sorted(content.resources, key=lambda one: not one.warnings)
+    ordered = sorted(content.resources, key=lambda entry: not entry.warnings)
     return {
         "schemaVersion": SCHEMA_VERSION,
         "planId": plan.plan_id,
         "number": approval.number,
-        "stack": shorten(content.stack, NAME),
-        "region": shorten(content.region, NAME),
+        "stack": shorten(content.stack, MAX_NAME_LENGTH),
+        "region": shorten(content.region, MAX_NAME_LENGTH),
         "account": content.account,
-        "requestedBy": maybe(approval.requested_by),
-        "reason": shorten(approval.reason, PROSE),
+        "requestedBy": truncate_optional(approval.requested_by),
+        "reason": shorten(approval.reason, MAX_TEXT_LENGTH),
         "requestedAt": approval.requested_at,
         "expiresAt": approval.expires_at,
         "execution": approval.execution,
-        "warnings": warnings[:warned],
-        "resources": [resource_entry(resource) for resource in ordered[:limit]],
-        "removals": [removal_entry(removal) for removal in content.removals[:limit]],
-        "refused": [refused_entry(resource) for resource in content.refused[:limit]],
-        "omitted": omitted(
+        "warnings": warnings[:warning_limit],
+        "resources": [build_resource_entry(resource) for resource in ordered[:limit]],
+        "removals": [build_removal_entry(removal) for removal in content.removals[:limit]],
+        "refused": [build_refused_entry(resource) for resource in content.refused[:limit]],
+        "omitted": count_omitted(
             limit,
             resources=len(content.resources),
             removals=len(content.removals),
             refused=len(content.refused),
         ),
         "hidden": {
-            **_kinds("resources", (one.type for one in ordered[limit:])),
-            **_kinds("removals", (one.type for one in content.removals[limit:])),
-            **_kinds("refused", (one.kind.value for one in content.refused[limit:])),
-            **({"warnings": len(warnings) - warned} if len(warnings) > warned else {}),
+            **_count_by_kind("resources", (entry.type for entry in ordered[limit:])),
+            **_count_by_kind("removals", (entry.type for entry in content.removals[limit:])),
+            **_count_by_kind("refused", (entry.kind.value for entry in content.refused[limit:])),
+            **({"warnings": len(warnings) - warning_limit} if len(warnings) > warning_limit else {}),
         },
         "decide": {
-            "approvals": where.approvals,
-            "stateMachine": where.decide,
-            "console": start_page(where.decide),
-            **_answers(plan),
+            "approvals": links.approvals,
+            "stateMachine": links.decide,
+            "console": build_state_machine_url(links.decide),
+            **_build_example_inputs(plan),
         },
-        "plan": {"uri": where.document.uri, "console": where.document.console_url},
-        "watch": execution_page(approval.execution),
+        "plan": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(approval.execution),
     }
 
 
-def _concerned(content: PlanContent) -> int:
-    return len(pushed_back(content).keys() | removable(content).keys())
+def _count_affected_resources(content: PlanContent) -> int:
+    return len(get_revertible_paths(content).keys() | get_removable_paths(content).keys())
 
 
-def _warnings(content: PlanContent) -> list[dict[str, str]]:
-    pushed = [(one.logical_id, text) for one in content.resources for text in one.warnings]
-    removed = [
-        (one.logical_id, f"if {item.path} is removed: {text}")
-        for one in content.removals
-        for item in one.items
+def _collect_warnings(content: PlanContent) -> list[dict[str, str]]:
+    revert_warnings = [(entry.logical_id, text) for entry in content.resources for text in entry.warnings]
+    removal_warnings = [
+        (entry.logical_id, f"if {item.path} is removed: {text}")
+        for entry in content.removals
+        for item in entry.items
         for text in item.warnings
     ]
     return [
-        {"logicalId": shorten(name, NAME), "warning": shorten(text, PROSE)} for name, text in pushed + removed
+        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, MAX_TEXT_LENGTH)}
+        for name, text in revert_warnings + removal_warnings
     ]
 
 
-def _answers(plan: PlanDocument) -> dict[str, Any]:
+def _build_example_inputs(plan: PlanDocument) -> dict[str, Any]:
     """Build `decide` inputs for approvers to paste. Only `approveRemovals` removes undeclared values."""
-    content, going = plan.plan, sorted(removable(plan.plan))
-    answer: dict[str, Any] = {"planId": plan.plan_id, "decision": "approve", "reason": "..."}
-    some = [one.logical_id for one in content.resources[:1]]
-    pushing = {"approve": answer, "approveSome": {**answer, "resources": some}} if some else {}
-    removing = {"approveRemovals": {**answer, "resources": some, "removals": going[:1]}} if going else {}
-    return {**pushing, **removing, "reject": {**answer, "decision": "reject"}}
+    content, removable_ids = plan.plan, sorted(get_removable_paths(plan.plan))
+    approve_input: dict[str, Any] = {"planId": plan.plan_id, "decision": "approve", "reason": "..."}
+    example_ids = [entry.logical_id for entry in content.resources[:1]]
+    revert_inputs = (
+        {"approve": approve_input, "approveSome": {**approve_input, "resources": example_ids}}
+        if example_ids
+        else {}
+    )
+    removal_inputs = (
+        {"approveRemovals": {**approve_input, "resources": example_ids, "removals": removable_ids[:1]}}
+        if removable_ids
+        else {}
+    )
+    return {**revert_inputs, **removal_inputs, "reject": {**approve_input, "decision": "reject"}}
 
 
-def _kinds(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
-    found = Counter(kinds)
-    return {name: {shorten(kind, NAME): number for kind, number in found.most_common()}} if found else {}
+def _count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
+    counts = Counter(kinds)
+    return (
+        {name: {shorten(kind, MAX_NAME_LENGTH): number for kind, number in counts.most_common()}}
+        if counts
+        else {}
+    )
 
 
-def _again(outcome: RunOutcome, where: Where) -> dict[str, Any] | None:
+def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
     """Return the link and input for a new request, or None if a retry does not apply."""
-    moved = any(result.status is Status.CHANGED for result in outcome.results)
-    if not where.revert or not (moved or outcome.ending in (Ending.PARTIALLY_REVERTED, Ending.EXPIRED)):
+    has_changed = any(result.status is RevertStatus.CHANGED for result in outcome.results)
+    if not links.revert or not (
+        has_changed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+    ):
         return None
-    given = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "..."}
-    return {"console": start_page(where.revert), "input": given}
+    execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "..."}
+    return {"console": build_state_machine_url(links.revert), "input": execution_input}
 
 
-def _ended(outcome: RunOutcome, where: Where, limit: int) -> dict[str, Any]:
+def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
     decision, verification = outcome.decision, outcome.verification
-    results = sorted(outcome.results, key=lambda one: (one.status == "reverted", one.logical_id))
-    looked = verification.resources if verification else []
-    unproved = [one for one in looked if one.proof != "inSync"]
+    results = sorted(outcome.results, key=lambda entry: (entry.status == "reverted", entry.logical_id))
+    verified = verification.resources if verification else []
+    unverified = [entry for entry in verified if entry.proof != "inSync"]
     return {
         "schemaVersion": SCHEMA_VERSION,
         "kind": outcome.ending.value,
         "planId": outcome.plan_id,
         "number": outcome.number,
-        "stack": shorten(outcome.stack, NAME),
-        "region": shorten(outcome.region, NAME),
-        "requestedBy": maybe(outcome.requested_by),
-        "reason": shorten(outcome.reason, PROSE),
-        "requester": maybe(outcome.requester),
-        "approver": maybe(outcome.approver),
+        "stack": shorten(outcome.stack, MAX_NAME_LENGTH),
+        "region": shorten(outcome.region, MAX_NAME_LENGTH),
+        "requestedBy": truncate_optional(outcome.requested_by),
+        "reason": shorten(outcome.reason, MAX_TEXT_LENGTH),
+        "requester": truncate_optional(outcome.requester),
+        "approver": truncate_optional(outcome.approver),
         "endedAt": outcome.ended_at,
         "execution": outcome.execution,
         "decision": None
         if decision is None
         else {
             "decision": decision.decision,
-            "decidedBy": maybe(decision.decided_by),
+            "decidedBy": truncate_optional(decision.decided_by),
             "decidedAt": decision.decided_at,
-            "reason": shorten(decision.reason, PROSE),
+            "reason": shorten(decision.reason, MAX_TEXT_LENGTH),
             "execution": decision.execution,
             "resources": len(decision.resources),
             "removals": len(decision.removals),
         },
-        "results": [result_entry(result) for result in results[:limit]],
+        "results": [build_result_entry(result) for result in results[:limit]],
         "unproved": [
-            {"logicalId": shorten(one.logical_id, NAME), "reason": shorten(one.reason, PROSE)}
-            for one in unproved[:limit]
+            {
+                "logicalId": shorten(entry.logical_id, MAX_NAME_LENGTH),
+                "reason": shorten(entry.reason, MAX_TEXT_LENGTH),
+            }
+            for entry in unverified[:limit]
         ],
-        "omitted": omitted(limit, results=len(results), unproved=len(unproved)),
-        "error": None if outcome.error is None else shorten(outcome.error, 2 * PROSE),
-        "outcome": {"uri": where.document.uri, "console": where.document.console_url},
-        "watch": execution_page(outcome.execution),
-        "again": _again(outcome, where),
+        "omitted": count_omitted(limit, results=len(results), unproved=len(unverified)),
+        "error": None if outcome.error is None else shorten(outcome.error, 2 * MAX_TEXT_LENGTH),
+        "outcome": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(outcome.execution),
+        "again": _build_retry_instructions(outcome, links),
     }

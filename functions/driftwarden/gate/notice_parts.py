@@ -7,92 +7,101 @@ from typing import Any, Final
 
 from driftwarden.gate.documents import ResourceResult
 from driftwarden.model import ABSENT
-from driftwarden.remedy.steps import ChangeEntry, PlannedResource, RefusedResource, RemovableResource
+from driftwarden.remedy.steps import PlannedChange, PlannedResource, RefusedResource, RemovableResource
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.message_change import change_entry
+from driftwarden.wording.message_change import summarize_change
 
-NAME: Final = 255
-PROSE: Final = 600
-_LINES: Final = 10
+MAX_NAME_LENGTH: Final = 255
+MAX_TEXT_LENGTH: Final = 600
+_MAX_ITEMS: Final = 10
 
 
-def resource_entry(resource: PlannedResource) -> dict[str, Any]:
+def build_resource_entry(resource: PlannedResource) -> dict[str, Any]:
     """Build the entry for a resource that will be reverted."""
     return {
-        **_head(resource),
-        "physicalId": shorten(resource.physical_id, NAME),
-        "changes": [_change(change) for change in resource.changes[:_LINES]],
-        **_more(len(resource.changes) - _LINES),
-        "warnings": _texts(resource.warnings),
+        **_build_id_fields(resource),
+        "physicalId": shorten(resource.physical_id, MAX_NAME_LENGTH),
+        "changes": [_build_change_fields(change) for change in resource.changes[:_MAX_ITEMS]],
+        **_build_overflow_field(len(resource.changes) - _MAX_ITEMS),
+        "warnings": _truncate_list(resource.warnings),
         "stays": {
-            "preserved": _texts(resource.preserved),
-            "leftAlone": _texts(resource.left_alone),
-            "kept": _texts(resource.kept),
+            "preserved": _truncate_list(resource.preserved),
+            "leftAlone": _truncate_list(resource.left_alone),
+            "kept": _truncate_list(resource.kept),
         },
     }
 
 
-def refused_entry(resource: RefusedResource) -> dict[str, Any]:
+def build_refused_entry(resource: RefusedResource) -> dict[str, Any]:
     """Build the entry for a resource that cannot be reverted."""
-    return {**_head(resource), "kind": resource.kind.value, "reason": shorten(resource.reason, PROSE)}
+    return {
+        **_build_id_fields(resource),
+        "kind": resource.kind.value,
+        "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
+    }
 
 
-def removal_entry(removal: RemovableResource) -> dict[str, Any]:
+def build_removal_entry(removal: RemovableResource) -> dict[str, Any]:
     """Build the entry that lists a resource's undeclared values and how each would be removed."""
     return {
-        **_head(removal),
-        "physicalId": shorten(removal.physical_id, NAME),
+        **_build_id_fields(removal),
+        "physicalId": shorten(removal.physical_id, MAX_NAME_LENGTH),
         "items": [
             {
-                **change_entry(item.path, {"from": item.from_}, most=_LINES),
-                "how": shorten(item.how, NAME),
-                "cannot": shorten(item.cannot, PROSE),
+                **summarize_change(item.path, {"from": item.from_}, max_elements=_MAX_ITEMS),
+                "how": shorten(item.how, MAX_NAME_LENGTH),
+                "cannot": shorten(item.cannot, MAX_TEXT_LENGTH),
             }
-            for item in removal.items[:_LINES]
+            for item in removal.items[:_MAX_ITEMS]
         ],
-        **_more(len(removal.items) - _LINES),
+        **_build_overflow_field(len(removal.items) - _MAX_ITEMS),
     }
 
 
-def result_entry(result: ResourceResult) -> dict[str, Any]:
+def build_result_entry(result: ResourceResult) -> dict[str, Any]:
     """Build the entry for a resource's revert result."""
     return {
-        **_head(result),
+        **_build_id_fields(result),
         "status": result.status.value,
-        "reason": shorten(result.reason, PROSE),
-        "remaining": [_change(change) for change in result.remaining[:_LINES]],
+        "reason": shorten(result.reason, MAX_TEXT_LENGTH),
+        "remaining": [_build_change_fields(change) for change in result.remaining[:_MAX_ITEMS]],
     }
 
 
-def _head(one: PlannedResource | RefusedResource | RemovableResource | ResourceResult) -> dict[str, str]:
-    return {"logicalId": shorten(one.logical_id, NAME), "type": shorten(one.type, NAME)}
+def _build_id_fields(
+    resource: PlannedResource | RefusedResource | RemovableResource | ResourceResult,
+) -> dict[str, str]:
+    return {
+        "logicalId": shorten(resource.logical_id, MAX_NAME_LENGTH),
+        "type": shorten(resource.type, MAX_NAME_LENGTH),
+    }
 
 
-def _change(change: ChangeEntry) -> dict[str, Any]:
+def _build_change_fields(change: PlannedChange) -> dict[str, Any]:
     sides = {"from": change.live, "to": change.recorded}
-    held = {name: value for name, value in sides.items() if value is not ABSENT}
-    return change_entry(change.path, held, most=_LINES)
+    present = {name: value for name, value in sides.items() if value is not ABSENT}
+    return summarize_change(change.path, present, max_elements=_MAX_ITEMS)
 
 
-def _texts(texts: Sequence[str]) -> list[str]:
-    shown = [shorten(text, NAME) for text in texts[:_LINES]]
-    return [*shown, f"and {len(texts) - _LINES:,} more"] if len(texts) > _LINES else shown
+def _truncate_list(texts: Sequence[str]) -> list[str]:
+    shown = [shorten(text, MAX_NAME_LENGTH) for text in texts[:_MAX_ITEMS]]
+    return [*shown, f"and {len(texts) - _MAX_ITEMS:,} more"] if len(texts) > _MAX_ITEMS else shown
 
 
-def _more(number: int) -> dict[str, int]:
+def _build_overflow_field(number: int) -> dict[str, int]:
     return {"changesMore": number} if number > 0 else {}
 
 
-def maybe(text: str | None) -> str | None:
+def truncate_optional(text: str | None) -> str | None:
     """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
-    return None if text is None else shorten(text, NAME)
+    return None if text is None else shorten(text, MAX_NAME_LENGTH)
 
 
-def omitted(limit: int, **totals: int) -> dict[str, int]:
+def count_omitted(limit: int, **totals: int) -> dict[str, int]:
     """Return the number of items beyond `limit` for each list that exceeds it."""
     return {name: total - limit for name, total in totals.items() if total > limit}
 
 
-def counted(number: int, what: str) -> str:
+def format_count(number: int, noun: str) -> str:
     """Format a count with its noun, such as `1 resource` or `2 resources`."""
-    return f"{number:,} {what}{'' if number == 1 else 's'}"
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

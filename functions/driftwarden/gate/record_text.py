@@ -5,87 +5,90 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.gate.desk import OnRecord
-from driftwarden.gate.documents import Chosen
+from driftwarden.gate.desk import PlanRecord
+from driftwarden.gate.documents import SelectionEntry
 from driftwarden.model import ABSENT
-from driftwarden.remedy.steps import ChangeEntry, PlanContent
-from driftwarden.wording.excerpt import excerpt
+from driftwarden.remedy.steps import PlanContent, PlannedChange
+from driftwarden.wording.excerpt import format_excerpt
 from driftwarden.wording.plain_text import escape_controls
 
 
-def record_object(standing: OnRecord) -> dict[str, Any]:
+def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
     """Return the record as a JSON object with `plan` and the nullable `run`, `decision` and `outcome`."""
-    run = {"number": standing.number, "execution": standing.execution, "status": standing.status}
+    run = {"number": record.number, "execution": record.execution, "status": record.status}
     return {
-        "plan": standing.plan.plain(),
-        "run": run if standing.number else None,
-        "decision": standing.decision.plain() if standing.decision else None,
-        "outcome": standing.outcome.plain() if standing.outcome else None,
+        "plan": record.plan.to_dict(),
+        "run": run if record.number else None,
+        "decision": record.decision.to_dict() if record.decision else None,
+        "outcome": record.outcome.to_dict() if record.outcome else None,
     }
 
 
-def record_lines(standing: OnRecord) -> Iterator[str]:
+def render_plan_record(record: PlanRecord) -> Iterator[str]:
     """Yield the record as terminal lines, with control characters escaped."""
-    content = standing.plan.plan
-    yield f"Plan {standing.plan.plan_id}"
-    yield f"  for {_line(content.stack)} in {content.region}, account {content.account},"
-    yield f"  created {standing.plan.planned_at} from {_line(content.state.key)} ({content.state.etag})"
+    content = record.plan.plan
+    yield f"Plan {record.plan.plan_id}"
+    yield f"  for {_escape(content.stack)} in {content.region}, account {content.account},"
+    yield f"  created {record.plan.planned_at} from {_escape(content.state.key)} ({content.state.etag})"
     yield ""
     yield "To revert (live -> recorded):"
     for resource in content.resources:
-        yield f"  {_line(resource.logical_id)} ({resource.type}, {_line(resource.physical_id)})"
-        yield from (f"    {_change(change)}" for change in resource.changes)
-        yield from (f"    warning: {_line(warning)}" for warning in resource.warnings)
-        stays = (*resource.preserved, *resource.left_alone, *resource.kept)
-        if stays:
-            yield f"    unchanged: {_line(', '.join(stays))}"
-    yield from _came_up(content)
+        yield f"  {_escape(resource.logical_id)} ({resource.type}, {_escape(resource.physical_id)})"
+        yield from (f"    {_format_change(change)}" for change in resource.changes)
+        yield from (f"    warning: {_escape(warning)}" for warning in resource.warnings)
+        unchanged = (*resource.preserved, *resource.left_alone, *resource.kept)
+        if unchanged:
+            yield f"    unchanged: {_escape(', '.join(unchanged))}"
+    yield from _render_undeclared(content)
     if content.refused:
         yield from ("", "Cannot be reverted:")
     for refused in content.refused:
-        yield f"  {_line(refused.logical_id)} ({refused.type}), {refused.kind.value}: {_line(refused.reason)}"
-    yield from ("", *_became(standing))
+        yield (
+            f"  {_escape(refused.logical_id)} ({refused.type}), {refused.kind.value}: "
+            f"{_escape(refused.reason)}"
+        )
+    yield from ("", *_render_run(record))
 
 
-def _came_up(content: PlanContent) -> Iterator[str]:
+def _render_undeclared(content: PlanContent) -> Iterator[str]:
     if content.removals:
         yield from ("", "Undeclared values (kept unless a decision lists them in removals):")
     for removal in content.removals:
-        yield f"  {_line(removal.logical_id)} ({removal.type}, {_line(removal.physical_id)})"
+        yield f"  {_escape(removal.logical_id)} ({removal.type}, {_escape(removal.physical_id)})"
         for item in removal.items:
-            way = f"cannot be removed: {item.cannot}" if item.cannot else f"removable by {item.how}"
-            yield f"    {_line(item.path)}: {excerpt(item.from_)}; {_line(way)}"
-            yield from (f"    warning: {_line(warning)}" for warning in item.warnings)
+            method = f"cannot be removed: {item.cannot}" if item.cannot else f"removable by {item.how}"
+            yield f"    {_escape(item.path)}: {format_excerpt(item.from_)}; {_escape(method)}"
+            yield from (f"    warning: {_escape(warning)}" for warning in item.warnings)
 
 
-def _chosen(one: Chosen) -> str:
-    return _line(one if isinstance(one, str) else f"{one.logical_id}: {', '.join(one.paths)}")
+def _format_selection(entry: SelectionEntry) -> str:
+    return _escape(entry if isinstance(entry, str) else f"{entry.logical_id}: {', '.join(entry.paths)}")
 
 
-def _became(standing: OnRecord) -> Iterator[str]:
-    if not standing.number:
+def _render_run(record: PlanRecord) -> Iterator[str]:
+    if not record.number:
         yield "Approval was not requested for this plan."
         return
-    yield f"Run {standing.number}: {standing.status} ({standing.execution})"
-    if standing.decision:
-        by = standing.decision.decided_by or "not stated"
-        yield f"Decision: {standing.decision.decision} at {standing.decision.decided_at} by {_line(by)}"
-        yield f"  {_line(standing.decision.reason)}"
-        yield from (f"  revert {_chosen(one)}" for one in standing.decision.resources)
-        yield from (f"  remove {_chosen(one)}" for one in standing.decision.removals)
-    if standing.outcome:
-        yield f"Ended: {standing.outcome.ending.value} at {standing.outcome.ended_at}"
-        for result in standing.outcome.results:
-            reason = f": {_line(result.reason)}" if result.reason else ""
-            yield f"  {_line(result.logical_id)}: {result.status.value}{reason}"
+    yield f"Run {record.number}: {record.status} ({record.execution})"
+    if record.decision:
+        actor = record.decision.decided_by or "not stated"
+        yield f"Decision: {record.decision.decision} at {record.decision.decided_at} by {_escape(actor)}"
+        yield f"  {_escape(record.decision.reason)}"
+        yield from (f"  revert {_format_selection(entry)}" for entry in record.decision.resources)
+        yield from (f"  remove {_format_selection(entry)}" for entry in record.decision.removals)
+    if record.outcome:
+        yield f"Ended: {record.outcome.ending.value} at {record.outcome.ended_at}"
+        for result in record.outcome.results:
+            reason = f": {_escape(result.reason)}" if result.reason else ""
+            yield f"  {_escape(result.logical_id)}: {result.status.value}{reason}"
 
 
-def _change(change: ChangeEntry) -> str:
+def _format_change(change: PlannedChange) -> str:
     live, recorded = (
-        "(nothing)" if side is ABSENT else excerpt(side) for side in (change.live, change.recorded)
+        "(nothing)" if side is ABSENT else format_excerpt(side) for side in (change.live, change.recorded)
     )
-    return f"{_line(change.path)}: {live} -> {recorded}"
+    return f"{_escape(change.path)}: {live} -> {recorded}"
 
 
-def _line(text: str) -> str:
+def _escape(text: str) -> str:
     return escape_controls(text)

@@ -17,70 +17,76 @@ from driftwarden.errors import (
 from driftwarden.frozen import dataclass
 from driftwarden.gate.chosen import (
     ALL,
-    Offer,
-    Wanted,
-    approved,
-    covers,
-    name_of,
-    pushed_back,
-    removable,
-    same,
+    ApprovedSelection,
+    PathsByLogicalId,
+    covers_path,
+    get_logical_id,
+    get_removable_paths,
+    get_revertible_paths,
+    is_same_selection,
+    resolve_selection,
 )
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
-    Answer,
-    Approval,
-    Chosen,
+    ApprovalRequest,
     Decision,
-    Ending,
+    DecisionType,
     PlanDocument,
-    Proof,
     ResourceResult,
+    RunStatus,
+    SelectionEntry,
     Verification,
+    VerificationStatus,
     VerifiedResource,
 )
 from driftwarden.model import StackRef
-from driftwarden.remedy.steps import PlanContent, PlannedResource, Refusal, RemovableResource, Status
-from driftwarden.wording.moments import timestamp
+from driftwarden.remedy.steps import (
+    PlanContent,
+    PlannedResource,
+    RefusalKind,
+    RemovableResource,
+    RevertStatus,
+)
+from driftwarden.wording.moments import format_timestamp
 
-Planned: TypeAlias = PlannedResource | RemovableResource
+PlanEntry: TypeAlias = PlannedResource | RemovableResource
 
 
-def plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
+def build_plan_document(content: PlanContent, *, now: datetime) -> PlanDocument:
     """Wrap a plan in a document whose id is the digest of its content."""
     return PlanDocument(
         schema_version=SCHEMA_VERSION,
         plan_id=content.id,
-        planned_at=timestamp(now),
+        planned_at=format_timestamp(now),
         plan=content,
     )
 
 
-def checked(found: PlanDocument, wanted: str, ref: StackRef) -> PlanDocument:
+def validate_plan(document: PlanDocument, plan_id: str, ref: StackRef) -> PlanDocument:
     """Return a stored plan after checking its id and stack.
 
     Raises:
         PlanMismatch: The content does not hash to `plan_id`, or the plan is for another stack.
     """
-    if found.plan_id != wanted or found.plan.id != wanted:
+    if document.plan_id != plan_id or document.plan.id != plan_id:
         raise PlanMismatch(
-            f"The content of the stored plan {wanted} does not match its id. No action was taken. "
+            f"The content of the stored plan {plan_id} does not match its id. No action was taken. "
             "Find out who wrote it, and request a new revert."
         )
-    if found.plan.ref != ref:
+    if document.plan.ref != ref:
         raise PlanMismatch(
-            f"Plan {wanted} is for stack {found.plan.stack} in {found.plan.region}, "
+            f"Plan {plan_id} is for stack {document.plan.stack} in {document.plan.region}, "
             f"not for {ref.name} in {ref.region}."
         )
-    return found
+    return document
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answered:
+class DecisionRequest:
     """A submitted approval, rejection or cancellation, before validation against the plan."""
 
-    decision: Answer
-    wanted: Wanted
+    decision: DecisionType
+    selection: ApprovedSelection
     reason: str
     decided_by: str | None
     execution: str
@@ -88,12 +94,14 @@ class Answered:
     """The plan id again, to acknowledge warnings that the notification omitted."""
 
 
-def is_expired(approval: Approval, now: datetime) -> bool:
+def is_expired(approval: ApprovalRequest, now: datetime) -> bool:
     """Return whether the approval deadline has passed."""
-    return timestamp(now) >= approval.expires_at
+    return format_timestamp(now) >= approval.expires_at
 
 
-def decide(approval: Approval, plan: PlanDocument | None, answered: Answered, *, now: datetime) -> Decision:
+def build_decision(
+    approval: ApprovalRequest, plan: PlanDocument | None, request: DecisionRequest, *, now: datetime
+) -> Decision:
     """Validate a submitted decision and build the document to store.
 
     Args:
@@ -112,37 +120,42 @@ def decide(approval: Approval, plan: PlanDocument | None, answered: Answered, *,
             f"The request for plan {approval.plan_id} expired at {approval.expires_at}; nothing was "
             "changed. Request the revert again."
         )
-    wanted = answered.wanted
-    sweeping = answered.decision == "approve" and (wanted.resources is None or wanted.removals == ALL)
-    blind = approval.hidden_warnings if sweeping else 0
-    if blind and answered.digest != approval.plan_id:
+    selection = request.selection
+    approves_all = request.decision == "approve" and (
+        selection.resources is None or selection.removals == ALL
+    )
+    hidden_count = approval.hidden_warnings if approves_all else 0
+    if hidden_count and request.digest != approval.plan_id:
         raise UsageError(
-            f"The notification omitted {blind} warnings of plan {approval.plan_id}. Read them in the plan, "
+            f"The notification omitted {hidden_count} warnings of plan {approval.plan_id}. "
+            f"Read them in the plan, "
             f'then approve all of it with "digest": "{approval.plan_id}" in the input, or name the resources.'
         )
-    resources, removals = _named(plan, answered)
+    resources, removals = _resolve_request(plan, request)
     return Decision(
         schema_version=SCHEMA_VERSION,
         plan_id=approval.plan_id,
         number=approval.number,
         stack=approval.stack,
         region=approval.region,
-        decision=answered.decision,
+        decision=request.decision,
         resources=resources,
         removals=removals,
-        reason=answered.reason,
-        decided_by=answered.decided_by,
-        decided_at=timestamp(now),
-        execution=answered.execution,
+        reason=request.reason,
+        decided_by=request.decided_by,
+        decided_at=format_timestamp(now),
+        execution=request.execution,
     )
 
 
-def same_answer(standing: Decision, answered: Answered) -> bool:
+def is_same_decision(existing: Decision, request: DecisionRequest) -> bool:
     """Return whether a request repeats the stored decision."""
-    return standing.decision == answered.decision and _is_meant(answered.wanted, standing)
+    return existing.decision == request.decision and _is_compatible(request.selection, existing)
 
 
-def is_claimed(decision: Decision, given: Mapping[str, Any], *, by_approver: bool) -> bool:
+def matches_execution_input(
+    decision: Decision, execution_input: Mapping[str, Any], *, by_approver: bool
+) -> bool:
     """Return whether a stored decision agrees with the input of the execution that it refers to.
 
     Args:
@@ -151,113 +164,135 @@ def is_claimed(decision: Decision, given: Mapping[str, Any], *, by_approver: boo
         by_approver: True for a `decide` execution; False for `revert`, which may only cancel.
     """
     if not by_approver:
-        return decision.decision == "cancel" and given.get("cancel") == decision.plan_id
-    wanted = Wanted.said(given)
+        return decision.decision == "cancel" and execution_input.get("cancel") == decision.plan_id
+    selection = ApprovedSelection.from_input(execution_input)
     return (
-        (given.get("planId"), given.get("decision")) == (decision.plan_id, decision.decision)
+        (execution_input.get("planId"), execution_input.get("decision"))
+        == (decision.plan_id, decision.decision)
         and decision.decision != "cancel"
-        and wanted is not None
-        and _is_meant(wanted, decision)
+        and selection is not None
+        and _is_compatible(selection, decision)
     )
 
 
-def _is_meant(wanted: Wanted, decision: Decision) -> bool:
+def _is_compatible(selection: ApprovedSelection, decision: Decision) -> bool:
     """Compare the explicitly listed entries. Checking an "all" selection would require the plan."""
-    pushed = wanted.resources is None or same(wanted.resources, decision.resources)
-    return pushed and (wanted.removals == ALL or same(wanted.removals, decision.removals))
+    resources_match = selection.resources is None or is_same_selection(
+        selection.resources, decision.resources
+    )
+    return resources_match and (
+        selection.removals == ALL or is_same_selection(selection.removals, decision.removals)
+    )
 
 
-def is_pinned(decision: Decision, plan: PlanDocument, given: Mapping[str, Any]) -> bool:
+def matches_approved_selection(
+    decision: Decision, plan: PlanDocument, execution_input: Mapping[str, Any]
+) -> bool:
     """Return whether the decision lists exactly what the execution input selects from the plan."""
-    wanted = Wanted.said(given)
+    selection = ApprovedSelection.from_input(execution_input)
     try:
-        return wanted is not None and approved(plan.plan, wanted) == (decision.resources, decision.removals)
+        return selection is not None and resolve_selection(plan.plan, selection) == (
+            decision.resources,
+            decision.removals,
+        )
     except (NotInPlan, UsageError):
         return False
 
 
-def already_decided(standing: Decision, *, delivered_now: bool = False) -> AlreadyDecided:
+def build_already_decided_error(existing: Decision, *, delivered_now: bool = False) -> AlreadyDecided:
     """Build the error for a decision that arrives after `existing` was stored."""
-    by = f" by {standing.decided_by}" if standing.decided_by else ""
-    late = " It had not reached the waiting run and has now been delivered." if delivered_now else ""
+    actor = f" by {existing.decided_by}" if existing.decided_by else ""
+    delivery_note = " It had not reached the waiting run and has now been delivered." if delivered_now else ""
     return AlreadyDecided(
-        f"Plan {standing.plan_id} was already decided: {standing.decision}{by} at {standing.decided_at} "
-        f"({standing.execution}). That decision stands.{late} For another one, request the revert again."
+        f"Plan {existing.plan_id} was already decided: {existing.decision}{actor} at {existing.decided_at} "
+        f"({existing.execution}). That decision stands.{delivery_note} For another one, "
+        f"request the revert again."
     )
 
 
-def _named(plan: PlanDocument | None, answered: Answered) -> tuple[list[Chosen], list[Chosen]]:
-    if answered.decision == "approve":
+def _resolve_request(
+    plan: PlanDocument | None, request: DecisionRequest
+) -> tuple[list[SelectionEntry], list[SelectionEntry]]:
+    if request.decision == "approve":
         if plan is None:
             raise UnknownPlan("The plan is missing, so it cannot be approved.")
-        return approved(plan.plan, answered.wanted)
-    if answered.wanted.resources is not None or answered.wanted.removals:
+        return resolve_selection(plan.plan, request.selection)
+    if request.selection.resources is not None or request.selection.removals:
         raise UsageError(
             "A rejection applies to the whole plan. To revert only some resources, approve those."
         )
     return [], []
 
 
-def unchanged(before: Planned, now: Planned) -> bool:
+def is_unchanged(before: PlanEntry, current: PlanEntry) -> bool:
     """Return whether a plan entry is identical to the approved one."""
-    return before.plain() == now.plain()
+    return before.to_dict() == current.to_dict()
 
 
-def what_changed(before: Planned, now: Planned) -> str:
+def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
     """Describe how a plan entry differs from the approved one."""
-    if not (isinstance(before, PlannedResource) and isinstance(now, PlannedResource)):
+    if not (isinstance(before, PlannedResource) and isinstance(current, PlannedResource)):
         return "its undeclared values changed"
     differs = {
-        "its live values changed": before.live_digest != now.live_digest,
-        "its record changed": before.physical_id != now.physical_id or _recorded(before) != _recorded(now),
+        "its live values changed": before.live_digest != current.live_digest,
+        "its record changed": before.physical_id != current.physical_id
+        or _get_baseline_values(before) != _get_baseline_values(current),
     }
-    found = [text for text, is_so in differs.items() if is_so]
-    return " and ".join(found) or "its planned update changed"
+    reasons = [text for text, applies in differs.items() if applies]
+    return " and ".join(reasons) or "its planned update changed"
 
 
-def _recorded(planned: PlannedResource) -> list[dict[str, Any]]:
-    changes: list[dict[str, Any]] = planned.plain()["changes"]
+def _get_baseline_values(planned: PlannedResource) -> list[dict[str, Any]]:
+    changes: list[dict[str, Any]] = planned.to_dict()["changes"]
     return [{name: change[name] for name in ("path", "to") if name in change} for change in changes]
 
 
-def verified(decision: Decision, now: PlanContent) -> list[VerifiedResource]:
+def verify_resources(decision: Decision, current: PlanContent) -> list[VerifiedResource]:
     """Determine the drift status of each approved resource after a revert.
 
     Args:
         decision: The approval that was executed.
         current: A plan created after the revert. Approved changes that it still lists count as drift.
     """
-    unread = {r.logical_id: r for r in now.refused if r.kind in (Refusal.NOT_COMPARED, Refusal.DELETED)}
-    differs = _still(decision.resources, pushed_back(now))
-    stands = _still(decision.removals, removable(now))
-    found = []
+    unread = {
+        r.logical_id: r for r in current.refused if r.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)
+    }
+    still_drifted = _find_unresolved(decision.resources, get_revertible_paths(current))
+    still_undeclared = _find_unresolved(decision.removals, get_removable_paths(current))
+    results = []
     for name in decision.logical_ids:
-        proof, reason = Proof.IN_SYNC, ""
-        if name in differs:
-            proof, reason = Proof.DRIFTED, "it differs from the baseline after the revert"
-        elif name in stands:
-            proof, reason = Proof.DRIFTED, "undeclared values are present after the revert"
+        status, reason = VerificationStatus.IN_SYNC, ""
+        if name in still_drifted:
+            status, reason = VerificationStatus.DRIFTED, "it differs from the baseline after the revert"
+        elif name in still_undeclared:
+            status, reason = VerificationStatus.DRIFTED, "undeclared values are present after the revert"
         elif name in unread:
-            proof, reason = Proof.UNKNOWN, unread[name].reason
-        found.append(VerifiedResource(logical_id=name, proof=proof, reason=reason))
-    return found
+            status, reason = VerificationStatus.UNKNOWN, unread[name].reason
+        results.append(VerifiedResource(logical_id=name, proof=status, reason=reason))
+    return results
 
 
-def _still(chosen: Iterable[Chosen], planned: Offer) -> set[str]:
+def _find_unresolved(selection: Iterable[SelectionEntry], planned: PathsByLogicalId) -> set[str]:
     """Return the logical ids with a selected path that is still in the plan."""
     return {
-        name_of(one) for one in chosen if any(covers(one, path) for path in planned.get(name_of(one), ()))
+        get_logical_id(entry)
+        for entry in selection
+        if any(covers_path(entry, path) for path in planned.get(get_logical_id(entry), ()))
     }
 
 
-def ending(
+def determine_run_status(
     decision: Decision, results: Sequence[ResourceResult], verification: Verification | None
-) -> Ending:
+) -> RunStatus:
     """Return REVERTED if all approved resources were reverted and verified, else PARTIALLY_REVERTED."""
-    done = {result.logical_id for result in results if result.status is Status.REVERTED}
-    proved = {
-        one.logical_id
-        for one in (verification.resources if verification else ())
-        if one.proof is Proof.IN_SYNC
+    reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
+    in_sync = {
+        entry.logical_id
+        for entry in (verification.resources if verification else ())
+        if entry.proof is VerificationStatus.IN_SYNC
     }
-    return Ending.REVERTED if set(decision.logical_ids) <= done & proved else Ending.PARTIALLY_REVERTED
+    return (
+        RunStatus.REVERTED
+        if set(decision.logical_ids) <= reverted & in_sync
+        else RunStatus.PARTIALLY_REVERTED
+    )

@@ -8,18 +8,18 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import field, replace
 from typing import Final
 
-from driftwarden.clients import Clients, own_clients, session_name
+from driftwarden.clients import Clients, build_session_name, get_default_clients
 from driftwarden.errors import StateError
-from driftwarden.examine import Undeclared
+from driftwarden.examine import UndeclaredMode
 from driftwarden.frozen import dataclass
-from driftwarden.gate.session_policy import Premises, sessions
-from driftwarden.model import Properties, Record, StackRef, StackState
-from driftwarden.permissions import through_cloud_control
+from driftwarden.gate.session_policy import ArnScope, build_sessions
+from driftwarden.model import Properties, ResourceState, StackRef, StackState
+from driftwarden.permissions import list_cloud_control_read_types
 from driftwarden.remedy.plan import plan_stack
 from driftwarden.remedy.revert import Reverter
 from driftwarden.remedy.steps import PlanContent
-from driftwarden.remedy.update import Patience
-from driftwarden.scan import ScanSettings, examine_all
+from driftwarden.remedy.update import RevertTimeouts
+from driftwarden.scan import ScanSettings, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.keys import DEFAULT_PREFIX
@@ -27,20 +27,20 @@ from driftwarden.state.store import StateStore
 
 log = logging.getLogger(__name__)
 
-_SIDE_BY_SIDE: Final = 8
+_MAX_WORKERS: Final = 8
 
 # Must fit within Lambda's 15-minute timeout.
-_PATIENCE: Final = Patience(polls=(1, 2, 3, 5, *([10.0] * 45)))
+_TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Settings:
+class StackRevertSettings:
     """One stack's revert configuration. `role_arn` is the role to assume in another account."""
 
     state_bucket: str | None = None
     state_prefix: str = DEFAULT_PREFIX
     role_arn: str | None = None
-    undeclared: Undeclared = "drift"
+    undeclared: UndeclaredMode = "drift"
     writer_arn: str | None = None
     """Role in this account that is assumed once per resource to write. `role_arn` takes precedence."""
     extra_actions: tuple[str, ...] = ()
@@ -48,33 +48,35 @@ class Settings:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Watched:
+class RevertibleStack:
     """A stack that allows reverts, bound to one invocation's redactor."""
 
     ref: StackRef
-    settings: Settings
+    settings: StackRevertSettings
     redactor: Redactor
-    neighbours: tuple[StackRef, ...] = ()
+    sibling_stacks: tuple[StackRef, ...] = ()
     """Other stacks that allow reverts in the same region, account and state bucket."""
-    patience: Patience = field(default=_PATIENCE)
+    timeouts: RevertTimeouts = field(default=_TIMEOUTS)
 
-    def plan(self) -> PlanContent:
+    def create_plan(self) -> PlanContent:
         """Scan the stack and plan a revert of its current drift.
 
         Raises:
             StateError: The stack's state could not be loaded.
             ConfigurationError: The credentials are not valid.
         """
-        clients = self._clients()
-        store = self._store(clients)
-        settings = self._scan(store)
-        (examined,) = examine_all([store.load(self.ref)], clients, settings=settings, redactor=self.redactor)
-        return plan_stack(examined, self._others(store))
+        clients = self._get_clients()
+        store = self._create_store(clients)
+        settings = self._build_scan_settings(store)
+        (scan_result,) = scan_with_details(
+            [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
+        )
+        return plan_stack(scan_result, self._load_sibling_states(store))
 
-    def _others(self, store: StateStore) -> Iterator[StackState]:
+    def _load_sibling_states(self, store: StateStore) -> Iterator[StackState]:
         """Load the states lazily, because only a plan with changes needs them."""
 
-        def state(ref: StackRef) -> StackState | None:
+        def try_load(ref: StackRef) -> StackState | None:
             try:
                 return store.load(ref)
             except StateError as error:
@@ -82,48 +84,56 @@ class Watched:
                 log.warning("Failed to load the state of %s: %s", ref.name, error)
                 return None
 
-        with ThreadPoolExecutor(max_workers=_SIDE_BY_SIDE) as pool:
-            yield from filter(None, pool.map(state, self.neighbours))
+        with ThreadPoolExecutor(max_workers=_MAX_WORKERS) as pool:
+            yield from filter(None, pool.map(try_load, self.sibling_stacks))
 
-    def records_nothing(self) -> bool:
+    def is_empty(self) -> bool:
         """Return whether the stack's state contains no resources."""
-        return not self._store(self._clients()).load(self.ref).records
+        return not self._create_store(self._get_clients()).load(self.ref).records
 
-    def reverter(self) -> Reverter:
+    def create_reverter(self) -> Reverter:
         """Create the reverter that applies a plan to the stack's resources."""
-        clients = self._clients()
-        store = self._store(clients)
+        clients = self._get_clients()
+        store = self._create_store(clients)
         return Reverter(
             store=store,
             clients=clients,
             redactor=self.redactor,
-            settings=self._scan(store),
-            patience=self.patience,
-            narrow=self._narrow(clients.account_id),
+            settings=self._build_scan_settings(store),
+            timeouts=self.timeouts,
+            get_write_clients=self._create_scoped_client_factory(clients.account_id),
         )
 
-    def _narrow(self, account: str) -> Callable[[Record, Properties], Clients] | None:
+    def _create_scoped_client_factory(
+        self, account: str
+    ) -> Callable[[ResourceState, Properties], Clients] | None:
         """Return a factory of clients that may update only one resource, or None without a role."""
         role = self.settings.role_arn or self.settings.writer_arn
         if role is None:
             return None
-        premises = Premises(partition=role.split(":")[1], region=self.ref.region, account=account)
+        scope = ArnScope(partition=role.split(":")[1], region=self.ref.region, account=account)
 
-        def narrowed(record: Record, live: Properties) -> Clients:
-            elsewhere = bool(self.settings.role_arn and through_cloud_control([record.resource_type]))
+        def create_scoped_clients(record: ResourceState, live: Properties) -> Clients:
+            is_cross_account_cloud_control = bool(
+                self.settings.role_arn and list_cloud_control_read_types([record.resource_type])
+            )
             # Only the other account's role defines which actions its Cloud Control handlers need.
-            policy = None if elsewhere else self._policy(replace(record, observed=live), premises)
+            policy = (
+                None
+                if is_cross_account_cloud_control
+                else self._build_policy(replace(record, observed=live), scope)
+            )
             return Clients(
                 region=self.ref.region,
                 role_arn=role,
                 session_policy=policy,
-                session_name=session_name("revert", self.ref.name, record.logical_id),
+                session_name=build_session_name("revert", self.ref.name, record.logical_id),
             )
 
-        return narrowed
+        return create_scoped_clients
 
-    def _policy(self, record: Record, premises: Premises) -> str:
-        (session,) = sessions([record], premises, extra=self.settings.extra_actions)
+    def _build_policy(self, record: ResourceState, scope: ArnScope) -> str:
+        (session,) = build_sessions([record], scope, extra_actions=self.settings.extra_actions)
         return session.policy
 
     def check_unlocked(self) -> None:
@@ -132,18 +142,18 @@ class Watched:
         Raises:
             LockHeld: A deployment or an earlier revert attempt holds the lock.
         """
-        with self._store(self._clients()).lock(self.ref, LockOperation.REVERT):
+        with self._create_store(self._get_clients()).lock(self.ref, LockOperation.REVERT):
             pass
 
-    def _clients(self) -> Clients:
+    def _get_clients(self) -> Clients:
         region, role = self.ref.region, self.settings.role_arn
         if role is None:
-            return own_clients(region)
-        return Clients(region=region, role_arn=role, session_name=session_name("gate", self.ref.name))
+            return get_default_clients(region)
+        return Clients(region=region, role_arn=role, session_name=build_session_name("gate", self.ref.name))
 
-    def _store(self, clients: Clients) -> StateStore:
+    def _create_store(self, clients: Clients) -> StateStore:
         return StateStore(clients, bucket=self.settings.state_bucket, prefix=self.settings.state_prefix)
 
-    def _scan(self, store: StateStore) -> ScanSettings:
+    def _build_scan_settings(self, store: StateStore) -> ScanSettings:
         """Use the scanner's settings, so that ignored drift is not reverted."""
-        return ScanSettings(undeclared=self.settings.undeclared, ignore=store.ignore_rules())
+        return ScanSettings(undeclared=self.settings.undeclared, ignore=store.load_ignore_rules())

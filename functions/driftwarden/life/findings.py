@@ -12,30 +12,30 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.regex import regex
-from driftwarden.report.document import Document, LifeEntry, StackObject, Who
-from driftwarden.report.formats.rows import finding_key, rows_of
+from driftwarden.report.document import ChangeActor, HistoryEntry, ScanReport, StackObject
+from driftwarden.report.formats.rows import compute_finding_key, iter_finding_rows
 from driftwarden.wording.json_model import LenientModel
-from driftwarden.wording.moments import parsed_time
+from driftwarden.wording.moments import parse_timestamp
 from driftwarden.wording.plain_json import dumps
 
-FLAPPING: Final = 3
+FLAPPING_THRESHOLD: Final = 3
 """Number of state transitions within a day at which a finding counts as flapping."""
-DAY: Final = timedelta(hours=24)
-LATE_EVENTS: Final = timedelta(hours=1)
-MOST_LIVES: Final = 5_000
+FLAPPING_WINDOW: Final = timedelta(hours=24)
+ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
+MAX_TRACKED_FINDINGS: Final = 5_000
 TREND_DAYS: Final = 30
 
-SCAN: Final = "(the scan)"
-COVERAGE: Final = "(what was compared)"
+SCAN_FAILURE_ID: Final = "(the scan)"
+COVERAGE_GAP_ID: Final = "(what was compared)"
 """Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
 
 # The hash after a masked value uses a new key in every scan, so digests must exclude it.
-_MASK_MARK: Final = regex(rb"\*\*\* \(#[0-9a-f]+\)")
+_MASK_WITH_HASH: Final = regex(rb"\*\*\* \(#[0-9a-f]+\)")
 
 
-class State(StrEnum):
+class FindingState(StrEnum):
     """The lifecycle state of a finding."""
 
     NEW = "new"
@@ -48,11 +48,13 @@ class State(StrEnum):
     UNKNOWN = "unknown"
 
 
-OPEN: Final = frozenset({State.NEW, State.CHANGED, State.PERSISTING, State.UNKNOWN})
-OVER: Final = frozenset({State.RESOLVED, State.REVERTED, State.ACCEPTED})
+OPEN_STATES: Final = frozenset(
+    {FindingState.NEW, FindingState.CHANGED, FindingState.PERSISTING, FindingState.UNKNOWN}
+)
+CLOSED_STATES: Final = frozenset({FindingState.RESOLVED, FindingState.REVERTED, FindingState.ACCEPTED})
 
 
-class Life(LenientModel):
+class TrackedFinding(LenientModel):
     """A finding tracked across scans. Timestamps are ISO 8601 in UTC.
 
     Attributes:
@@ -69,32 +71,32 @@ class Life(LenientModel):
     logical_id: str
     type: str
     path: str = ""
-    level: Level
+    level: SeverityLevel
     rule: str = ""
     digest: str
-    state: State
+    state: FindingState
     first_seen: str
     last_seen: str
     since: str
     count: int = 1
     last_alerted: str | None = None
     switches: list[str] = Field(default=[])
-    who: Who | None = None
+    who: ChangeActor | None = None
     recalled: bool = False
     heard: dict[str, str] = Field(default={})
 
     @property
     def is_open(self) -> bool:
-        return self.state in OPEN
+        return self.state in OPEN_STATES
 
     @property
-    def flaps(self) -> bool:
-        return len(self.switches) >= FLAPPING
+    def is_flapping(self) -> bool:
+        return len(self.switches) >= FLAPPING_THRESHOLD
 
     @property
-    def entry(self) -> LifeEntry:
+    def report_entry(self) -> HistoryEntry:
         """The history fields that are included in a scan report."""
-        return LifeEntry(
+        return HistoryEntry(
             logical_id=self.logical_id,
             type=self.type,
             path=self.path,
@@ -106,7 +108,7 @@ class Life(LenientModel):
         )
 
 
-class History(LenientModel):
+class FindingHistory(LenientModel):
     """The open and recently closed findings of a stack.
 
     Attributes:
@@ -128,92 +130,99 @@ class History(LenientModel):
     scanned_at: str = ""
     state_etag: str = ""
     held_since: str | None = None
-    lives: list[Life] = Field(default=[])
+    lives: list[TrackedFinding] = Field(default=[])
     days: dict[str, str] = Field(default={})
     deaf: dict[str, str] = Field(default={})
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"), indent=True)
 
     @property
-    def open(self) -> list[Life]:
+    def open_findings(self) -> list[TrackedFinding]:
         """The open findings, most severe first."""
-        return sorted((one for one in self.lives if one.is_open), key=lambda one: one.level.rank)
+        return sorted(
+            (finding for finding in self.lives if finding.is_open), key=lambda finding: finding.level.rank
+        )
 
 
-def advanced(before: History, document: Document) -> History:
+def apply_scan(before: FindingHistory, document: ScanReport) -> FindingHistory:
     """Return a copy of the history updated with a scan's results.
 
     Findings that could not be checked become unknown. Findings outside the scope of a partial scan are
     unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped first.
     """
     now = document.finished_at
-    known = {life.key: life for life in before.lives}
+    previous = {finding.key: finding for finding in before.lives}
     seen = {
-        life.key: _seen(known.get(life.key), life, now)
-        for life in _current(document)
-        if not _left_to_the_whole(known.get(life.key), document)
+        finding.key: _update_present(previous.get(finding.key), finding, now)
+        for finding in _extract_findings(document)
+        if not _requires_full_scan(previous.get(finding.key), document)
     }
-    ends = _Ends(before, document)
-    gone = (
-        _unseen(life, ends, now) if document.covers(life.logical_id) else life
-        for key, life in known.items()
+    classifier = _AbsentFindingClassifier(before, document)
+    absent = (
+        _update_absent(finding, classifier, now) if document.covers(finding.logical_id) else finding
+        for key, finding in previous.items()
         if key not in seen
     )
-    lives = sorted((*seen.values(), *gone), key=_importance)[:MOST_LIVES]
+    findings = sorted((*seen.values(), *absent), key=_get_retention_rank)[:MAX_TRACKED_FINDINGS]
     after = before.model_copy(
         update={
             "account": document.account,
             "updated_at": now,
             "scan_id": document.scan_id,
-            "lives": lives,
-            **_of_the_whole(document, now),
+            "lives": findings,
+            **_build_full_scan_fields(document, now),
         }
     )
-    return after.model_copy(update={"days": _days(before, after, now)})
+    return after.model_copy(update={"days": _update_daily_severity(before, after, now)})
 
 
-def _left_to_the_whole(known: Life | None, document: Document) -> bool:
+def _requires_full_scan(previous: TrackedFinding | None, document: ScanReport) -> bool:
     """Return whether this is an open coverage finding, which a partial scan may not update."""
-    return document.is_part and known is not None and known.is_open and known.logical_id == COVERAGE
+    return (
+        document.is_partial
+        and previous is not None
+        and previous.is_open
+        and previous.logical_id == COVERAGE_GAP_ID
+    )
 
 
-def _of_the_whole(document: Document, now: str) -> dict[str, str]:
-    if document.is_part:
+def _build_full_scan_fields(document: ScanReport, now: str) -> dict[str, str]:
+    if document.is_partial:
         return {}
     return {"scanned_at": now} | ({"state_etag": document.state.etag} if document.state else {})
 
 
-def unattributed(history: History) -> list[str]:
+def list_unattributed(history: FindingHistory) -> list[str]:
     """List the logical ids of recent open findings without an attribution, most severe first.
 
     CloudTrail events can arrive late, so a finding stays eligible for an hour.
     """
-    start = parsed_time(history.updated_at) - LATE_EVENTS
-    asked = [
-        life.logical_id
-        for life in history.open
-        if life.who is None
-        and life.state is not State.UNKNOWN
-        and life.logical_id not in (SCAN, COVERAGE)
-        and parsed_time(life.since) >= start
+    start = parse_timestamp(history.updated_at) - ATTRIBUTION_WINDOW
+    logical_ids = [
+        finding.logical_id
+        for finding in history.open_findings
+        if finding.who is None
+        and finding.state is not FindingState.UNKNOWN
+        and finding.logical_id not in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+        and parse_timestamp(finding.since) >= start
     ]
-    return list(dict.fromkeys(asked))
+    return list(dict.fromkeys(logical_ids))
 
 
-def attributed(history: History, found: Mapping[str, Who]) -> History:
+def apply_attributions(history: FindingHistory, actors: Mapping[str, ChangeActor]) -> FindingHistory:
     """Return the history with `actors` (by logical id) set on open findings that have none."""
-    lives = [
-        life.model_copy(update={"who": found[life.logical_id]})
-        if life.is_open and life.who is None and life.logical_id in found
-        else life
-        for life in history.lives
+    findings = [
+        finding.model_copy(update={"who": actors[finding.logical_id]})
+        if finding.is_open and finding.who is None and finding.logical_id in actors
+        else finding
+        for finding in history.lives
     ]
-    return history.model_copy(update={"lives": lives}) if found else history
+    return history.model_copy(update={"lives": findings}) if actors else history
 
 
-def reverted(history: History, proved: Collection[tuple[str, str]], now: str) -> History:
+def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]], now: str) -> FindingHistory:
     """Return a copy of the history with findings closed as reverted.
 
     Args:
@@ -221,59 +230,69 @@ def reverted(history: History, proved: Collection[tuple[str, str]], now: str) ->
         verified: `(logical id, dotted path)` pairs confirmed to match the baseline after the revert.
         now: ISO 8601 timestamp.
     """
-    lives = [
-        life.model_copy(
-            update={"state": State.REVERTED, "since": now, "switches": [*_recent(life.switches, now), now]}
+    findings = [
+        finding.model_copy(
+            update={
+                "state": FindingState.REVERTED,
+                "since": now,
+                "switches": [*_filter_recent(finding.switches, now), now],
+            }
         )
-        if life.is_open and (life.logical_id, life.path) in proved
-        else life
-        for life in history.lives
+        if finding.is_open and (finding.logical_id, finding.path) in verified
+        else finding
+        for finding in history.lives
     ]
-    return history.model_copy(update={"lives": lives})
+    return history.model_copy(update={"lives": findings})
 
 
-def _seen(known: Life | None, life: Life, now: str) -> Life:
-    if known is None:
-        return life
-    state, since, switches = State.PERSISTING, known.since, _recent(known.switches, now)
-    if not known.is_open:
-        state, since, switches = State.NEW, now, [*switches, now]
-    elif known.digest != life.digest:
-        state, since, switches = State.CHANGED, now, [*switches, now]
-    return life.model_copy(
+def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> TrackedFinding:
+    if previous is None:
+        return finding
+    state, since, transitions = (
+        FindingState.PERSISTING,
+        previous.since,
+        _filter_recent(previous.switches, now),
+    )
+    if not previous.is_open:
+        state, since, transitions = FindingState.NEW, now, [*transitions, now]
+    elif previous.digest != finding.digest:
+        state, since, transitions = FindingState.CHANGED, now, [*transitions, now]
+    return finding.model_copy(
         update={
             "state": state,
             "since": since,
-            "switches": switches,
-            "first_seen": known.first_seen if known.is_open else now,
-            "count": known.count + 1,
-            "last_alerted": known.last_alerted,
-            "heard": known.heard,
-            "who": known.who if state is State.PERSISTING else None,
+            "switches": transitions,
+            "first_seen": previous.first_seen if previous.is_open else now,
+            "count": previous.count + 1,
+            "last_alerted": previous.last_alerted,
+            "heard": previous.heard,
+            "who": previous.who if state is FindingState.PERSISTING else None,
         }
     )
 
 
-def _unseen(known: Life, ends: "_Ends", now: str) -> Life:
-    state = ends.of(known)
-    switches = _recent(known.switches, now)
-    if state is known.state:
-        return known.model_copy(update={"switches": switches})
-    if state in OVER:
-        switches = [*switches, now]
+def _update_absent(
+    previous: TrackedFinding, classifier: "_AbsentFindingClassifier", now: str
+) -> TrackedFinding:
+    state = classifier.classify(previous)
+    transitions = _filter_recent(previous.switches, now)
+    if state is previous.state:
+        return previous.model_copy(update={"switches": transitions})
+    if state in CLOSED_STATES:
+        transitions = [*transitions, now]
     # An unchecked finding may be unchanged, so it keeps its age.
-    since = known.since if state is State.UNKNOWN else now
-    return known.model_copy(update={"state": state, "since": since, "switches": switches})
+    since = previous.since if state is FindingState.UNKNOWN else now
+    return previous.model_copy(update={"state": state, "since": since, "switches": transitions})
 
 
-class _Ends:
+class _AbsentFindingClassifier:
     """Determines the new state of tracked findings that the latest scan did not report."""
 
-    def __init__(self, before: History, document: Document) -> None:
+    def __init__(self, before: FindingHistory, document: ScanReport) -> None:
         report = document.report
         self._failed = report is None
-        self._memory_lost = document.memory_lost
-        self._unlooked = set(_unlooked(report)) if report else set()
+        self._snapshot_unavailable = document.memory_lost
+        self._uncompared_ids = set(_iter_uncompared_ids(report)) if report else set()
         self._ignored = {
             (entry.logical_id, change.path)
             for entry in (report.ignored if report else [])
@@ -283,27 +302,29 @@ class _Ends:
         etag = document.state.etag if document.state else ""
         self._state_changed = bool(before.state_etag and etag and before.state_etag != etag)
 
-    def of(self, life: Life) -> State:
-        if not life.is_open and life.state is not State.IGNORED:
-            return life.state
-        if (life.logical_id, life.path) in self._ignored:
-            return State.IGNORED
-        place = (life.logical_id, life.path)
-        unlooked = life.logical_id in self._unlooked or (life.recalled and self._memory_lost)
-        if self._failed or unlooked or place in self._masked:
-            return life.state if life.state is State.IGNORED else State.UNKNOWN
-        own = life.logical_id in (SCAN, COVERAGE)
-        return State.ACCEPTED if self._state_changed and not own else State.RESOLVED
+    def classify(self, finding: TrackedFinding) -> FindingState:
+        if not finding.is_open and finding.state is not FindingState.IGNORED:
+            return finding.state
+        if (finding.logical_id, finding.path) in self._ignored:
+            return FindingState.IGNORED
+        location = (finding.logical_id, finding.path)
+        is_uncompared = finding.logical_id in self._uncompared_ids or (
+            finding.recalled and self._snapshot_unavailable
+        )
+        if self._failed or is_uncompared or location in self._masked:
+            return finding.state if finding.state is FindingState.IGNORED else FindingState.UNKNOWN
+        is_scan_health = finding.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+        return FindingState.ACCEPTED if self._state_changed and not is_scan_health else FindingState.RESOLVED
 
 
-def _unlooked(report: StackObject) -> Iterator[str]:
+def _iter_uncompared_ids(report: StackObject) -> Iterator[str]:
     for entry in (*report.not_compared, *report.not_supported, *report.skipped):
         yield entry.logical_id
 
 
-def _current(document: Document) -> Iterator[Life]:
+def _extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     if document.error is not None:
-        yield _life(document, SCAN, "", Level.HIGH, document.error.error_class)
+        yield _create_finding(document, SCAN_FAILURE_ID, "", SeverityLevel.HIGH, document.error.error_class)
         return
     if document.report is None:
         return
@@ -314,9 +335,9 @@ def _current(document: Document) -> Iterator[Life]:
         if entry["cause"] != "unresolvedToken"
     ]
     if uncompared:
-        yield _life(document, COVERAGE, "", Level.HIGH, uncompared)
-    for row in rows_of(stack, document.account):
-        yield _life(
+        yield _create_finding(document, COVERAGE_GAP_ID, "", SeverityLevel.HIGH, uncompared)
+    for row in iter_finding_rows(stack, document.account):
+        yield _create_finding(
             document,
             row.logical_id,
             row.path,
@@ -324,55 +345,57 @@ def _current(document: Document) -> Iterator[Life]:
             dict(row.sides),
             resource_type=row.resource_type,
             rule=row.rule,
-            recalled=bool(row.since),
+            from_snapshot=bool(row.since),
         )
 
 
-def _life(
-    document: Document,
+def _create_finding(
+    document: ScanReport,
     logical_id: str,
     path: str,
-    level: Level,
+    level: SeverityLevel,
     content: Any,
     *,
     resource_type: str = "",
     rule: str = "",
-    recalled: bool = False,
-) -> Life:
+    from_snapshot: bool = False,
+) -> TrackedFinding:
     now = document.finished_at
-    body = _MASK_MARK.sub(b"***", dumps(content))
-    return Life(
-        key=finding_key(document.stack_id, logical_id, path),
+    body = _MASK_WITH_HASH.sub(b"***", dumps(content))
+    return TrackedFinding(
+        key=compute_finding_key(document.stack_id, logical_id, path),
         logical_id=logical_id,
         path=path,
         level=level,
         digest=hashlib.sha256(body).hexdigest()[:32],
-        state=State.NEW,
+        state=FindingState.NEW,
         first_seen=now,
         last_seen=now,
         since=now,
         type=resource_type,
         rule=rule,
-        recalled=recalled,
+        recalled=from_snapshot,
     )
 
 
-def _days(before: History, after: History, now: str) -> Mapping[str, str]:
+def _update_daily_severity(before: FindingHistory, after: FindingHistory, now: str) -> Mapping[str, str]:
     """Return the highest severity of each recent day; `good` means no open findings."""
     today = now[:10]
-    worst = next((life.level.value for life in after.open), "good")
-    was = before.days.get(today, "good")
-    ranks = [level.value for level in Level]
-    both = min((worst, was), key=lambda name: ranks.index(name) if name in ranks else len(ranks))
-    days = {**before.days, today: both}
+    worst = next((finding.level.value for finding in after.open_findings), "good")
+    earlier = before.days.get(today, "good")
+    ranks = [level.value for level in SeverityLevel]
+    highest = min((worst, earlier), key=lambda name: ranks.index(name) if name in ranks else len(ranks))
+    days = {**before.days, today: highest}
     return dict(sorted(days.items())[-TREND_DAYS:])
 
 
-def _recent(moments: list[str], now: str) -> list[str]:
-    start = parsed_time(now) - DAY
-    return [moment for moment in moments if parsed_time(moment) > start][-2 * FLAPPING :]
+def _filter_recent(timestamps: list[str], now: str) -> list[str]:
+    start = parse_timestamp(now) - FLAPPING_WINDOW
+    return [timestamp for timestamp in timestamps if parse_timestamp(timestamp) > start][
+        -2 * FLAPPING_THRESHOLD :
+    ]
 
 
-def _importance(life: Life) -> tuple[bool, int, str]:
-    newest_first = "".join(chr(255 - ord(char)) for char in life.since[:20])
-    return (not life.is_open, life.level.rank if life.is_open else 0, newest_first)
+def _get_retention_rank(finding: TrackedFinding) -> tuple[bool, int, str]:
+    newest_first = "".join(chr(255 - ord(char)) for char in finding.since[:20])
+    return (not finding.is_open, finding.level.rank if finding.is_open else 0, newest_first)

@@ -7,25 +7,25 @@ from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import OVER, History, Life, State
-from driftwarden.model import Level
-from driftwarden.wording.moments import parsed_time
+from driftwarden.life.findings import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.model import SeverityLevel
+from driftwarden.wording.moments import parse_timestamp
 
-Changed: TypeAlias = Literal["new", "changed", "resolved", "persisting"]
+AlertTrigger: TypeAlias = Literal["new", "changed", "resolved", "persisting"]
 
-REMINDERS: Final[Mapping[Level, timedelta]] = {
-    Level.CRITICAL: timedelta(hours=4),
-    Level.HIGH: timedelta(hours=24),
-    Level.MEDIUM: timedelta(days=7),
-    Level.LOW: timedelta(days=7),
+REMINDER_INTERVALS: Final[Mapping[SeverityLevel, timedelta]] = {
+    SeverityLevel.CRITICAL: timedelta(hours=4),
+    SeverityLevel.HIGH: timedelta(hours=24),
+    SeverityLevel.MEDIUM: timedelta(days=7),
+    SeverityLevel.LOW: timedelta(days=7),
 }
 """Time between reminders for an unchanged finding."""
-LONGEST_HOLD: Final = timedelta(hours=2)
+MAX_DEFERRAL: Final = timedelta(hours=2)
 """Limits how long a stale deployment lock can suppress alerts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class News:
+class AlertableChanges:
     """Findings grouped by the reason to alert on them.
 
     Attributes:
@@ -35,27 +35,27 @@ class News:
         unscanned_keys: Keys of the findings that a partial scan left unchanged; None after a full scan.
     """
 
-    new: tuple[Life, ...] = ()
-    changed: tuple[Life, ...] = ()
-    raised: tuple[Life, ...] = ()
-    over: tuple[Life, ...] = ()
-    flapping: tuple[Life, ...] = ()
-    reminders: tuple[Life, ...] = ()
-    held: tuple[Life, ...] = ()
-    beside: frozenset[str] | None = None
+    new: tuple[TrackedFinding, ...] = ()
+    changed: tuple[TrackedFinding, ...] = ()
+    raised: tuple[TrackedFinding, ...] = ()
+    over: tuple[TrackedFinding, ...] = ()
+    flapping: tuple[TrackedFinding, ...] = ()
+    reminders: tuple[TrackedFinding, ...] = ()
+    held: tuple[TrackedFinding, ...] = ()
+    unscanned_keys: frozenset[str] | None = None
 
     @property
-    def due(self) -> bool:
+    def is_alert_due(self) -> bool:
         """Whether an alert should be published."""
-        return bool(self.fresh or self.over or self.reminders)
+        return bool(self.unnotified or self.over or self.reminders)
 
     @property
-    def fresh(self) -> tuple[Life, ...]:
+    def unnotified(self) -> tuple[TrackedFinding, ...]:
         """The new, changed, escalated and flapping findings."""
         return (*self.new, *self.changed, *self.raised, *self.flapping)
 
     @property
-    def change(self) -> Changed:
+    def change(self) -> AlertTrigger:
         """The value of the `change` message attribute, for SNS filter policies."""
         if self.new:
             return "new"
@@ -64,7 +64,9 @@ class News:
         return "resolved" if self.over else "persisting"
 
 
-def news(before: History, after: History, *, deploying: bool = False, part: bool = False) -> News:
+def find_alertable_changes(
+    before: FindingHistory, after: FindingHistory, *, deploying: bool = False, is_partial: bool = False
+) -> AlertableChanges:
     """Compare two versions of a history and group the findings that need an alert.
 
     Args:
@@ -73,86 +75,88 @@ def news(before: History, after: History, *, deploying: bool = False, part: bool
         deploying: Defer all but critical findings, for at most `MAX_DEFERRAL`.
         is_partial: Ignore the findings that the scan left unchanged.
     """
-    known = {life.key: life for life in before.lives}
-    beside = frozenset(life.key for life in after.lives if part and known.get(life.key) == life)
-    groups: dict[str, list[Life]] = {}
-    hold = deploying and not _held_too_long(after)
-    for life in after.lives:
-        if life.key in beside:
+    previous = {finding.key: finding for finding in before.lives}
+    unscanned_keys = frozenset(
+        finding.key for finding in after.lives if is_partial and previous.get(finding.key) == finding
+    )
+    groups: dict[str, list[TrackedFinding]] = {}
+    defer = deploying and not _is_deferral_expired(after)
+    for finding in after.lives:
+        if finding.key in unscanned_keys:
             continue
-        kind = _kind(known.get(life.key), life, after.updated_at)
-        if kind and hold and life.level is not Level.CRITICAL:
+        kind = _classify(previous.get(finding.key), finding, after.updated_at)
+        if kind and defer and finding.level is not SeverityLevel.CRITICAL:
             kind = "held"
         if kind:
-            groups.setdefault(kind, []).append(life)
-    by_kind = {name: _worst_first(lives) for name, lives in groups.items()}
-    return News(**by_kind, beside=beside if part else None)
+            groups.setdefault(kind, []).append(finding)
+    by_kind = {name: _sort_by_severity(findings) for name, findings in groups.items()}
+    return AlertableChanges(**by_kind, unscanned_keys=unscanned_keys if is_partial else None)
 
 
-def told(after: History, found: News) -> History:
+def mark_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
     """Return the history with `last_alerted` set on open findings, except deferred and unscanned ones."""
-    waiting = {life.key for life in found.held} | (found.beside or set())
-    lives = [
-        life.model_copy(update={"last_alerted": after.updated_at})
-        if life.is_open and life.key not in waiting
-        else life
-        for life in after.lives
+    excluded_keys = {finding.key for finding in changes.held} | (changes.unscanned_keys or set())
+    findings = [
+        finding.model_copy(update={"last_alerted": after.updated_at})
+        if finding.is_open and finding.key not in excluded_keys
+        else finding
+        for finding in after.lives
     ]
-    return after.model_copy(update={"lives": lives, "held_since": _held_since(after, found)})
+    return after.model_copy(update={"lives": findings, "held_since": _get_deferral_start(after, changes)})
 
 
-def left(after: History, found: News) -> History:
+def mark_awaiting_digest(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
     """Return the history with only the deferral time updated, leaving alerts to the fleet digest."""
-    return after.model_copy(update={"held_since": _held_since(after, found)})
+    return after.model_copy(update={"held_since": _get_deferral_start(after, changes)})
 
 
-def untold(after: History, found: News) -> History:
+def mark_not_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
     """Return the history to store when no alert was sent, so that the next scan retries a due alert."""
-    if not found.due:
-        return left(after, found)
+    if not changes.is_alert_due:
+        return mark_awaiting_digest(after, changes)
     # Reopen closed findings so that they close again, and treat the others as never alerted.
-    undone: dict[str, dict[str, object]] = {
-        **{life.key: {"state": State.UNKNOWN} for life in found.over},
-        **{life.key: {"last_alerted": None} for life in found.fresh},
+    rollbacks: dict[str, dict[str, object]] = {
+        **{finding.key: {"state": FindingState.UNKNOWN} for finding in changes.over},
+        **{finding.key: {"last_alerted": None} for finding in changes.unnotified},
     }
-    lives = [life.model_copy(update=undone.get(life.key, {})) for life in after.lives]
-    return after.model_copy(update={"lives": lives})
+    findings = [finding.model_copy(update=rollbacks.get(finding.key, {})) for finding in after.lives]
+    return after.model_copy(update={"lives": findings})
 
 
-def _kind(known: Life | None, life: Life, now: str) -> str:
+def _classify(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> str:
     """Return the `AlertableChanges` field that a finding belongs in, or an empty string."""
-    if life.flaps:
-        return "" if known is not None and known.flaps else "flapping"
-    if not life.is_open:
-        ended = known is not None and known.is_open and life.state in OVER
-        return "over" if ended and life.last_alerted else ""
-    if life.state is State.UNKNOWN:
+    if finding.is_flapping:
+        return "" if previous is not None and previous.is_flapping else "flapping"
+    if not finding.is_open:
+        ended = previous is not None and previous.is_open and finding.state in CLOSED_STATES
+        return "over" if ended and finding.last_alerted else ""
+    if finding.state is FindingState.UNKNOWN:
         return ""
-    return _open_kind(known, life, now)
+    return _classify_open(previous, finding, now)
 
 
-def _open_kind(known: Life | None, life: Life, now: str) -> str:
-    if life.state is State.NEW or life.last_alerted is None:
+def _classify_open(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> str:
+    if finding.state is FindingState.NEW or finding.last_alerted is None:
         return "new"
-    if life.state is State.CHANGED:
+    if finding.state is FindingState.CHANGED:
         return "changed"
-    if known is not None and life.level.rank < known.level.rank:
+    if previous is not None and finding.level.rank < previous.level.rank:
         return "raised"
-    waited = parsed_time(now) - parsed_time(life.last_alerted)
-    return "reminders" if waited >= REMINDERS[life.level] else ""
+    waited = parse_timestamp(now) - parse_timestamp(finding.last_alerted)
+    return "reminders" if waited >= REMINDER_INTERVALS[finding.level] else ""
 
 
-def _held_since(after: History, found: News) -> str | None:
-    if found.held:
+def _get_deferral_start(after: FindingHistory, changes: AlertableChanges) -> str | None:
+    if changes.held:
         return after.held_since or after.updated_at
-    return None if found.beside is None else after.held_since
+    return None if changes.unscanned_keys is None else after.held_since
 
 
-def _held_too_long(after: History) -> bool:
+def _is_deferral_expired(after: FindingHistory) -> bool:
     if after.held_since is None:
         return False
-    return parsed_time(after.updated_at) - parsed_time(after.held_since) > LONGEST_HOLD
+    return parse_timestamp(after.updated_at) - parse_timestamp(after.held_since) > MAX_DEFERRAL
 
 
-def _worst_first(lives: Iterable[Life]) -> tuple[Life, ...]:
-    return tuple(sorted(lives, key=lambda life: life.level.rank))
+def _sort_by_severity(findings: Iterable[TrackedFinding]) -> tuple[TrackedFinding, ...]:
+    return tuple(sorted(findings, key=lambda finding: finding.level.rank))

@@ -5,38 +5,38 @@ from __future__ import annotations
 from pydantic import ValidationError
 
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import History
+from driftwarden.life.findings import FindingHistory
 from driftwarden.model import StackId
-from driftwarden.reports_bucket.bucket import ReportBucket, Reports
-from driftwarden.reports_bucket.conditional import held, replaced
-from driftwarden.reports_bucket.keys import history_key
+from driftwarden.reports_bucket.bucket import ReportBucket, ReportSource
+from driftwarden.reports_bucket.conditional import get_versioned, put_if_unchanged
+from driftwarden.reports_bucket.keys import build_history_key
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class VersionedHistory:
     """A finding history and the ETag of its S3 object, which is None if no object exists yet."""
 
-    history: History
+    history: FindingHistory
     etag: str | None = None
 
 
-def load(bucket: Reports, stack: StackId) -> Kept:
+def load_history(bucket: ReportSource, stack: StackId) -> VersionedHistory:
     """Load a stack's finding history, or an empty one if it is missing or invalid.
 
     Raises:
         PublishError: s3:GetObject failed.
     """
-    empty = History(stack=stack.name, region=stack.region, account=stack.account)
-    found = held(bucket, history_key(stack))
-    if found.body is None:
-        return Kept(empty)
+    empty = FindingHistory(stack=stack.name, region=stack.region, account=stack.account)
+    stored = get_versioned(bucket, build_history_key(stack))
+    if stored.body is None:
+        return VersionedHistory(empty)
     try:
-        return Kept(History.model_validate_json(found.body), found.etag)
+        return VersionedHistory(FindingHistory.model_validate_json(stored.body), stored.etag)
     except ValidationError:
-        return Kept(empty, found.etag)
+        return VersionedHistory(empty, stored.etag)
 
 
-def save(bucket: ReportBucket, stack: StackId, history: History, etag: str | None) -> bool:
+def save_history(bucket: ReportBucket, stack: StackId, history: FindingHistory, etag: str | None) -> bool:
     """Save a history if the object still has the given ETag (or does not exist, for None).
 
     Returns:
@@ -45,4 +45,4 @@ def save(bucket: ReportBucket, stack: StackId, history: History, etag: str | Non
     Raises:
         PublishError: s3:PutObject failed for another reason.
     """
-    return replaced(bucket, history_key(stack), history.json_bytes(), etag)
+    return put_if_unchanged(bucket, build_history_key(stack), history.to_json_bytes(), etag)

@@ -4,42 +4,49 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from driftwarden.life.findings import History, Life
-from driftwarden.report.text import SIGNS
-from driftwarden.wording.lines import Line
+from driftwarden.life.findings import FindingHistory, TrackedFinding
+from driftwarden.report.text import SEVERITY_STYLES
+from driftwarden.wording.lines import StyledLine
 from driftwarden.wording.plain_text import escape_controls
 
 
-def history_lines(history: History) -> Iterator[Line]:
+def format_history(history: FindingHistory) -> Iterator[StyledLine]:
     """Yield lines for the open findings (most severe first), then the closed ones (newest first)."""
-    place = f"{escape_controls(history.stack)} ({escape_controls(history.region)})"
+    stack_label = f"{escape_controls(history.stack)} ({escape_controls(history.region)})"
     if not history.updated_at:
-        yield Line(f"{place}: finding history is missing or unreadable", "warn")
+        yield StyledLine(f"{stack_label}: finding history is missing or unreadable", "warn")
         return
-    yield Line(f"{place}, last scanned {escape_controls(history.scanned_at or history.updated_at)}", "title")
-    ended = [life for life in history.lives if not life.is_open]
-    for heading, lives in (("OPEN", history.open), ("CLOSED", ended)):
-        if lives:
-            yield Line(f"  {heading}")
-            yield from _lives(lives)
-    if not history.open:
-        yield Line("  no open findings", "good")
+    yield StyledLine(
+        f"{stack_label}, last scanned {escape_controls(history.scanned_at or history.updated_at)}", "title"
+    )
+    closed = [finding for finding in history.lives if not finding.is_open]
+    for heading, findings in (("OPEN", history.open_findings), ("CLOSED", closed)):
+        if findings:
+            yield StyledLine(f"  {heading}")
+            yield from _format_findings(findings)
+    if not history.open_findings:
+        yield StyledLine("  no open findings", "good")
 
 
-def life_line(life: Life) -> str:
+def format_finding_status(finding: TrackedFinding) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
-    told = f"last alerted {life.last_alerted}" if life.last_alerted else "not alerted yet"
-    flaps = ", flapping" if life.flaps else ""
-    times = f"seen {life.count:,} time{'' if life.count == 1 else 's'}"
-    text = f"{life.state.value} since {life.since}, first seen {life.first_seen}, {times}, {told}{flaps}"
+    alerted = f"last alerted {finding.last_alerted}" if finding.last_alerted else "not alerted yet"
+    flapping = ", flapping" if finding.is_flapping else ""
+    times = f"seen {finding.count:,} time{'' if finding.count == 1 else 's'}"
+    text = (
+        f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
+        f"{times}, {alerted}{flapping}"
+    )
     return escape_controls(text)
 
 
-def _lives(lives: Iterable[Life]) -> Iterator[Line]:
-    for life in lives:
-        kind = f" ({life.type})" if life.type else ""
-        path = f" {life.path}" if life.path else ""
-        rule = f" [{life.rule}]" if life.rule else ""
-        style = SIGNS[life.level] if life.is_open else "dim"
-        yield Line(escape_controls(f"    {life.level.value}: {life.logical_id}{kind}{path}{rule}"), style)
-        yield Line(f"        {life_line(life)}", "dim")
+def _format_findings(findings: Iterable[TrackedFinding]) -> Iterator[StyledLine]:
+    for finding in findings:
+        kind = f" ({finding.type})" if finding.type else ""
+        path = f" {finding.path}" if finding.path else ""
+        rule = f" [{finding.rule}]" if finding.rule else ""
+        style = SEVERITY_STYLES[finding.level] if finding.is_open else "dim"
+        yield StyledLine(
+            escape_controls(f"    {finding.level.value}: {finding.logical_id}{kind}{path}{rule}"), style
+        )
+        yield StyledLine(f"        {format_finding_status(finding)}", "dim")

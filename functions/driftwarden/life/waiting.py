@@ -3,28 +3,28 @@
 from __future__ import annotations
 
 from driftwarden.frozen import dataclass
-from driftwarden.life.findings import OVER, History, Life, State
-from driftwarden.life.news import REMINDERS
-from driftwarden.model import Level
-from driftwarden.wording.moments import parsed_time
+from driftwarden.life.findings import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.life.news import REMINDER_INTERVALS
+from driftwarden.model import SeverityLevel
+from driftwarden.wording.moments import parse_timestamp
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Waiting:
+class PendingFindings:
     """Findings to include in a digest. `known` are due for a reminder, and `over` have closed."""
 
-    new: tuple[Life, ...] = ()
-    changed: tuple[Life, ...] = ()
-    known: tuple[Life, ...] = ()
-    over: tuple[Life, ...] = ()
+    new: tuple[TrackedFinding, ...] = ()
+    changed: tuple[TrackedFinding, ...] = ()
+    known: tuple[TrackedFinding, ...] = ()
+    over: tuple[TrackedFinding, ...] = ()
 
     @property
-    def all(self) -> tuple[Life, ...]:
+    def all(self) -> tuple[TrackedFinding, ...]:
         """The findings of all groups."""
         return (*self.new, *self.changed, *self.known, *self.over)
 
 
-def waiting(history: History, *, started: str, now: str) -> Waiting:
+def find_pending_findings(history: FindingHistory, *, started: str, now: str) -> PendingFindings:
     """Select the findings that are due for a digest. During a deployment, only critical ones are due.
 
     Args:
@@ -32,31 +32,41 @@ def waiting(history: History, *, started: str, now: str) -> Waiting:
         started: Start of the fleet run (ISO 8601). Findings that closed earlier are excluded.
         now: Current time (ISO 8601).
     """
-    groups: dict[str, list[Life]] = {}
-    for life in history.lives:
-        held = history.held_since is not None and life.level is not Level.CRITICAL
-        if kind := "" if held else _kind(life, started, now):
-            groups.setdefault(kind, []).append(life)
-    return Waiting(**{kind: tuple(lives) for kind, lives in groups.items()})
+    groups: dict[str, list[TrackedFinding]] = {}
+    for finding in history.lives:
+        is_deferred = history.held_since is not None and finding.level is not SeverityLevel.CRITICAL
+        if kind := "" if is_deferred else _classify(finding, started, now):
+            groups.setdefault(kind, []).append(finding)
+    return PendingFindings(**{kind: tuple(findings) for kind, findings in groups.items()})
 
 
-def told_together(history: History, found: Waiting, now: str) -> History:
+def mark_digest_sent(history: FindingHistory, pending: PendingFindings, now: str) -> FindingHistory:
     """Return a copy of the history with `last_alerted` set to `now` on the pending findings."""
-    keys = {life.key for life in found.all}
-    lives = [
-        life.model_copy(update={"last_alerted": now}) if life.key in keys else life for life in history.lives
+    keys = {finding.key for finding in pending.all}
+    findings = [
+        finding.model_copy(update={"last_alerted": now}) if finding.key in keys else finding
+        for finding in history.lives
     ]
-    return history.model_copy(update={"lives": lives})
+    return history.model_copy(update={"lives": findings})
 
 
-def _kind(life: Life, started: str, now: str) -> str:
-    told = life.last_alerted
-    if life.state in OVER:
-        return "over" if told and parsed_time(life.since) > max(map(parsed_time, (told, started))) else ""
-    if not life.is_open or life.state is State.UNKNOWN:
+def _classify(finding: TrackedFinding, started: str, now: str) -> str:
+    last_alerted = finding.last_alerted
+    if finding.state in CLOSED_STATES:
+        return (
+            "over"
+            if last_alerted
+            and parse_timestamp(finding.since) > max(map(parse_timestamp, (last_alerted, started)))
+            else ""
+        )
+    if not finding.is_open or finding.state is FindingState.UNKNOWN:
         return ""
-    if told is None:
+    if last_alerted is None:
         return "new"
-    if parsed_time(life.since) > parsed_time(told):
+    if parse_timestamp(finding.since) > parse_timestamp(last_alerted):
         return "changed"
-    return "known" if parsed_time(now) - parsed_time(told) >= REMINDERS[life.level] else ""
+    return (
+        "known"
+        if parse_timestamp(now) - parse_timestamp(last_alerted) >= REMINDER_INTERVALS[finding.level]
+        else ""
+    )

@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from driftwarden.memory.keeper import Keeper
+from driftwarden.memory.keeper import SnapshotStore
 
-__all__ = ["Keeper"]
+__all__ = ["SnapshotStore"]

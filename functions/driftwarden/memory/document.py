@@ -8,7 +8,7 @@ from driftwarden.wording.json_model import LenientModel
 from driftwarden.wording.plain_json import dumps
 
 
-class Remembered(LenientModel):
+class ResourceSnapshot(LenientModel):
     """The unrecorded live values of one resource, captured at `since` (ISO 8601, UTC).
 
     Secrets are stored as HMACs and long values as hashes. `moved` lists the paths that differed in the last
@@ -20,7 +20,7 @@ class Remembered(LenientModel):
     moved: list[list[str | int]] = Field(default=[])
 
 
-class Memory(LenientModel):
+class StackSnapshot(LenientModel):
     """Resource snapshots by logical id, valid for the deployment that wrote `state_etag`.
 
     `tool` is the Driftwarden version that captured them. `key` is the KMS-encrypted HMAC key in base64, or
@@ -33,8 +33,8 @@ class Memory(LenientModel):
     region: str
     state_etag: str
     key: str = ""
-    resources: dict[str, Remembered] = Field(default={})
+    resources: dict[str, ResourceSnapshot] = Field(default={})
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize to compact UTF-8 JSON."""
         return dumps(self.model_dump(by_alias=True, mode="json"))

@@ -13,23 +13,23 @@ from pydantic import ValidationError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import PublishError
-from driftwarden.examine import Examination, Examiner
-from driftwarden.memory.document import Memory
-from driftwarden.memory.recall import recall
-from driftwarden.memory.sealing import Seal, sealed_with
+from driftwarden.examine import ResourceScanner, ResourceScanResult
+from driftwarden.memory.document import StackSnapshot
+from driftwarden.memory.recall import diff_snapshot
+from driftwarden.memory.sealing import SecretHasher, create_hasher
 from driftwarden.model import Finding, StackId, StackReport
-from driftwarden.refusals import describe
-from driftwarden.reports_bucket.bucket import AWS_FAILURES, ReportBucket
-from driftwarden.reports_bucket.conditional import Held, held, replaced
-from driftwarden.reports_bucket.keys import memory_key
-from driftwarden.wording.moments import timestamp
+from driftwarden.refusals import format_aws_error
+from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket
+from driftwarden.reports_bucket.conditional import VersionedObject, get_versioned, put_if_unchanged
+from driftwarden.reports_bucket.keys import build_snapshot_key
+from driftwarden.wording.moments import format_timestamp
 
 _KEY_BYTES: Final = 32
-_ATTEMPTS: Final = 10
+_MAX_ATTEMPTS: Final = 10
 """Allows for this many shards of one stack writing concurrently."""
 
 
-class Keeper:
+class SnapshotStore:
     """Loads, compares and saves the snapshot during one scan of a stack.
 
     `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
@@ -39,46 +39,46 @@ class Keeper:
         self._clients = clients
         self._bucket = bucket
         self._kms_key = key
-        self._found = Held()
-        self._before: Memory | None = None
-        self._after: Memory | None = None
-        self._looked_at: frozenset[str] = frozenset()
+        self._stored = VersionedObject()
+        self._before: StackSnapshot | None = None
+        self._after: StackSnapshot | None = None
+        self._scanned_ids: frozenset[str] = frozenset()
         self._data_key = ""
         self.problem = ""
 
-    def recalled(self, examiner: Examiner, examinations: Sequence[Examination]) -> Sequence[Finding]:
+    def compare(self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]) -> Sequence[Finding]:
         """Compare scan results with the stored snapshot.
 
         Returns:
             One finding per result, including changes since the snapshot. If S3 or KMS fails, the findings are
             unchanged and `problem` is set.
         """
-        verdicts = [examination.finding for examination in examinations]
-        self._looked_at = frozenset(finding.logical_id for finding in verdicts)
+        findings = [result.finding for result in results]
+        self._scanned_ids = frozenset(finding.logical_id for finding in findings)
         try:
-            self._load(examiner)
-            found = recall(
+            self._load(scanner)
+            diff = diff_snapshot(
                 self._before,
-                examiner.state,
-                examinations,
-                context=examiner.context,
-                undeclared=examiner.undeclared,
-                seal=self._sealed,
-                now=timestamp(datetime.now(UTC)),
+                scanner.state,
+                results,
+                context=scanner.context,
+                undeclared=scanner.undeclared,
+                hasher=self._hash_secret,
+                now=format_timestamp(datetime.now(UTC)),
             )
         except PublishError as error:
             self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
-            return verdicts
-        self._after = found.memory.model_copy(update={"key": self._data_key or found.memory.key})
-        return found.findings
+            return findings
+        self._after = diff.snapshot.model_copy(update={"key": self._data_key or diff.snapshot.key})
+        return diff.findings
 
-    def marked(self, report: StackReport) -> StackReport:
+    def add_warning(self, report: StackReport) -> StackReport:
         """Return the report with a warning added if the snapshot could not be compared."""
         if not self.problem:
             return report
-        return replace(report, memory_lost=True, warnings=(*report.warnings, self.problem))
+        return replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
 
-    def remember(self) -> None:
+    def save(self) -> None:
         """Save the snapshot if it changed, merging with concurrent writers such as other shards.
 
         If the stored snapshot has a different state ETag, tool version or key, the update is left to the next
@@ -87,70 +87,75 @@ class Keeper:
         Raises:
             PublishError: An S3 request failed.
         """
-        before, after, etag = self._before, self._after, self._found.etag
-        for _ in range(_ATTEMPTS):
+        before, after, etag = self._before, self._after, self._stored.etag
+        for _ in range(_MAX_ATTEMPTS):
             if after is None or after == before:
                 return
-            if replaced(self._bucket, memory_key(self._stack), after.json_bytes(), etag):
+            if put_if_unchanged(self._bucket, build_snapshot_key(self._stack), after.to_json_bytes(), etag):
                 return
-            found = held(self._bucket, memory_key(self._stack))
-            before, etag = _memory(found), found.etag
-            after = self._added_to(before) if before else self._after
+            stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
+            before, etag = _parse_snapshot(stored), stored.etag
+            after = self._merge_into(before) if before else self._after
 
-    def _added_to(self, theirs: Memory) -> Memory | None:
-        mine = self._after
-        if mine is None or (theirs.state_etag, theirs.tool) != (mine.state_etag, mine.tool):
+    def _merge_into(self, remote: StackSnapshot) -> StackSnapshot | None:
+        local = self._after
+        if local is None or (remote.state_etag, remote.tool) != (local.state_etag, local.tool):
             return None
-        if theirs.key and mine.key and theirs.key != mine.key:
+        if remote.key and local.key and remote.key != local.key:
             return None
-        seen = {name: each for name, each in mine.resources.items() if name in self._looked_at}
-        return theirs.model_copy(
-            update={"key": theirs.key or mine.key, "resources": {**theirs.resources, **seen}}
+        scanned = {name: resource for name, resource in local.resources.items() if name in self._scanned_ids}
+        return remote.model_copy(
+            update={"key": remote.key or local.key, "resources": {**remote.resources, **scanned}}
         )
 
-    def _load(self, examiner: Examiner) -> None:
-        self._stack = StackId.of(examiner.state.ref, examiner.access.clients.account_id)
-        self._found = held(self._bucket, memory_key(self._stack))
-        self._before = _memory(self._found)
+    def _load(self, scanner: ResourceScanner) -> None:
+        self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
+        self._stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
+        self._before = _parse_snapshot(self._stored)
 
-    def _sealed(self, value: bytes) -> str | None:
-        return None if self._seal is None else self._seal(value)
+    def _hash_secret(self, value: bytes) -> str | None:
+        return None if self._hasher is None else self._hasher(value)
 
     @cached_property
-    def _seal(self) -> Seal | None:
+    def _hasher(self) -> SecretHasher | None:
         """The secret hasher, created on first use because most stacks need no KMS call."""
-        kept = self._before.key if self._before else ""
+        encrypted_key = self._before.key if self._before else ""
         if self._kms_key is None:
-            if kept:
+            if encrypted_key:
                 raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
             return None
         try:
-            return sealed_with(self._opened(kept) if kept else self._made())
-        except AWS_FAILURES as error:
+            return create_hasher(
+                self._decrypt_data_key(encrypted_key) if encrypted_key else self._generate_data_key()
+            )
+        except AWS_ERRORS as error:
             raise PublishError(
-                f"KMS did not return the snapshot's data key ({describe(error)}). Check that the role "
+                f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
+                f"Check that the role "
                 f"may use {self._kms_key}."
             ) from error
 
-    def _made(self) -> bytes:
-        answer = self._kms.generate_data_key(
-            KeyId=self._kms_key, NumberOfBytes=_KEY_BYTES, EncryptionContext=self._purpose
+    def _generate_data_key(self) -> bytes:
+        response = self._kms.generate_data_key(
+            KeyId=self._kms_key, NumberOfBytes=_KEY_BYTES, EncryptionContext=self._encryption_context
         )
-        self._data_key = b64encode(answer["CiphertextBlob"]).decode()
-        return bytes(answer["Plaintext"])
+        self._data_key = b64encode(response["CiphertextBlob"]).decode()
+        return bytes(response["Plaintext"])
 
-    def _opened(self, kept: str) -> bytes:
-        answer = self._kms.decrypt(
-            KeyId=self._kms_key, CiphertextBlob=b64decode(kept), EncryptionContext=self._purpose
+    def _decrypt_data_key(self, encrypted_key: str) -> bytes:
+        response = self._kms.decrypt(
+            KeyId=self._kms_key,
+            CiphertextBlob=b64decode(encrypted_key),
+            EncryptionContext=self._encryption_context,
         )
-        return bytes(answer["Plaintext"])
+        return bytes(response["Plaintext"])
 
     @property
     def _kms(self) -> Any:
-        return self._clients.reader("kms")
+        return self._clients.retrying_client("kms")
 
     @property
-    def _purpose(self) -> dict[str, str]:
+    def _encryption_context(self) -> dict[str, str]:
         """The context that limits KMS access to snapshot keys, excluding the bucket's objects."""
         stack = self._stack
         return {
@@ -161,10 +166,10 @@ class Keeper:
         }
 
 
-def _memory(found: Held) -> Memory | None:
-    if found.body is None:
+def _parse_snapshot(stored: VersionedObject) -> StackSnapshot | None:
+    if stored.body is None:
         return None
     try:
-        return Memory.model_validate_json(found.body)
+        return StackSnapshot.model_validate_json(stored.body)
     except ValidationError:
         return None

@@ -10,24 +10,24 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.model import ABSENT
 from driftwarden.secrets.references import MASK
-from driftwarden.wording.plain_json import dumps, plain
+from driftwarden.wording.plain_json import dumps, to_json_value
 
-Seal: TypeAlias = Callable[[bytes], str | None]
+SecretHasher: TypeAlias = Callable[[bytes], str | None]
 """Hashes a secret value. Returns None if no key is available."""
 
-LONGEST: Final = 2_000
+MAX_VALUE_BYTES: Final = 2_000
 """Values whose JSON exceeds this size are stored as a SHA-256 hash."""
 
-_SEALED: Final = "sealed:hmac-sha256:"
-_LONG: Final = "sha256:"
+_HMAC_PREFIX: Final = "sealed:hmac-sha256:"
+_HASH_PREFIX: Final = "sha256:"
 
 
-def sealed_with(key: bytes) -> Seal:
+def create_hasher(key: bytes) -> SecretHasher:
     """Return an HMAC-SHA256 hasher. The key prevents offline guessing of the secrets."""
-    return lambda value: _SEALED + hmac.new(key, value, "sha256").hexdigest()
+    return lambda value: _HMAC_PREFIX + hmac.new(key, value, "sha256").hexdigest()
 
 
-def kept(value: Any, shown: Any, seal: Seal) -> Any:
+def to_stored_value(value: Any, masked: Any, hasher: SecretHasher) -> Any:
     """Convert a live value to its snapshot form, hashing each leaf that a report would mask.
 
     Args:
@@ -38,22 +38,22 @@ def kept(value: Any, shown: Any, seal: Seal) -> Any:
     Returns:
         The value to store, or `ABSENT` for a secret that cannot be hashed.
     """
-    if isinstance(value, Mapping) and isinstance(shown, Mapping) and value.keys() == shown.keys():
-        members = {name: kept(item, shown[name], seal) for name, item in value.items()}
-        return {name: item for name, item in members.items() if item is not ABSENT}
+    if isinstance(value, Mapping) and isinstance(masked, Mapping) and value.keys() == masked.keys():
+        fields = {name: to_stored_value(item, masked[name], hasher) for name, item in value.items()}
+        return {name: item for name, item in fields.items() if item is not ABSENT}
     text = dumps(value)
-    if plain(value) != plain(shown) or MASK.encode() in text:
-        found = seal(json.dumps(plain(value), sort_keys=True).encode())
-        return ABSENT if found is None else found
-    if len(text) > LONGEST:
-        return _LONG + hashlib.sha256(text).hexdigest()
-    return plain(value)
+    if to_json_value(value) != to_json_value(masked) or MASK.encode() in text:
+        digest = hasher(json.dumps(to_json_value(value), sort_keys=True).encode())
+        return ABSENT if digest is None else digest
+    if len(text) > MAX_VALUE_BYTES:
+        return _HASH_PREFIX + hashlib.sha256(text).hexdigest()
+    return to_json_value(value)
 
 
-def displayed(value: Any) -> Any:
+def to_display_value(value: Any) -> Any:
     """Replace the secret hashes in a stored value with the mask, for use in a report."""
     if isinstance(value, str):
-        return MASK if value.startswith(_SEALED) else value
+        return MASK if value.startswith(_HMAC_PREFIX) else value
     if isinstance(value, Mapping):
-        return {name: displayed(item) for name, item in value.items()}
+        return {name: to_display_value(item) for name, item in value.items()}
     return value

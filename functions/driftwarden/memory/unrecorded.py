@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from driftwarden.compare.cloud_control import MANAGED
-from driftwarden.compare.rules import Place, root
-from driftwarden.model import UNKNOWN, Properties, Record
-from driftwarden.secrets.aliases import twins
+from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.model import UNKNOWN, Properties, ResourceState
+from driftwarden.secrets.aliases import get_aliases
 
 
-def unrecorded(record: Record, live: Properties) -> dict[str, Any]:
+def find_unrecorded_values(record: ResourceState, live: Properties) -> dict[str, Any]:
     """Return the live values that are in neither the template nor the observed properties.
 
     Maps are filtered recursively; a list counts as one value. The result excludes aliases of recorded
@@ -19,36 +19,40 @@ def unrecorded(record: Record, live: Properties) -> dict[str, Any]:
     topic subscriptions).
     """
     recorded = [record.properties, *([] if record.observed is None else [record.observed])]
-    under_another_name = {
-        twin for side in recorded for name in side for twin in twins(record.resource_type, name)
+    aliases = {
+        alias for side in recorded for name in side for alias in get_aliases(record.resource_type, name)
     }
-    mine = {name: value for name, value in live.items() if name not in under_another_name}
-    return _rest(root(record.resource_type), mine, recorded)
+    candidates = {name: value for name, value in live.items() if name not in aliases}
+    return _subtract_recorded(get_root_context(record.resource_type), candidates, recorded)
 
 
-def _rest(around: Place, live: Mapping[str, Any], recorded: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    rest: dict[str, Any] = {}
+def _subtract_recorded(
+    parent: PropertyContext, live: Mapping[str, Any], recorded: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
+    remaining: dict[str, Any] = {}
     for name, value in live.items():
-        place = around.member(name)
-        if value is UNKNOWN or _moves_by_itself(place):
+        context = parent.get_child(name)
+        if value is UNKNOWN or _is_externally_managed(context):
             continue
-        sides = [side[key] for side in recorded for key in (name, around.spelled(name)) if key in side]
+        sides = [
+            side[key] for side in recorded for key in (name, parent.get_schema_name(name)) if key in side
+        ]
         if not isinstance(value, Mapping):
             if not sides:
-                rest[name] = value
+                remaining[name] = value
         elif all(isinstance(side, Mapping) for side in sides):
-            inner = _rest(place, value, sides)
+            inner = _subtract_recorded(context, value, sides)
             if inner or not (sides or value):
-                rest[name] = inner
-    return rest
+                remaining[name] = inner
+    return remaining
 
 
-def _moves_by_itself(place: Place) -> bool:
-    rules = place.rules
-    moved = (rules.service_written, rules.moved_by, rules.owned_by)
+def _is_externally_managed(context: PropertyContext) -> bool:
+    rules = context.rules
+    managed = (rules.service_written, rules.autoscaled_by, rules.owned_by)
     return (
-        place.read_only
-        or any(place.pattern in patterns for patterns in moved)
-        or place.versioned
-        or (place.name in MANAGED and not place.free)
+        context.read_only
+        or any(context.pattern in patterns for patterns in managed)
+        or context.versioned
+        or (context.name in AWS_MANAGED_FIELDS and not context.free)
     )

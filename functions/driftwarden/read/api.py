@@ -8,28 +8,43 @@ from functools import cache
 from typing import Any
 
 from driftwarden.clients import Clients
-from driftwarden.errors import ReadError, noted
-from driftwarden.model import UNKNOWN, Gone, Live, Properties, ReadResult, Record, Unreadable, Unsupported
-from driftwarden.read.cloud_control import through_cloud_control
-from driftwarden.read.engine import read_with
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access, Reading
+from driftwarden.errors import ReadError, log_internal_error
+from driftwarden.model import (
+    UNKNOWN,
+    DeletedResource,
+    LiveResource,
+    Properties,
+    ReadFailure,
+    ReadResult,
+    ResourceState,
+    UnsupportedResource,
+)
+from driftwarden.read.cloud_control import read_with_cloud_control
+from driftwarden.read.engine import read_declared_type
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess, ReadContext
 from driftwarden.resources.cloud_control import SERVICE
-from driftwarden.resources.registry import reader_of
+from driftwarden.resources.registry import select_reader
 
 log = logging.getLogger(__name__)
 
 
-def read_record(
-    record: Record, access: Access, siblings: Mapping[str, Record], sent: Properties | None = None
+def read_resource(
+    record: ResourceState,
+    access: ReadAccess,
+    siblings: Mapping[str, ResourceState],
+    resolved_properties: Properties | None = None,
 ) -> ReadResult:
     """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`."""
-    return read_into(reading_of(record, access, siblings, sent))
+    return run_read(create_read_context(record, access, siblings, resolved_properties))
 
 
-def reading_of(
-    record: Record, access: Access, siblings: Mapping[str, Record], sent: Properties | None = None
-) -> Reading:
+def create_read_context(
+    record: ResourceState,
+    access: ReadAccess,
+    siblings: Mapping[str, ResourceState],
+    resolved_properties: Properties | None = None,
+) -> ReadContext:
     """Prepare to read a resource, without calling AWS.
 
     Args:
@@ -39,29 +54,33 @@ def reading_of(
         resolved_properties: Template properties with dynamic references resolved, used to build requests.
             Defaults to the recorded properties.
     """
-    return Reading(reader_of(record), record, access, siblings, sent)
+    return ReadContext(select_reader(record), record, access, siblings, resolved_properties)
 
 
-def read_into(reading: Reading) -> ReadResult:
+def run_read(context: ReadContext) -> ReadResult:
     """Read the resource and store the responses in `context`.
 
     Returns:
         The live properties, or why there are none. AWS errors are returned as ReadFailure, not raised.
     """
-    record = reading.record
+    record = context.record
     if not record.physical_id:
-        return Unreadable(
+        return ReadFailure(
             reason=f"the state records no physical id for {record.logical_id}; deploy the stack again"
         )
     try:
-        return through_cloud_control(reading) if reading.spec.service == SERVICE else read_with(reading)
+        return (
+            read_with_cloud_control(context)
+            if context.spec.service == SERVICE
+            else read_declared_type(context)
+        )
     except (AttributeError, LookupError, TypeError, ValueError) as error:
-        return Unreadable(
+        return ReadFailure(
             reason=f"the reader of {record.resource_type} could not process a response "
-            f"({noted(log, f'reading {record.logical_id} ({record.resource_type}) failed', error)}; "
-            f"it called {', '.join(dict.fromkeys(reading.asked)) or 'nothing'}). "
+            f"({log_internal_error(log, f'reading {record.logical_id} ({record.resource_type}) failed', error)}; "
+            f"it called {', '.join(dict.fromkeys(context.called_operations)) or 'nothing'}). "
             "Run the scan again, and report a bug if this persists.",
-            operation=reading.asked[-1] if reading.asked else "",
+            operation=context.called_operations[-1] if context.called_operations else "",
             code="UnexpectedAnswer",
         )
 
@@ -93,31 +112,33 @@ def read_back(
     Raises:
         ReadError: The read failed.
     """
-    record = Record(
+    record = ResourceState(
         logical_id=logical_id,
         resource_type=resource_type,
         physical_id=physical_id,
         properties=properties,
         observed={},
     )
-    result = read_record(record, _default_access(region), {k: _sibling(k, v) for k, v in siblings.items()})
+    result = read_resource(
+        record, _get_default_access(region), {k: _parse_sibling(k, v) for k, v in siblings.items()}
+    )
     match result:
-        case Live(live):
-            return {name: _told(value) for name, value in live.items() if value is not UNKNOWN}
-        case Gone() | Unsupported() | Unreadable(empty_answer=True):
+        case LiveResource(live):
+            return {name: _drop_unknown(value) for name, value in live.items() if value is not UNKNOWN}
+        case DeletedResource() | UnsupportedResource() | ReadFailure(empty_response=True):
             return None
-        case Unreadable():
+        case ReadFailure():
             raise ReadError(result.reason, operation=result.operation, code=result.code, action=result.action)
 
 
-def _told(value: Any) -> Any:
+def _drop_unknown(value: Any) -> Any:
     if isinstance(value, Mapping):
-        return {name: _told(inner) for name, inner in value.items() if inner is not UNKNOWN}
-    return [_told(inner) for inner in value] if isinstance(value, list) else value
+        return {name: _drop_unknown(inner) for name, inner in value.items() if inner is not UNKNOWN}
+    return [_drop_unknown(inner) for inner in value] if isinstance(value, list) else value
 
 
-def _sibling(logical_id: str, row: Mapping[str, Any]) -> Record:
-    return Record(
+def _parse_sibling(logical_id: str, row: Mapping[str, Any]) -> ResourceState:
+    return ResourceState(
         logical_id=logical_id,
         resource_type=row.get("resourceType", ""),
         physical_id=row.get("physicalId", ""),
@@ -127,5 +148,5 @@ def _sibling(logical_id: str, row: Mapping[str, Any]) -> Record:
 
 
 @cache
-def _default_access(region: str) -> Access:
-    return Access(region=region, clients=Clients(region=region), limits=Limits())
+def _get_default_access(region: str) -> ReadAccess:
+    return ReadAccess(region=region, clients=Clients(region=region), rate_limiter=RateLimiter())

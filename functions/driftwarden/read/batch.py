@@ -15,138 +15,143 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
-from driftwarden.read.hearsay import Told
-from driftwarden.read.reading import Access, Reading
-from driftwarden.resources.answers import dig
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.read.hearsay import PrefetchedResponses
+from driftwarden.read.reading import ReadAccess, ReadContext
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
 log = logging.getLogger(__name__)
 
-_FEWEST: Final = 2
+_MIN_BATCH_SIZE: Final = 2
 """A batch for one resource saves no calls."""
 
 _CALLS_PER_PAGE: Final = 4
 """An unfiltered listing can be long, so read one page per this many calls that it could save."""
 
-Named: TypeAlias = dict[str, list[tuple[Batch, Told]]]
+BatchTargets: TypeAlias = dict[str, list[tuple[BatchRead, PrefetchedResponses]]]
 """The caches to fill, keyed by the resource name used in the batch response."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Fetch:
+class BatchRequest:
     """A batch request and the caches it fills. `params` still contains the NAMES placeholder."""
 
     service: str
-    batch: Batch
+    batch: BatchRead
     params: Mapping[str, Any]
-    access: Access
-    named: Named
+    access: ReadAccess
+    targets: BatchTargets
 
     @property
-    def tells(self) -> Iterator[Told]:
+    def caches(self) -> Iterator[PrefetchedResponses]:
         """The per-resource caches that this request fills."""
-        return (told for some in self.named.values() for _, told in some)
+        return (prefetched for targets in self.targets.values() for _, prefetched in targets)
 
     def run(self) -> None:
         """Send the request and fill the caches. Errors are logged and leave the rest unfilled."""
-        left = dict(self.named)
+        remaining = dict(self.targets)
         try:
-            for number, page in enumerate(self._pages(), 1):
-                for name, item in self._items(page):
-                    for batch, told in left.pop(name, ()):
-                        told.update(_said(batch, item, told))
-                if not left or number == self._most_pages:
+            for number, page in enumerate(self._fetch_pages(), 1):
+                for name, item in self._iter_items(page):
+                    for batch, prefetched in remaining.pop(name, ()):
+                        prefetched.update(_build_responders(batch, item, prefetched))
+                if not remaining or number == self._max_pages:
                     break
         except (BotoCoreError, ClientError, AttributeError, LookupError, TypeError, ValueError) as error:
             log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
 
-    def _pages(self) -> Iterator[Mapping[str, Any]]:
+    def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
         operation, region = self.batch.operation, self.access.region
-        params = _naming(list(self.named), self.params)
-        if self.batch.pages:
-            return self.access.pages(self.service, operation, params, region)
-        return iter([self.access.answer(self.service, operation, params, region)])
+        params = _insert_names(list(self.targets), self.params)
+        if self.batch.paginate:
+            return self.access.paginate(self.service, operation, params, region)
+        return iter([self.access.request(self.service, operation, params, region)])
 
-    def _items(self, page: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-        if not self.batch.at:
-            yield from ((name, page) for name in self.named)
+    def _iter_items(self, page: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+        if not self.batch.items_path:
+            yield from ((name, page) for name in self.targets)
             return
-        by = self.batch.named
-        for item in dig(page, self.batch.at):
-            yield (by(item) if callable(by) else dig(item, by)), item
+        name_source = self.batch.item_name
+        for item in get_path(page, self.batch.items_path):
+            yield (name_source(item) if callable(name_source) else get_path(item, name_source)), item
 
     @property
-    def _most_pages(self) -> int:
+    def _max_pages(self) -> int:
         """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
-        saved = sum(len(told) for told in self.named.values())
-        return 0 if self.batch.most else max(1, saved // _CALLS_PER_PAGE)
+        saved = sum(len(prefetched) for prefetched in self.targets.values())
+        return 0 if self.batch.max_names else max(1, saved // _CALLS_PER_PAGE)
 
 
-def fetches(readings: Iterable[tuple[Reading, Told]]) -> Iterator[Fetch]:
+def plan_batch_requests(
+    contexts: Iterable[tuple[ReadContext, PrefetchedResponses]],
+) -> Iterator[BatchRequest]:
     """Group reads, each paired with its cache, into batch requests."""
-    found: dict[str, Fetch] = {}
-    for reading, told in readings:
-        for batch in reading.spec.batches:
-            params, name = reading.fill(batch.params), reading.fill(batch.name)
+    requests: dict[str, BatchRequest] = {}
+    for context, prefetched in contexts:
+        for batch in context.spec.batches:
+            params, name = context.fill(batch.params), context.fill(batch.name)
             if ABSENT in (params, name):
                 continue
-            service = batch.service or reading.spec.service
-            request = repr((service, batch.operation, params, batch.at, reading.region))
-            fetch = found.get(request)
-            if fetch is None:
-                fetch = found[request] = Fetch(
+            service = batch.service or context.spec.service
+            request = repr((service, batch.operation, params, batch.items_path, context.region))
+            batch_request = requests.get(request)
+            if batch_request is None:
+                batch_request = requests[request] = BatchRequest(
                     service=service,
                     batch=batch,
                     params=params,
-                    access=reading.access,
-                    named=defaultdict(list),
+                    access=context.access,
+                    targets=defaultdict(list),
                 )
-            fetch.named[str(name)].append((batch, told))
-    for fetch in found.values():
-        if sum(map(len, fetch.named.values())) >= _FEWEST:
-            yield from _split(fetch)
+            batch_request.targets[str(name)].append((batch, prefetched))
+    for batch_request in requests.values():
+        if sum(map(len, batch_request.targets.values())) >= _MIN_BATCH_SIZE:
+            yield from _split(batch_request)
 
 
-def _split(whole: Fetch) -> Iterator[Fetch]:
+def _split(request: BatchRequest) -> Iterator[BatchRequest]:
     """Split a request to fit the operation's limit on names."""
-    names = list(whole.named)
-    size = whole.batch.most or len(names)
+    names = list(request.targets)
+    size = request.batch.max_names or len(names)
     for start in range(0, len(names), size):
-        yield Fetch(
-            service=whole.service,
-            batch=whole.batch,
-            params=whole.params,
-            access=whole.access,
-            named={name: whole.named[name] for name in names[start : start + size]},
+        yield BatchRequest(
+            service=request.service,
+            batch=request.batch,
+            params=request.params,
+            access=request.access,
+            targets={name: request.targets[name] for name in names[start : start + size]},
         )
 
 
-def _said(batch: Batch, item: Any, told: Told) -> Told:
-    if not batch.answers:
-        return {batch.operation: lambda _: {batch.at: [item]} if batch.at else item}
+def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> PrefetchedResponses:
+    if not batch.response_builders:
+        return {batch.operation: lambda _: {batch.items_path: [item]} if batch.items_path else item}
 
-    def say(answer: Callable[[Any, Mapping[str, Any]], Any], request: Mapping[str, Any]) -> Any:
-        whole = _whole(batch, item, told)
-        return whole if whole is ABSENT else answer(whole, request)
+    def respond(build_response: Callable[[Any, Mapping[str, Any]], Any], request: Mapping[str, Any]) -> Any:
+        joined = _join_item(batch, item, prefetched)
+        return joined if joined is ABSENT else build_response(joined, request)
 
     # Keep the raw item for batches that join with this one.
-    answers = {operation: partial(say, answer) for operation, answer in batch.answers.items()}
-    return {batch.operation: lambda _: item, **answers}
+    responders = {
+        operation: partial(respond, build_response)
+        for operation, build_response in batch.response_builders.items()
+    }
+    return {batch.operation: lambda _: item, **responders}
 
 
-def _whole(batch: Batch, item: Any, told: Told) -> Any:
+def _join_item(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> Any:
     """Merge in fields from joined batches; return ABSENT if one of them lacks the item."""
-    for operation, members in batch.joined.items():
-        if operation not in told:
+    for operation, fields in batch.joined_fields.items():
+        if operation not in prefetched:
             return ABSENT
-        other = told[operation]({})
-        item = {**item, **{name: other[name] for name in members if name in other}}
+        other = prefetched[operation]({})
+        item = {**item, **{name: other[name] for name in fields if name in other}}
     return item
 
 
-def _naming(names: list[str], template: Any) -> Any:
-    if template is NAMES:
+def _insert_names(names: list[str], template: Any) -> Any:
+    if template is RESOURCE_NAMES:
         return names
     if isinstance(template, Mapping):
-        return {key: _naming(names, value) for key, value in template.items()}
-    return [_naming(names, value) for value in template] if isinstance(template, list) else template
+        return {key: _insert_names(names, value) for key, value in template.items()}
+    return [_insert_names(names, value) for value in template] if isinstance(template, list) else template

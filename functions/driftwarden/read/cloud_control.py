@@ -4,36 +4,38 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Gone, ReadResult, Unreadable, Unsupported
-from driftwarden.read.engine import read_with
-from driftwarden.read.reading import Reading
-from driftwarden.resources.skipped import RUN_TIME_STATE
+from driftwarden.model import DeletedResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.read.engine import read_declared_type
+from driftwarden.read.reading import ReadContext
+from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
 
-_NO_HANDLER: Final = frozenset(
+_NO_READ_HANDLER_CODES: Final = frozenset(
     {"TypeNotFoundException", "UnsupportedActionException", "UnsupportedOperation"}
 )
 
-_NOT_AN_IDENTIFIER: Final = "ValidationException"
+_INVALID_IDENTIFIER_CODE: Final = "ValidationException"
 
 
-def through_cloud_control(reading: Reading) -> ReadResult:
+def read_with_cloud_control(context: ReadContext) -> ReadResult:
     """Read a resource with Cloud Control GetResource.
 
     "Not found" means deleted only if Cloud Control also provisioned the resource. Otherwise the physical id
     may not be a Cloud Control identifier.
     """
-    kind, native = reading.record.resource_type, reading.record.provisioned_by == "cc-api"
-    if kind in RUN_TIME_STATE:
-        return Unsupported(f"Cloud Control returns {kind} in a different shape than the template")
-    result = read_with(reading)
-    if not native and (result == Gone() or _is(result, _NOT_AN_IDENTIFIER)):
-        return Unsupported(
-            f"Cloud Control found no {kind}; the recorded id may not be a Cloud Control identifier"
+    resource_type, is_cc_api = context.record.resource_type, context.record.provisioned_by == "cc-api"
+    if resource_type in RUNTIME_STATE_TYPES:
+        return UnsupportedResource(
+            f"Cloud Control returns {resource_type} in a different shape than the template"
         )
-    if _is(result, *_NO_HANDLER):
-        return Unsupported(f"Cloud Control has no read handler for {kind}")
+    result = read_declared_type(context)
+    if not is_cc_api and (result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)):
+        return UnsupportedResource(
+            f"Cloud Control found no {resource_type}; the recorded id may not be a Cloud Control identifier"
+        )
+    if _failed_with(result, *_NO_READ_HANDLER_CODES):
+        return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")
     return result
 
 
-def _is(result: ReadResult, *codes: str) -> bool:
-    return isinstance(result, Unreadable) and result.code in codes
+def _failed_with(result: ReadResult, *codes: str) -> bool:
+    return isinstance(result, ReadFailure) and result.code in codes

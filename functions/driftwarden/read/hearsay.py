@@ -11,42 +11,44 @@ from typing import Any, TypeAlias
 
 from driftwarden.model import ABSENT
 
-Told: TypeAlias = dict[str, Callable[[Mapping[str, Any]], Any]]
+PrefetchedResponses: TypeAlias = dict[str, Callable[[Mapping[str, Any]], Any]]
 """Per operation, a function from request parameters to the response, or ABSENT on a miss."""
 
 
-class Hearsay:
+class PrefetchCache:
     """Prefetched and direct responses for one resource.
 
     `used` is set once the read relies on prefetched or inferred data. Direct responses survive invalidation,
     so they are not requested twice.
     """
 
-    def __init__(self, told: Told) -> None:
+    def __init__(self, prefetched: PrefetchedResponses) -> None:
         self.used = False
-        self.believed = True
-        self._told = told
-        self._heard: list[tuple[object, Any]] = []
+        self.is_valid = True
+        self._prefetched = prefetched
+        self._direct: list[tuple[object, Any]] = []
 
-    def doubt(self) -> None:
+    def invalidate(self) -> None:
         """Stop serving prefetched responses."""
-        self.believed = False
+        self.is_valid = False
 
-    def said(self, operation: str, params: Mapping[str, Any]) -> Any:
+    def get_prefetched(self, operation: str, params: Mapping[str, Any]) -> Any:
         """Return the prefetched response, or None on a miss or after invalidation."""
-        say = self._told.get(operation) if self.believed else None
-        answer = ABSENT if say is None else say(params)
-        if answer is ABSENT:
+        responder = self._prefetched.get(operation) if self.is_valid else None
+        response = ABSENT if responder is None else responder(params)
+        if response is ABSENT:
             return None
         self.used = True
-        return answer
+        return response
 
-    def heard(self, request: object) -> tuple[Any, ...]:
+    def get_direct(self, request: object) -> tuple[Any, ...]:
         """Return `(response,)` for a request already sent; `()` on a miss or before invalidation."""
-        if self.believed:
+        if self.is_valid:
             return ()
-        return next(((answer,) for asked, answer in self._heard if asked == request), ())
+        return next(
+            ((response,) for cached_request, response in self._direct if cached_request == request), ()
+        )
 
-    def hear(self, request: object, answer: Any) -> None:
+    def put_direct(self, request: object, response: Any) -> None:
         """Store the response to a direct request."""
-        self._heard.append((request, answer))
+        self._direct.append((request, response))

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from typing import Final
 
 from driftwarden.frozen import dataclass
-from driftwarden.read.pace import Pace
+from driftwarden.read.pace import TokenBucket
 
 DEFAULT_CONCURRENCY: Final = 8
 
@@ -62,10 +62,10 @@ _PER_ACTION: Final = {
 }
 """(rate, burst) for services with a separate quota per action."""
 
-_SAFETY: Final = 0.9
+_QUOTA_UTILIZATION: Final = 0.9
 
 
-def quota_for(service: str, operation: str) -> Quota | None:
+def get_quota(service: str, operation: str) -> Quota | None:
     """Return the operation's documented quota, or None if there is none."""
     quota = _BY_OPERATION.get((service, operation)) or _BY_SERVICE.get(service)
     if quota is None and service in _PER_ACTION:
@@ -73,16 +73,16 @@ def quota_for(service: str, operation: str) -> Quota | None:
     return quota
 
 
-_NO_QUOTA: Final = Quota("", 1000.0, 1000.0)
+_DEFAULT_QUOTA: Final = Quota("", 1000.0, 1000.0)
 """Effectively unlimited until the service throttles."""
 
 
-class Limits:
+class RateLimiter:
     """One token bucket per service, quota group and region. `wait` is thread-safe."""
 
     def __init__(self) -> None:
-        self._paces: dict[tuple[str, str, str], Pace] = {}
-        self._seen: dict[tuple[str, str, str], int] = {}
+        self._buckets: dict[tuple[str, str, str], TokenBucket] = {}
+        self._throttle_counts: dict[tuple[str, str, str], int] = {}
         self._lock = threading.Lock()
 
     def wait(
@@ -90,9 +90,9 @@ class Limits:
         service: str,
         operation: str,
         region: str,
-        throttled: int = 0,
+        throttle_count: int = 0,
         *,
-        rest: Callable[[float], None] | None = None,
+        sleep: Callable[[float], None] | None = None,
     ) -> None:
         """Block until the quota allows another request.
 
@@ -104,19 +104,21 @@ class Limits:
             sleep: Replacement for `time.sleep`.
         """
         with self._lock:
-            delay = self.delay(service, operation, region, throttled, time.monotonic())
+            delay = self.reserve(service, operation, region, throttle_count, time.monotonic())
         if delay > 0:
-            (rest or time.sleep)(delay)
+            (sleep or time.sleep)(delay)
 
-    def delay(self, service: str, operation: str, region: str, throttled: int, now: float) -> float:
+    def reserve(self, service: str, operation: str, region: str, throttle_count: int, now: float) -> float:
         """Reserve a request at monotonic time `now` and return the seconds to wait."""
-        quota = quota_for(service, operation) or _NO_QUOTA
+        quota = get_quota(service, operation) or _DEFAULT_QUOTA
         key = service, quota.group or operation, region
-        pace = self._paces.get(key)
-        if pace is None:
-            pace = self._paces[key] = Pace(quota.rate * _SAFETY, quota.burst * _SAFETY)
-        asked = service, operation, region
-        if throttled > self._seen.get(asked, 0):
-            pace.slow_down(now)
-        self._seen[asked] = throttled
-        return pace.reserve(now)
+        bucket = self._buckets.get(key)
+        if bucket is None:
+            bucket = self._buckets[key] = TokenBucket(
+                quota.rate * _QUOTA_UTILIZATION, quota.burst * _QUOTA_UTILIZATION
+            )
+        operation_key = service, operation, region
+        if throttle_count > self._throttle_counts.get(operation_key, 0):
+            bucket.slow_down(now)
+        self._throttle_counts[operation_key] = throttle_count
+        return bucket.reserve(now)

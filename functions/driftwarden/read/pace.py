@@ -9,30 +9,39 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-_LEAST: Final = 0.2
+_MIN_RATE: Final = 0.2
 """Requests per second."""
 
-_RECOVERY: Final = 0.05
+_RECOVERY_PER_SECOND: Final = 0.05
 """Fraction of the previous rate regained per second; full recovery takes ten seconds."""
 
-_ONE_THROTTLING: Final = 1.0
+_THROTTLE_WINDOW_SECONDS: Final = 1.0
 """Throttled responses within this window count as one event."""
 
 
-class Pace:
+class TokenBucket:
     """A token bucket whose balance can go negative, which delays later requests.
 
     `rate` is in requests per second, `burst` in requests, and times in monotonic seconds. Not thread-safe.
     """
 
-    __slots__ = ("_burst", "_full", "_rate", "_recent", "_slowed", "_step", "_then", "_tokens")
+    __slots__ = (
+        "_burst",
+        "_max_rate",
+        "_rate",
+        "_recent",
+        "_recovery_step",
+        "_throttled_at",
+        "_tokens",
+        "_updated_at",
+    )
 
     def __init__(self, rate: float, burst: float) -> None:
-        self._full = self._rate = rate
+        self._max_rate = self._rate = rate
         self._burst = self._tokens = burst
-        self._step = 0.0
-        self._then: float | None = None
-        self._slowed: float | None = None
+        self._recovery_step = 0.0
+        self._updated_at: float | None = None
+        self._throttled_at: float | None = None
         self._recent: deque[float] = deque(maxlen=512)
 
     @property
@@ -42,11 +51,11 @@ class Pace:
 
     def reserve(self, now: float) -> float:
         """Take a token and return the seconds to wait before sending the request."""
-        if self._then is not None:
-            passed = now - self._then
-            self._rate = min(self._full, self._rate + passed * self._step)
-            self._tokens = min(self._burst, self._tokens + passed * self._rate)
-        self._then = now
+        if self._updated_at is not None:
+            elapsed = now - self._updated_at
+            self._rate = min(self._max_rate, self._rate + elapsed * self._recovery_step)
+            self._tokens = min(self._burst, self._tokens + elapsed * self._rate)
+        self._updated_at = now
         self._tokens -= 1
         delay = -self._tokens / self._rate if self._tokens < 0 else 0.0
         self._recent.append(now + delay)
@@ -54,12 +63,12 @@ class Pace:
 
     def slow_down(self, now: float) -> None:
         """Lower the rate to half of the request rate observed in the last second."""
-        if self._slowed is not None and now - self._slowed < _ONE_THROTTLING:
+        if self._throttled_at is not None and now - self._throttled_at < _THROTTLE_WINDOW_SECONDS:
             return
-        self._slowed = now
-        asked = sum(1 for moment in self._recent if now - 1 < moment <= now)
-        before = min(self._rate, float(max(asked, 1)))
-        self._rate = max(_LEAST, before / 2)
-        self._step = before * _RECOVERY
+        self._throttled_at = now
+        recent_requests = sum(1 for timestamp in self._recent if now - 1 < timestamp <= now)
+        previous_rate = min(self._rate, float(max(recent_requests, 1)))
+        self._rate = max(_MIN_RATE, previous_rate / 2)
+        self._recovery_step = previous_rate * _RECOVERY_PER_SECOND
         self._burst = min(self._burst, max(1.0, self._rate))
         self._tokens = min(self._tokens, 0.0)

@@ -13,30 +13,41 @@ from botocore.paginate import Paginator
 from driftwarden.clients import Clients
 from driftwarden.errors import ReadError
 from driftwarden.frozen import dataclass
-from driftwarden.model import ABSENT, Properties, Record
-from driftwarden.read.hearsay import Hearsay
-from driftwarden.read.limits import Limits
-from driftwarden.read.pool import Crew
-from driftwarden.refusals import DENIED, NOT_OFFERED, THROTTLED, code_of, message_of
+from driftwarden.model import ABSENT, Properties, ResourceState
+from driftwarden.read.hearsay import PrefetchCache
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.pool import ReadScheduler
+from driftwarden.refusals import (
+    ACCESS_DENIED_CODES,
+    THROTTLING_CODES,
+    UNKNOWN_OPERATION_CODES,
+    get_error_code,
+    get_error_message,
+)
 from driftwarden.regex import regex
-from driftwarden.resources.actions import action_for
-from driftwarden.resources.answers import NotFoundBeside, PhysicalId, ResourceGone, dig
-from driftwarden.resources.partition import partition_of
+from driftwarden.resources.actions import get_iam_action
+from driftwarden.resources.answers import (
+    InconsistentNotFoundError,
+    PhysicalId,
+    ResourceDeletedError,
+    get_path,
+)
+from driftwarden.resources.partition import get_partition
 from driftwarden.resources.spec import Call, ResourceType
-from driftwarden.trust import DamagedAnswer
+from driftwarden.trust import MalformedResponseError
 
 _PLACEHOLDER = regex(r"\{([^{}]+)\}")
 
 
-_PATIENCE: Final = 6
+_THROTTLE_RETRIES: Final = 6
 """Retries at a reduced rate after botocore gives up on a throttled call."""
 
-EVERY_LIST: Final = "*"
+ALL_LISTS: Final = "*"
 """Value of `pages_of` that merges every top-level list across pages."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Access:
+class ReadAccess:
     """Sends rate-limited read requests for one stack.
 
     `unsupported_operations` caches each (service, operation, region) that the endpoint rejected as unknown.
@@ -44,21 +55,21 @@ class Access:
 
     region: str
     clients: Clients
-    limits: Limits
-    crew: Crew = field(default_factory=Crew)
-    unknown: set[tuple[str, str, str]] = field(default_factory=set)
+    rate_limiter: RateLimiter
+    scheduler: ReadScheduler = field(default_factory=ReadScheduler)
+    unsupported_operations: set[tuple[str, str, str]] = field(default_factory=set)
 
-    def pace(self, service: str, operation: str, region: str) -> None:
+    def wait_for_quota(self, service: str, operation: str, region: str) -> None:
         """Block until the quota allows another request."""
-        throttled = self.clients.throttled(service, operation, region)
-        self.limits.wait(service, operation, region, throttled, rest=self.crew.rest)
+        throttled = self.clients.get_throttle_count(service, operation, region)
+        self.rate_limiter.wait(service, operation, region, throttled, sleep=self.scheduler.sleep)
 
-    def answer(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
+    def request(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
         """Send one request and return the parsed response. botocore errors propagate."""
-        self.pace(service, operation, region)
-        return getattr(self.clients.reader(service, region), xform_name(operation))(**params)
+        self.wait_for_quota(service, operation, region)
+        return getattr(self.clients.retrying_client(service, region), xform_name(operation))(**params)
 
-    def pages(
+    def paginate(
         self,
         service: str,
         operation: str,
@@ -71,18 +82,18 @@ class Access:
         `tokens` names the request and response token fields of an operation that has no botocore paginator.
         """
         if tokens:
-            paginator = _paginator(self.clients.reader(service, region), operation, *tokens)
+            paginator = _create_paginator(self.clients.retrying_client(service, region), operation, *tokens)
         else:
-            paginator = self.clients.paginator(service, xform_name(operation), region)
-        self.pace(service, operation, region)
+            paginator = self.clients.get_paginator(service, xform_name(operation), region)
+        self.wait_for_quota(service, operation, region)
         for number, page in enumerate(paginator.paginate(**params)):
             if number:
                 # Whether another page exists is only known after fetching it, so charge the quota afterwards.
-                self.pace(service, operation, region)
+                self.wait_for_quota(service, operation, region)
             yield page
 
 
-class Reading:
+class ReadContext:
     """The state of one resource read.
 
     Attributes:
@@ -94,10 +105,10 @@ class Reading:
     def __init__(
         self,
         spec: ResourceType,
-        record: Record,
-        access: Access,
-        siblings: Mapping[str, Record],
-        sent: Properties | None = None,
+        record: ResourceState,
+        access: ReadAccess,
+        siblings: Mapping[str, ResourceState],
+        resolved_properties: Properties | None = None,
     ) -> None:
         self.spec = spec
         self.record = record
@@ -105,13 +116,15 @@ class Reading:
         self.region = access.region
         self.id = record.physical_id
         self.parts = record.physical_id.split("|")
-        self.properties = record.properties if sent is None else sent
-        self.answers: dict[str, Any] = {}
-        self.asked: list[str] = []
-        self.hearsay: Hearsay | None = None
+        self.properties = record.properties if resolved_properties is None else resolved_properties
+        self.responses: dict[str, Any] = {}
+        self.called_operations: list[str] = []
+        self.prefetch_cache: PrefetchCache | None = None
         self.access = access
-        self._main = next((c.operation for c in (*spec.calls, *spec.more)), "")
-        self._allowed = {c.operation: c for c in (*spec.calls, *spec.more, *spec.asks)}
+        self._main_operation = next((c.operation for c in (*spec.calls, *spec.extra_read_calls)), "")
+        self._declared_calls = {
+            c.operation: c for c in (*spec.calls, *spec.extra_read_calls, *spec.update_read_calls)
+        }
 
     @property
     def account(self) -> str:
@@ -125,13 +138,13 @@ class Reading:
         relative to the main response.
         """
         head, _, rest = path.partition(".")
-        value = self._root(head)
-        if value is ABSENT and head not in self.answers:
-            value, rest = self.answers.get("main", ABSENT), path
-        found = dig(value, rest)
+        value = self._resolve_root(head)
+        if value is ABSENT and head not in self.responses:
+            value, rest = self.responses.get("main", ABSENT), path
+        found = get_path(value, rest)
         return default if found is ABSENT else found
 
-    def _root(self, head: str) -> Any:
+    def _resolve_root(self, head: str) -> Any:
         if head == "id":
             return PhysicalId(self.id, self.parts)
         if head == "props":
@@ -139,26 +152,26 @@ class Reading:
         if head == "region":
             return self.region
         if head == "partition":
-            return partition_of(self.region)
+            return get_partition(self.region)
         if head == "account":
             return self.account
-        return self.answers.get(head, ABSENT)
+        return self.responses.get(head, ABSENT)
 
     def fill(self, template: Any) -> Any:
         """Expand `{path}` placeholders and callables in a request; return ABSENT if any has no value."""
         if callable(template):
             return template(self)
         if isinstance(template, Mapping):
-            return _all_or_absent({k: self.fill(v) for k, v in template.items()})
+            return _propagate_absent({k: self.fill(v) for k, v in template.items()})
         if isinstance(template, list | tuple):
-            return _all_or_absent([self.fill(v) for v in template])
+            return _propagate_absent([self.fill(v) for v in template])
         return self._fill_text(template) if isinstance(template, str) else template
 
     def _fill_text(self, template: str) -> Any:
-        whole = _PLACEHOLDER.fullmatch(template)
-        if whole:
-            return _plain_id(self.get(whole.group(1)))
-        values = [_plain_id(self.get(m.group(1))) for m in _PLACEHOLDER.finditer(template)]
+        full_match = _PLACEHOLDER.fullmatch(template)
+        if full_match:
+            return _unwrap_id(self.get(full_match.group(1)))
+        values = [_unwrap_id(self.get(m.group(1))) for m in _PLACEHOLDER.finditer(template)]
         if ABSENT in values:
             return ABSENT
         return _PLACEHOLDER.sub(lambda _: str(values.pop(0)), template)
@@ -168,8 +181,8 @@ class Reading:
         operation: str,
         params: Mapping[str, Any],
         *,
-        absent: tuple[str, ...] = (),
-        pages_of: str = "",
+        not_configured_codes: tuple[str, ...] = (),
+        paginate_path: str = "",
         region: str = "",
     ) -> Any:
         """Call an operation that the resource type declares.
@@ -190,18 +203,18 @@ class Reading:
         Raises:
             ReadError: The call failed for any other reason.
         """
-        if self.hearsay is None:
-            return self._call(operation, params, absent, pages_of, region)
-        told = None if region else self.hearsay.said(operation, params)
-        if told is not None:
-            return _joined(iter([told]), pages_of) if pages_of else told
+        if self.prefetch_cache is None:
+            return self._call(operation, params, not_configured_codes, paginate_path, region)
+        prefetched = None if region else self.prefetch_cache.get_prefetched(operation, params)
+        if prefetched is not None:
+            return _merge_pages(iter([prefetched]), paginate_path) if paginate_path else prefetched
         request = (operation, params, region)
-        known = self.hearsay.heard(request)
-        if known:
-            return known[0]
-        answer = self._call(operation, params, absent, pages_of, region)
-        self.hearsay.hear(request, answer)
-        return answer
+        cached = self.prefetch_cache.get_direct(request)
+        if cached:
+            return cached[0]
+        response = self._call(operation, params, not_configured_codes, paginate_path, region)
+        self.prefetch_cache.put_direct(request, response)
+        return response
 
     def _call(
         self,
@@ -211,50 +224,52 @@ class Reading:
         pages_of: str,
         region: str,
     ) -> Any:
-        declared = self._allowed[operation]
+        declared = self._declared_calls[operation]
         service = declared.service or self.spec.service
-        at = region or self.region
-        if absent and (service, operation, at) in self.access.unknown:
+        call_region = region or self.region
+        if absent and (service, operation, call_region) in self.access.unsupported_operations:
             return ABSENT
-        self.asked.append(f"{service}:{operation}")
-        for patience in range(_PATIENCE, -1, -1):
+        self.called_operations.append(f"{service}:{operation}")
+        for retries_left in range(_THROTTLE_RETRIES, -1, -1):
             try:
-                return self._ask(service, declared, params, pages_of, at)
+                return self._send(service, declared, params, pages_of, call_region)
             except ClientError as error:
-                code = code_of(error)
-                if _says(error, code, absent):
-                    if _says(error, code, NOT_OFFERED):
-                        self.access.unknown.add((service, operation, at))
+                code = get_error_code(error)
+                if _matches_code(error, code, absent):
+                    if _matches_code(error, code, UNKNOWN_OPERATION_CODES):
+                        self.access.unsupported_operations.add((service, operation, call_region))
                     return ABSENT
-                if declared.gone and _says(error, code, self.spec.gone):
-                    if operation != self._main:
-                        raise NotFoundBeside(f"{service}:{operation}", code) from error
-                    raise ResourceGone from error
-                if code not in THROTTLED or not patience:
-                    raise _client_error(error, service, declared, code) from error
+                if declared.detects_deletion and _matches_code(error, code, self.spec.not_found_codes):
+                    if operation != self._main_operation:
+                        raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
+                    raise ResourceDeletedError from error
+                if code not in THROTTLING_CODES or not retries_left:
+                    raise _wrap_client_error(error, service, declared, code) from error
             except BotoCoreError as error:
-                raise _no_answer(error, f"{service}:{operation}", self.record) from error
+                raise _wrap_botocore_error(error, f"{service}:{operation}", self.record) from error
         raise AssertionError("unreachable: the last attempt returns or raises")
 
-    def _ask(
+    def _send(
         self, service: str, declared: Call, params: Mapping[str, Any], pages_of: str, region: str
     ) -> Any:
         if not pages_of:
-            return self.access.answer(service, declared.operation, params, region)
-        tokens = declared.pages if isinstance(declared.pages, tuple) else None
-        joined = _joined(self.access.pages(service, declared.operation, params, region, tokens), pages_of)
-        return declared.lacking if joined is ABSENT else joined
+            return self.access.request(service, declared.operation, params, region)
+        tokens = declared.paginate if isinstance(declared.paginate, tuple) else None
+        joined = _merge_pages(
+            self.access.paginate(service, declared.operation, params, region, tokens), pages_of
+        )
+        return declared.default if joined is ABSENT else joined
 
 
-def _paginator(client: Any, operation: str, request_token: str, answer_token: str) -> Paginator:
+def _create_paginator(client: Any, operation: str, request_token: str, response_token: str) -> Paginator:
     model = client.meta.service_model.operation_model(operation)
-    config = {"input_token": request_token, "output_token": answer_token, "result_key": answer_token}
+    config = {"input_token": request_token, "output_token": response_token, "result_key": response_token}
     return Paginator(getattr(client, xform_name(operation)), config, model)
 
 
-def _joined(pages: Iterator[Mapping[str, Any]], member: str) -> Any:
-    if member != EVERY_LIST:
-        found = [part for page in pages if (part := dig(page, member)) is not ABSENT]
+def _merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
+    if list_path != ALL_LISTS:
+        found = [part for page in pages if (part := get_path(page, list_path)) is not ABSENT]
         return [item for part in found for item in part] if found else ABSENT
     lists: dict[str, list[Any]] = {}
     for page in pages:
@@ -264,41 +279,41 @@ def _joined(pages: Iterator[Mapping[str, Any]], member: str) -> Any:
     return lists
 
 
-def _plain_id(value: Any) -> Any:
+def _unwrap_id(value: Any) -> Any:
     return str(value) if isinstance(value, PhysicalId) else value
 
 
-def _all_or_absent(filled: Any) -> Any:
+def _propagate_absent(filled: Any) -> Any:
     values = filled.values() if isinstance(filled, dict) else filled
     return ABSENT if any(v is ABSENT for v in values) else filled
 
 
-def _says(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
-    message = f"{code}: {message_of(error)}"
-    return any(code == one or (": " in one and message.startswith(one)) for one in codes)
+def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
+    message = f"{code}: {get_error_message(error)}"
+    return any(code == pattern or (": " in pattern and message.startswith(pattern)) for pattern in codes)
 
 
-def _no_answer(error: BotoCoreError, operation: str, record: Record) -> ReadError:
+def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
     if isinstance(error, ParamValidationError):
-        what = (
+        detail = (
             "was not sent because the state has an invalid physical id, type or name for "
             f"{record.logical_id}. Deploy the stack again"
         )
-    elif isinstance(error, DamagedAnswer):
-        what = f"returned a malformed response ({error.what}). Check the endpoint and the proxy"
+    elif isinstance(error, MalformedResponseError):
+        detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"
     else:
-        what = (
+        detail = (
             f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
             "check the network and the endpoint"
         )
-    return ReadError(f"{operation} {what}.", operation=operation, code=type(error).__name__)
+    return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
 
 
-def _client_error(error: ClientError, service: str, declared: Call, code: str) -> ReadError:
+def _wrap_client_error(error: ClientError, service: str, declared: Call, code: str) -> ReadError:
     operation = f"{service}:{declared.operation}"
-    message = message_of(error)
-    said = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    if code not in DENIED:
-        return ReadError(f"{said}. Run the scan again.", operation=operation, code=code)
-    action = declared.action or action_for(service, declared.operation)
-    return ReadError(f"{said}. Grant {action}.", operation=operation, code=code, action=action)
+    message = get_error_message(error)
+    summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    if code not in ACCESS_DENIED_CODES:
+        return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
+    action = declared.action or get_iam_action(service, declared.operation)
+    return ReadError(f"{summary}. Grant {action}.", operation=operation, code=code, action=action)

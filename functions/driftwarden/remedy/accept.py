@@ -7,33 +7,33 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import field
 from typing import Any
 
-from driftwarden.compare.differ import Differ
-from driftwarden.compare.siblings import unexplained
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.errors import StateConflict, StateUnreadable
-from driftwarden.examine import Examination, Examiner
+from driftwarden.examine import ResourceScanner, ResourceScanResult
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Change, Finding, Outcome, StackRef, StateOrigin
-from driftwarden.remedy.revert import unreadable_rows
-from driftwarden.scan import StackExamination
-from driftwarden.secrets import Bound, Redactor, conceal
-from driftwarden.secrets.aliases import twins
-from driftwarden.secrets.hidden import kept_out
-from driftwarden.secrets.stencil import at
+from driftwarden.remedy.revert import format_unreadable_state
+from driftwarden.scan import StackScanDetails
+from driftwarden.secrets import Redactor, ResolvedBaseline, mask_changes
+from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.hidden import check_state_write
+from driftwarden.secrets.stencil import get_nested_value
 from driftwarden.state import LockOperation, StateStore
-from driftwarden.wording.plain_json import plain
+from driftwarden.wording.plain_json import to_json_value
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Edit:
+class StateEdit:
     """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key."""
 
     path: tuple[str, ...]
-    shown: Change
+    redacted: Change
     value: Any = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Acceptance:
+class ResourceAcceptance:
     """The state edits for one resource.
 
     Attributes:
@@ -43,17 +43,19 @@ class Acceptance:
 
     logical_id: str
     resource_type: str
-    edits: tuple[Edit, ...]
-    anew: Callable[[], Acceptance] = field(repr=False, compare=False)
+    edits: tuple[StateEdit, ...]
+    replan: Callable[[], ResourceAcceptance] = field(repr=False, compare=False)
     refused: tuple[tuple[Change, str], ...] = ()
 
     @property
-    def holds(self) -> bool:
+    def is_current(self) -> bool:
         """Whether AWS still has the values that would be written."""
         if not self.edits:
             return True
-        now = self.anew().edits
-        return [(one.path, one.value) for one in now] == [(one.path, one.value) for one in self.edits]
+        current = self.replan().edits
+        return [(edit.path, edit.value) for edit in current] == [
+            (edit.path, edit.value) for edit in self.edits
+        ]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,28 +64,28 @@ class AcceptPlan:
 
     ref: StackRef
     origin: StateOrigin
-    acceptances: tuple[Acceptance, ...]
+    acceptances: tuple[ResourceAcceptance, ...]
     deleted: tuple[Finding, ...]
 
     @property
-    def edits(self) -> int:
+    def edit_count(self) -> int:
         """The number of values to write."""
-        return sum(len(one.edits) for one in self.acceptances)
+        return sum(len(acceptance.edits) for acceptance in self.acceptances)
 
 
-def plan_accept(examined: StackExamination) -> AcceptPlan:
+def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
     """Plan the state edits for all drifted resources of a stack. Makes no AWS requests."""
-    findings = {finding.logical_id: finding for finding in examined.report.findings}
+    findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
     acceptances = [
-        _acceptance(one, examined.examiner, findings[one.record.logical_id])
-        for one in examined.examinations
-        if findings[one.record.logical_id].outcome is Outcome.DRIFTED
+        _plan_acceptance(resource, stack_scan.scanner, findings[resource.record.logical_id])
+        for resource in stack_scan.results
+        if findings[resource.record.logical_id].outcome is Outcome.DRIFTED
     ]
     return AcceptPlan(
-        ref=examined.report.ref,
-        origin=examined.examiner.state.origin,
-        acceptances=tuple(sorted(acceptances, key=lambda one: one.logical_id)),
-        deleted=tuple(f for f in examined.report.findings if f.outcome is Outcome.DELETED),
+        ref=stack_scan.report.ref,
+        origin=stack_scan.scanner.state.origin,
+        acceptances=tuple(sorted(acceptances, key=lambda resource: resource.logical_id)),
+        deleted=tuple(f for f in stack_scan.report.findings if f.outcome is Outcome.DELETED),
     )
 
 
@@ -104,112 +106,124 @@ def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrig
         StateError: The state cannot be read or written.
     """
     with store.lock(plan.ref, LockOperation.ACCEPT) as lock:
-        read = store.load_document(plan.ref)
-        if read.state.unreadable:
-            raise StateUnreadable(unreadable_rows(read.state))
-        if read.state.origin.etag != plan.origin.etag:
+        loaded = store.load_document(plan.ref)
+        if loaded.state.unreadable:
+            raise StateUnreadable(format_unreadable_state(loaded.state))
+        if loaded.state.origin.etag != plan.origin.etag:
             raise StateConflict(
                 f"The state of stack {plan.ref.name} changed since it was scanned; nothing was written. "
                 "Run the command again."
             )
-        if moved := [one.logical_id for one in plan.acceptances if not one.holds]:
+        if changed := [acceptance.logical_id for acceptance in plan.acceptances if not acceptance.is_current]:
             raise StateConflict(
-                f"{', '.join(moved)} of stack {plan.ref.name} changed in AWS since the scan; nothing was "
+                f"{', '.join(changed)} of stack {plan.ref.name} changed in AWS since the scan; nothing was "
                 "written. Run the command again."
             )
-        document = copy.deepcopy(dict(read.document))
-        for one in plan.acceptances:
-            row = document["resources"][one.logical_id]
+        document = copy.deepcopy(dict(loaded.document))
+        for acceptance in plan.acceptances:
+            row = document["resources"][acceptance.logical_id]
             observed = isinstance(row.get("observedProperties"), dict)
-            bag = row["observedProperties"] if observed else row["properties"]
-            for edit in one.edits:
-                _apply(bag, edit)
-        return store.save(read, document, lock=lock, redactor=redactor)
+            properties = row["observedProperties"] if observed else row["properties"]
+            for edit in acceptance.edits:
+                _apply_edit(properties, edit)
+        return store.save(loaded, document, lock=lock, redactor=redactor)
 
 
-def _acceptance(one: Examination, examiner: Examiner, finding: Finding) -> Acceptance:
-    edits: list[Edit] = []
+def _plan_acceptance(
+    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> ResourceAcceptance:
+    edits: list[StateEdit] = []
     refused: list[tuple[Change, str]] = []
-    for change, shown, bound in _differences(one, examiner, finding):
-        path, value = _place(one, examiner, change)
-        reason = _reason(bound, Change(path=path, aws=value), one)
+    for change, redacted, baseline in _iter_changes(resource, scanner, finding):
+        path, value = _locate_edit(resource, scanner, change)
+        reason = _find_refusal_reason(baseline, Change(path=path, aws=value), resource)
         if reason:
-            refused.append((shown, reason))
+            refused.append((redacted, reason))
         else:
-            edits.append(Edit(path=path, shown=shown, value=value))
-    return Acceptance(
-        logical_id=one.record.logical_id,
-        resource_type=one.record.resource_type,
+            edits.append(StateEdit(path=path, redacted=redacted, value=value))
+    return ResourceAcceptance(
+        logical_id=resource.record.logical_id,
+        resource_type=resource.record.resource_type,
         edits=tuple(edits),
-        anew=lambda: _acceptance(examiner.look_into(one.record), examiner, finding),
+        replan=lambda: _plan_acceptance(scanner.scan_resource(resource.record), scanner, finding),
         refused=tuple(refused),
     )
 
 
-def _differences(
-    one: Examination, examiner: Examiner, finding: Finding
-) -> Iterator[tuple[Change, Change, Bound]]:
+def _iter_changes(
+    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> Iterator[tuple[Change, Change, ResolvedBaseline]]:
     """Yield (raw change, redacted change, baseline) for each change that is not ignored."""
-    if one.bound is None or one.live is None:
+    if resource.resolved_baseline is None or resource.live is None:
         return
-    redactor = one.bound.redactor
-    hidden = {each.change.path for each in finding.ignored}
-    changes = examiner.compare(one.record, one.bound.values, one.live).changes
-    for change, veiled in zip(changes, conceal(changes, one.bound, one.record), strict=True):
-        if veiled.path not in hidden:
-            yield change, redactor.redact_change(veiled), one.bound
+    redactor = resource.resolved_baseline.redactor
+    ignored = {entry.change.path for entry in finding.ignored}
+    changes = scanner.compare(resource.record, resource.resolved_baseline.values, resource.live).changes
+    for change, masked in zip(
+        changes, mask_changes(changes, resource.resolved_baseline, resource.record), strict=True
+    ):
+        if masked.path not in ignored:
+            yield change, redactor.redact_change(masked), resource.resolved_baseline
 
 
-def _place(one: Examination, examiner: Examiner, change: Change) -> tuple[tuple[str, ...], Any]:
+def _locate_edit(
+    resource: ResourceScanResult, scanner: ResourceScanner, change: Change
+) -> tuple[tuple[str, ...], Any]:
     """Return the baseline path to edit and the live value to store there.
 
     A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
     that the baseline can store.
     """
     path: tuple[str, ...] = ()
-    bag: Any = one.record.baseline
+    properties: Any = resource.record.baseline
     for step in change.path:
-        if not isinstance(bag, Mapping) or not isinstance(step, str):
+        if not isinstance(properties, Mapping) or not isinstance(step, str):
             break
-        name = step if step in bag else next((k for k in bag if k.lower() == step.lower()), step)
+        name = (
+            step if step in properties else next((k for k in properties if k.lower() == step.lower()), step)
+        )
         path = (*path, name)
-        bag = bag.get(name, ABSENT)
+        properties = properties.get(name, ABSENT)
     if len(path) == len(change.path):
-        return path, _without_siblings(one, examiner, change)
+        return path, _drop_sibling_elements(resource, scanner, change)
     top = str(change.path[0])
-    names = (top, *twins(one.record.resource_type, top))
-    live: Any = next((one.live[name] for name in names if one.live and name in one.live), ABSENT)
+    names = (top, *get_aliases(resource.record.resource_type, top))
+    live: Any = next(
+        (resource.live[name] for name in names if resource.live and name in resource.live), ABSENT
+    )
     for step in change.path[1 : len(path)]:
         live = live.get(step, ABSENT) if isinstance(live, Mapping) else ABSENT
     return path, live
 
 
-def _without_siblings(one: Examination, examiner: Examiner, change: Change) -> Any:
-    if not isinstance(change.aws, list) or one.bound is None:
+def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Change) -> Any:
+    if not isinstance(change.aws, list) or resource.resolved_baseline is None:
         return change.aws
-    differ = Differ.of(one.record, one.bound.values, examiner.context)
-    place = differ.root
+    differ = ResourceDiffer.from_record(resource.record, resource.resolved_baseline.values, scanner.context)
+    prop = differ.root
     for step in change.path:
-        place = place.member(str(step))
-    return unexplained(one.record, examiner.context, place, change.state, change.aws, differ.covers)
+        prop = prop.get_child(str(step))
+    return remove_sibling_values(
+        resource.record, scanner.context, prop, change.state, change.aws, differ.matches_template
+    )
 
 
-def _reason(bound: Bound, change: Change, one: Examination) -> str:
+def _find_refusal_reason(baseline: ResolvedBaseline, change: Change, resource: ResourceScanResult) -> str:
     """Return why a live value must not be stored in the state, or ""."""
-    held = at(one.record.baseline, change.path)
-    if reason := kept_out(one.record, change.path, held, change.aws, bound.redactor):
+    recorded = get_nested_value(resource.record.baseline, change.path)
+    if reason := check_state_write(resource.record, change.path, recorded, change.aws, baseline.redactor):
         return reason
-    (veiled,) = conceal([change], bound, one.record)
-    if bound.redactor.redact(veiled.aws) != change.aws:
+    (masked,) = mask_changes([change], baseline, resource.record)
+    if baseline.redactor.redact(masked.aws) != change.aws:
         return "the value in AWS may be a secret; put a reference into the template and deploy"
     return ""
 
 
-def _apply(bag: dict[str, Any], edit: Edit) -> None:
-    *above, last = edit.path
-    for step in above:
-        bag = bag[step]
+def _apply_edit(properties: dict[str, Any], edit: StateEdit) -> None:
+    *parents, last = edit.path
+    for step in parents:
+        properties = properties[step]
     if edit.value is ABSENT:
-        bag.pop(last, None)
+        properties.pop(last, None)
     else:
-        bag[last] = plain(edit.value)
+        properties[last] = to_json_value(edit.value)

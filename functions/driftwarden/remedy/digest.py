@@ -8,62 +8,67 @@ from typing import Any, Final
 
 import orjson
 
-from driftwarden.compare import Context
-from driftwarden.compare.cloud_control import MANAGED
-from driftwarden.compare.rules import rules_of
-from driftwarden.compare.siblings import moved
-from driftwarden.model import Change, Properties, Record
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.siblings import get_autoscaled_paths
+from driftwarden.model import Change, Properties, ResourceState
 from driftwarden.regex import regex
-from driftwarden.secrets import MASK, Bound, conceal
-from driftwarden.wording.plain_json import plain
+from driftwarden.secrets import MASK, ResolvedBaseline, mask_changes
+from driftwarden.wording.plain_json import to_json_value
 
-_MARK: Final = regex(r"\*\*\* \(#[0-9a-f]+\)")
+_FINGERPRINTED_MASK: Final = regex(r"\*\*\* \(#[0-9a-f]+\)")
 """Each process fingerprints masked values with its own key, so digests must exclude the fingerprint."""
 
 
-def digest_of(value: Any) -> str:
+def compute_digest(value: Any) -> str:
     """Return the hex SHA-256 of a JSON value, ignoring key order."""
-    return hashlib.sha256(_canonical(plain(value))).hexdigest()
+    return hashlib.sha256(_dump_canonical(to_json_value(value))).hexdigest()
 
 
-def live_digest(record: Record, bound: Bound, live: Properties, context: Context) -> str:
+def compute_live_digest(
+    record: ResourceState, baseline: ResolvedBaseline, live: Properties, context: ComparisonContext
+) -> str:
     """Return a digest of the live properties, with secrets masked.
 
     Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
-    rules = rules_of(record.resource_type)
-    skipped = rules.read_only | rules.service_written | frozenset(moved(record, context))
-    shown = conceal([Change(path=(key,), aws=value) for key, value in live.items()], bound, record)
-    return digest_of(
+    rules = get_type_rules(record.resource_type)
+    skipped = rules.read_only | rules.service_written | frozenset(get_autoscaled_paths(record, context))
+    masked = mask_changes([Change(path=(key,), aws=value) for key, value in live.items()], baseline, record)
+    return compute_digest(
         {
-            str(change.path[0]): _steady(change.aws, (str(change.path[0]),), skipped)
-            for change in shown
-            if change.path not in skipped and change.path[0] not in MANAGED
+            str(change.path[0]): _drop_volatile(change.aws, (str(change.path[0]),), skipped)
+            for change in masked
+            if change.path not in skipped and change.path[0] not in AWS_MANAGED_FIELDS
         }
     )
 
 
-def _steady(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:
+def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:
     if isinstance(value, Mapping):
         return {
-            key: _steady(item, (*pattern, key), skipped)
+            key: _drop_volatile(item, (*pattern, key), skipped)
             for key, item in value.items()
-            if (*pattern, key) not in skipped and key not in MANAGED
+            if (*pattern, key) not in skipped and key not in AWS_MANAGED_FIELDS
         }
     if isinstance(value, list | tuple):
-        return sorted((plain(_steady(item, (*pattern, "*"), skipped)) for item in value), key=_canonical)
-    return unmarked(value)
+        return sorted(
+            (to_json_value(_drop_volatile(item, (*pattern, "*"), skipped)) for item in value),
+            key=_dump_canonical,
+        )
+    return strip_fingerprints(value)
 
 
-def unmarked(value: Any) -> Any:
+def strip_fingerprints(value: Any) -> Any:
     """Return a copy of a JSON value with each `*** (#1f3a)` replaced by `***`."""
     if isinstance(value, str):
-        return _MARK.sub(MASK, value)
+        return _FINGERPRINTED_MASK.sub(MASK, value)
     if isinstance(value, dict):
-        return {key: unmarked(item) for key, item in value.items()}
-    return [unmarked(item) for item in value] if isinstance(value, list) else value
+        return {key: strip_fingerprints(item) for key, item in value.items()}
+    return [strip_fingerprints(item) for item in value] if isinstance(value, list) else value
 
 
-def _canonical(value: Any) -> bytes:
+def _dump_canonical(value: Any) -> bytes:
     text: bytes = orjson.dumps(value, option=orjson.OPT_SORT_KEYS)
     return text

@@ -7,77 +7,92 @@ from typing import Any
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.remedy.requests import together, written
-from driftwarden.remedy.update import Update
-from driftwarden.resources.answers import dig
-from driftwarden.resources.spec import Items, Prop
+from driftwarden.remedy.requests import build_request, serialize_value
+from driftwarden.remedy.update import UpdateContext
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.spec import ListWrite, Prop
 
 
-def change(write: Items, update: Update, path: str, prop: Prop) -> None:
+def update_list(write: ListWrite, update: UpdateContext, path: str, prop: Prop) -> None:
     """Add missing or changed elements, then remove extra ones. Raises UpdateFailed if a request fails."""
-    wrong, extra = (_sent(prop, elements) for elements in _difference(write, update, path))
+    to_add, to_remove = (
+        _serialize_elements(prop, elements) for elements in _diff_elements(write, update, path)
+    )
     if not write.remove:
-        if not wrong:
+        if not to_add:
             raise UpdateFailed(f"the baseline has no value to restore for the extra {path} entries")
-        extra = []
+        to_remove = []
     if write.add == write.remove:
-        changes = {write.at: wrong, _removal(write): [_name(write, one) for one in extra]}
-        _call(write, update, write.add, {member: some for member, some in changes.items() if some})
-    elif write.many:
-        for some in _parts(wrong, write.many):
-            _call(write, update, write.add, {write.at: some})
-        for some in _parts([_name(write, one) for one in extra], write.many):
-            _call(write, update, write.remove, {_removal(write): some})
+        changes = {
+            write.add_path: to_add,
+            _get_removal_field(write): [_get_element_key(write, element) for element in to_remove],
+        }
+        _call(write, update, write.add, {member: batch for member, batch in changes.items() if batch})
+    elif write.batched:
+        for batch in _split_batches(to_add, write.batched):
+            _call(write, update, write.add, {write.add_path: batch})
+        for batch in _split_batches(
+            [_get_element_key(write, element) for element in to_remove], write.batched
+        ):
+            _call(write, update, write.remove, {_get_removal_field(write): batch})
     else:
-        for one in wrong:
-            _add(write, update, one, extra)
-        for one in extra:
-            _remove(write, update, one)
+        for element in to_add:
+            _add(write, update, element, to_remove)
+        for element in to_remove:
+            _remove(write, update, element)
 
 
-def _difference(write: Items, update: Update, path: str) -> tuple[list[Any], list[Any]]:
+def _diff_elements(write: ListWrite, update: UpdateContext, path: str) -> tuple[list[Any], list[Any]]:
     if write.key:
-        return update.entries(path, write.key)
-    sides = (dig(bag, path) for bag in (update.desired, update.live))
+        return update.diff_entries(path, write.key)
+    sides = (get_path(properties, path) for properties in (update.desired, update.live))
     desired, live = ([] if elements in (ABSENT, None) else elements for elements in sides)
-    return [one for one in desired if one not in live], [one for one in live if one not in desired]
+    return [element for element in desired if element not in live], [
+        element for element in live if element not in desired
+    ]
 
 
-def _sent(prop: Prop, elements: list[Any]) -> list[Any]:
-    made: list[Any] = written(prop.send, elements) if prop.send and elements else elements
-    return made
+def _serialize_elements(prop: Prop, elements: list[Any]) -> list[Any]:
+    serialized: list[Any] = (
+        serialize_value(prop.serialize, elements) if prop.serialize and elements else elements
+    )
+    return serialized
 
 
-def _parts(elements: list[Any], most: bool | int) -> Iterator[list[Any]]:
-    size = len(elements) if most is True else most
+def _split_batches(elements: list[Any], max_size: bool | int) -> Iterator[list[Any]]:
+    size = len(elements) if max_size is True else max_size
     return (elements[start : start + size] for start in range(0, len(elements), size or 1))
 
 
-def _add(write: Items, update: Update, one: Any, extra: list[Any]) -> None:
-    request = {write.at: one} if write.at else one
+def _add(write: ListWrite, update: UpdateContext, element: Any, to_remove: list[Any]) -> None:
+    request = {write.add_path: element} if write.add_path else element
     try:
         _call(write, update, write.add, request)
-    except UpdateFailed as failed:
-        if not extra or not write.full or failed.code != write.full:
+    except UpdateFailed as error:
+        if not to_remove or not write.limit_exceeded_code or error.code != write.limit_exceeded_code:
             raise
-        _remove(write, update, extra.pop())
+        _remove(write, update, to_remove.pop())
         _call(write, update, write.add, request)
 
 
-def _remove(write: Items, update: Update, one: Any) -> None:
-    _call(write, update, write.remove, {_removal(write): _name(write, one)})
+def _remove(write: ListWrite, update: UpdateContext, element: Any) -> None:
+    _call(write, update, write.remove, {_get_removal_field(write): _get_element_key(write, element)})
 
 
-def _call(write: Items, update: Update, operation: str, members: Mapping[str, Any]) -> None:
-    request = together(update, operation, update.fill(write.params), members)
-    update.call(operation, request, done=write.gone if operation == write.remove else ())
-    if write.ready:
-        update.wait(write.ready)
+def _call(write: ListWrite, update: UpdateContext, operation: str, fields: Mapping[str, Any]) -> None:
+    request = build_request(update, operation, update.fill(write.params), fields)
+    update.call(
+        operation,
+        request,
+        already_applied_codes=write.already_removed_codes if operation == write.remove else (),
+    )
+    if write.wait_until:
+        update.wait(write.wait_until)
 
 
-def _removal(write: Items) -> str:
-    return write.remove_at or write.key or write.at
+def _get_removal_field(write: ListWrite) -> str:
+    return write.remove_path or write.key or write.add_path
 
 
-def _name(write: Items, one: Any) -> Any:
-    return one[write.key] if write.key else one
+def _get_element_key(write: ListWrite, element: Any) -> Any:
+    return element[write.key] if write.key else element

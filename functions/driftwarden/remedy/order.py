@@ -9,29 +9,33 @@ from contextlib import contextmanager
 from graphlib import CycleError, TopologicalSorter
 from typing import TypeVar
 
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 
 J = TypeVar("J")
 R = TypeVar("R")
 
 
-def waits_for(names: Collection[str], records: Mapping[str, Record]) -> dict[str, frozenset[str]]:
+def find_dependencies(
+    names: Collection[str], records: Mapping[str, ResourceState]
+) -> dict[str, frozenset[str]]:
     """Map each logical id to the others in `names` that it depends on, directly or transitively.
 
     A cycle leaves the order undefined, so all dependencies are then dropped.
     """
-    wanted = frozenset(names)
-    found = {name: frozenset(_above(name, records) & wanted - {name}) for name in wanted}
+    selected = frozenset(names)
+    dependencies = {
+        name: frozenset(_find_transitive_dependencies(name, records) & selected - {name}) for name in selected
+    }
     try:
-        TopologicalSorter(found).prepare()
+        TopologicalSorter(dependencies).prepare()
     except CycleError:
-        return dict.fromkeys(found, frozenset())
-    return found
+        return dict.fromkeys(dependencies, frozenset())
+    return dependencies
 
 
-def ranked(names: Collection[str], records: Mapping[str, Record]) -> list[str]:
+def sort_by_dependency(names: Collection[str], records: Mapping[str, ResourceState]) -> list[str]:
     """Sort logical ids with dependencies first, breaking ties by name."""
-    sorter = TopologicalSorter(waits_for(names, records))
+    sorter = TopologicalSorter(find_dependencies(names, records))
     sorter.prepare()
     order: list[str] = []
     while sorter.is_active():
@@ -41,24 +45,24 @@ def ranked(names: Collection[str], records: Mapping[str, Record]) -> list[str]:
     return order
 
 
-def _above(name: str, records: Mapping[str, Record]) -> set[str]:
-    found: set[str] = set()
+def _find_transitive_dependencies(name: str, records: Mapping[str, ResourceState]) -> set[str]:
+    dependencies: set[str] = set()
     pending = [name]
     while pending:
         record = records.get(pending.pop())
-        more = set(record.dependencies) - found if record else set()
-        found |= more
-        pending.extend(more)
-    return found
+        unvisited = set(record.dependencies) - dependencies if record else set()
+        dependencies |= unvisited
+        pending.extend(unvisited)
+    return dependencies
 
 
-def side_by_side(
+def run_in_dependency_order(
     jobs: Mapping[str, J],
-    waits: Mapping[str, frozenset[str]],
+    dependencies: Mapping[str, frozenset[str]],
     work: Callable[[J], R],
     stop: threading.Event,
     concurrency: int,
-    told: Callable[[R], None],
+    on_result: Callable[[R], None],
 ) -> list[R]:
     """Run `work` on all jobs concurrently and return the results in completion order.
 
@@ -66,22 +70,22 @@ def side_by_side(
     thread. An interrupt sets `stop`, cancels pending jobs and waits for running ones.
     """
     results: list[R] = []
-    order = TopologicalSorter(waits)
+    order = TopologicalSorter(dependencies)
     order.prepare()
-    with _pool(concurrency, stop) as pool:
+    with _open_pool(concurrency, stop) as pool:
         running: dict[Future[R], str] = {}
         while order.is_active():
             running |= {pool.submit(work, jobs[name]): name for name in sorted(order.get_ready())}
             finished, _ = wait(running, return_when=FIRST_COMPLETED)
             for future in finished:
                 results.append(future.result())
-                told(results[-1])
+                on_result(results[-1])
                 order.done(running.pop(future))
     return results
 
 
 @contextmanager
-def _pool(concurrency: int, stop: threading.Event) -> Iterator[ThreadPoolExecutor]:
+def _open_pool(concurrency: int, stop: threading.Event) -> Iterator[ThreadPoolExecutor]:
     pool = ThreadPoolExecutor(concurrency, thread_name_prefix="revert")
     try:
         yield pool

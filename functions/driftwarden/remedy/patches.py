@@ -7,33 +7,41 @@ from typing import Any
 
 from driftwarden.resources.convert import number
 
-Operation = dict[str, str]
+PatchOperation = dict[str, str]
 
 
-def operations(pointer: str, wanted: Any, found: Any) -> Iterator[Operation]:
+def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[PatchOperation]:
     """Yield the operations that change `live` into `desired`.
 
     None removes a value. Scalars are sent as strings. Lists are treated as sets, with additions first. Extra
     map entries are removed, except nested objects that the baseline does not have.
     """
-    if wanted == found:
+    if desired == live:
         return
-    if wanted is None:
+    if desired is None:
         yield {"op": "remove", "path": pointer}
-    elif isinstance(wanted, Mapping):
-        there = found or {}
-        for name, value in wanted.items():
-            yield from operations(f"{pointer}/{_escaped(name)}", value, there.get(name))
-        extra = sorted(name for name in there.keys() - wanted.keys() if not isinstance(there[name], Mapping))
-        yield from ({"op": "remove", "path": f"{pointer}/{_escaped(name)}"} for name in extra)
-    elif isinstance(wanted, list):
-        ours, theirs = set(wanted), set(found or ())
-        yield from ({"op": "add", "path": pointer, "value": one} for one in sorted(ours - theirs))
-        yield from ({"op": "remove", "path": pointer, "value": one} for one in sorted(theirs - ours))
+    elif isinstance(desired, Mapping):
+        live_map = live or {}
+        for name, value in desired.items():
+            yield from build_patch_operations(
+                f"{pointer}/{_escape_pointer_token(name)}", value, live_map.get(name)
+            )
+        extra = sorted(
+            name for name in live_map.keys() - desired.keys() if not isinstance(live_map[name], Mapping)
+        )
+        yield from ({"op": "remove", "path": f"{pointer}/{_escape_pointer_token(name)}"} for name in extra)
+    elif isinstance(desired, list):
+        desired_items, live_items = set(desired), set(live or ())
+        yield from (
+            {"op": "add", "path": pointer, "value": item} for item in sorted(desired_items - live_items)
+        )
+        yield from (
+            {"op": "remove", "path": pointer, "value": item} for item in sorted(live_items - desired_items)
+        )
     else:
-        yield {"op": "replace", "path": pointer, "value": number.write(wanted)}
+        yield {"op": "replace", "path": pointer, "value": number.write(desired)}
 
 
-def _escaped(name: str) -> str:
+def _escape_pointer_token(name: str) -> str:
     """Escape a JSON pointer token (RFC 6901, section 3)."""
     return name.replace("~", "~0").replace("/", "~1")

@@ -6,175 +6,192 @@ import logging
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from driftwarden.compare import Context, compare
-from driftwarden.errors import noted
-from driftwarden.examine import Examination, Examiner
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.errors import log_internal_error
+from driftwarden.examine import ResourceScanner, ResourceScanResult
 from driftwarden.frozen import dataclass
-from driftwarden.model import Cause, Change, Finding, Outcome, Path, Properties, Record, StackState
+from driftwarden.model import (
+    Change,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ResourceState,
+    StackState,
+)
 from driftwarden.remedy import obstacles
-from driftwarden.remedy.desired import Desired, desired_of, masks_unknown
-from driftwarden.remedy.digest import live_digest
-from driftwarden.remedy.obstacles import Obstacle
-from driftwarden.remedy.order import ranked
-from driftwarden.remedy.removal import removing_of
+from driftwarden.remedy.desired import DesiredProperties, build_desired, replace_masks_with_unknown
+from driftwarden.remedy.digest import compute_live_digest
+from driftwarden.remedy.obstacles import Blocker
+from driftwarden.remedy.order import sort_by_dependency
+from driftwarden.remedy.removal import plan_removal
 from driftwarden.remedy.scope import is_within, list_written_paths, mask_path, overlaps
-from driftwarden.remedy.shared import warned
+from driftwarden.remedy.shared import add_shared_resource_warnings
 from driftwarden.remedy.steps import (
-    ChangeEntry,
     PlanContent,
+    PlannedChange,
     PlannedResource,
-    Refusal,
+    RefusalKind,
     RefusedResource,
     StateObject,
 )
-from driftwarden.scan import StackExamination
-from driftwarden.secrets import Bound, conceal
-from driftwarden.wording.paths import dotted
+from driftwarden.scan import StackScanDetails
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.wording.paths import format_path
 
 log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Wanted:
+class ResolvedStep:
     """A plan step with the values to write. Contains resolved secrets, so it is never stored.
 
     `refusals` covers the resource's drifted properties that the step excludes, grouped by kind.
     """
 
     step: PlannedResource
-    desired: Desired
+    desired: DesiredProperties
     refusals: tuple[RefusedResource, ...] = ()
 
 
-def plan_stack(examined: StackExamination, others: Iterable[StackState] = ()) -> PlanContent:
+def plan_stack(stack_scan: StackScanDetails, others: Iterable[StackState] = ()) -> PlanContent:
     """Plan the revert of one stack.
 
     Args:
         stack_scan: The scan, including live properties.
         others: Other stacks, used to warn about shared resources.
     """
-    examiner = examined.examiner
-    findings = {finding.logical_id: finding for finding in examined.report.findings}
-    decided = [
-        plan_resource(one, examiner, findings.get(one.record.logical_id, one.finding))
-        for one in examined.examinations
+    scanner = stack_scan.scanner
+    findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
+    planned = [
+        plan_resource(resource, scanner, findings.get(resource.record.logical_id, resource.finding))
+        for resource in stack_scan.results
     ]
-    removing = (
-        removing_of(one, examiner, findings.get(one.record.logical_id, one.finding))
-        for one in examined.examinations
+    resolved_removals = (
+        plan_removal(resource, scanner, findings.get(resource.record.logical_id, resource.finding))
+        for resource in stack_scan.results
     )
-    steps = _sorted(one.step for one in decided if isinstance(one, Wanted))
-    removals = _sorted(one.removal for one in removing if one is not None)
-    unread = [
-        _refused(finding, "", Refusal.NOT_COMPARED, finding.reason)
-        for finding in examined.report.findings
-        if finding.cause in (Cause.UNREADABLE_RECORD, Cause.UNREADABLE_MAP)
+    steps = _sort_by_logical_id(resource.step for resource in planned if isinstance(resource, ResolvedStep))
+    removals = _sort_by_logical_id(resource.removal for resource in resolved_removals if resource is not None)
+    unreadable = [
+        _build_refusal(finding, "", RefusalKind.NOT_COMPARED, finding.reason)
+        for finding in stack_scan.report.findings
+        if finding.cause in (NotComparedCause.UNREADABLE_RECORD, NotComparedCause.UNREADABLE_MAP)
     ]
     return PlanContent(
-        account=examiner.context.account_id or "",
-        stack=examiner.state.ref.name,
-        region=examiner.state.ref.region,
-        state=StateObject.of(examiner.state.origin),
-        resources=warned(steps, examiner.state, others),
-        refused=_sorted([*_refusals(decided), *unread]),
+        account=scanner.context.account_id or "",
+        stack=scanner.state.ref.name,
+        region=scanner.state.ref.region,
+        state=StateObject.from_origin(scanner.state.origin),
+        resources=add_shared_resource_warnings(steps, scanner.state, others),
+        refused=_sort_by_logical_id([*_collect_refusals(planned), *unreadable]),
         removals=removals,
-    ).in_order(ranked({one.logical_id for one in (*steps, *removals)}, examiner.state.records))
+    ).set_order(
+        sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
+    )
 
 
-def _refusals(decided: Iterable[Wanted | RefusedResource | None]) -> Iterator[RefusedResource]:
-    for one in decided:
-        if isinstance(one, Wanted):
-            yield from one.refusals
-        elif one is not None:
-            yield one
+def _collect_refusals(planned: Iterable[ResolvedStep | RefusedResource | None]) -> Iterator[RefusedResource]:
+    for resource in planned:
+        if isinstance(resource, ResolvedStep):
+            yield from resource.refusals
+        elif resource is not None:
+            yield resource
 
 
 def plan_resource(
-    examination: Examination, examiner: Examiner, finding: Finding
-) -> Wanted | RefusedResource | None:
+    scan_result: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> ResolvedStep | RefusedResource | None:
     """Return the step or refusal for one resource, or None if it has not drifted.
 
     `finding` must have ignore rules and the selector applied. Its ignored changes are not reverted.
     """
-    record, bound, live = examination.record, examination.bound, examination.live
-    physical_id = examiner.resolver.redactor.redact_text(record.physical_id)
+    record, baseline, live = scan_result.record, scan_result.resolved_baseline, scan_result.live
+    physical_id = scanner.resolver.redactor.redact_text(record.physical_id)
     if finding.outcome is Outcome.DELETED:
-        return _refused(finding, physical_id, Refusal.DELETED, "the resource was deleted; deploy the stack")
+        return _build_refusal(
+            finding, physical_id, RefusalKind.DELETED, "the resource was deleted; deploy the stack"
+        )
     if finding.outcome is Outcome.NOT_COMPARED:
-        return _refused(finding, physical_id, Refusal.NOT_COMPARED, finding.reason)
-    if finding.outcome is not Outcome.DRIFTED or bound is None or live is None:
+        return _build_refusal(finding, physical_id, RefusalKind.NOT_COMPARED, finding.reason)
+    if finding.outcome is not Outcome.DRIFTED or baseline is None or live is None:
         return None
-    if bound.cause is Cause.REFUSED:
-        return _refused(finding, physical_id, Refusal.UNRESOLVABLE, bound.reason)
+    if baseline.cause is NotComparedCause.REFUSED:
+        return _build_refusal(finding, physical_id, RefusalKind.UNRESOLVABLE, baseline.reason)
     try:
-        return _Drifted(record, bound, live, examiner, finding, physical_id).decide()
+        return _ResourcePlanner(record, baseline, live, scanner, finding, physical_id).plan()
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
-        fault = noted(log, f"planning {record.logical_id} ({record.resource_type}) failed", error)
+        fault = log_internal_error(
+            log, f"planning {record.logical_id} ({record.resource_type}) failed", error
+        )
         reason = f"a value has an unexpected shape ({fault}); deploy the stack again"
-        return _refused(finding, physical_id, Refusal.REFUSED, reason)
+        return _build_refusal(finding, physical_id, RefusalKind.REFUSED, reason)
 
 
-class _Drifted:
+class _ResourcePlanner:
     """Plans the revert of one drifted resource."""
 
     def __init__(
         self,
-        record: Record,
-        bound: Bound,
+        record: ResourceState,
+        baseline: ResolvedBaseline,
         live: Properties,
-        examiner: Examiner,
+        scanner: ResourceScanner,
         finding: Finding,
         physical_id: str,
     ) -> None:
         self.record = record
-        self.bound = bound
+        self.baseline = baseline
         self.live = live
-        self.context: Context = examiner.context
+        self.context: ComparisonContext = scanner.context
         self.finding = finding
         self.physical_id = physical_id
-        self.ignored = frozenset(mask_path(entry.change.path, record, bound) for entry in finding.ignored)
-        found = compare(record, masks_unknown(bound.values), live, self.context)
-        self.changes = tuple(change for change in found.changes if not self._is_ignored(change.path))
-        self.came_up = {change.path for change in found.appeared}
-        named = bound.values.keys() | record.properties.keys()
-        paths = [change.path for change in self.changes if change.path[0] in named]
-        self.unrecorded = [change.path for change in self.changes if change.path[0] not in named]
-        self.desired = desired_of(record, bound, live, self.context, paths, self.ignored)
-        self.refused = self._refused()
+        self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
+        comparison = compare(record, replace_masks_with_unknown(baseline.values), live, self.context)
+        self.changes = tuple(change for change in comparison.changes if not self._is_ignored(change.path))
+        self.undeclared_paths = {change.path for change in comparison.undeclared}
+        recorded_keys = baseline.values.keys() | record.properties.keys()
+        paths = [change.path for change in self.changes if change.path[0] in recorded_keys]
+        self.unrecorded = [change.path for change in self.changes if change.path[0] not in recorded_keys]
+        self.desired = build_desired(record, baseline, live, self.context, paths, self.ignored)
+        self.refused = self._exclude_blocked()
 
-    def decide(self) -> Wanted | RefusedResource | None:
+    def plan(self) -> ResolvedStep | RefusedResource | None:
         desired, refused = self.desired, self.refused
-        if not self.changes and {change.path for change in self.finding.changes} <= self.came_up:
+        if not self.changes and {change.path for change in self.finding.changes} <= self.undeclared_paths:
             return None  # Undeclared values are planned as removals.
         if not desired.drifted and not refused:
-            return self._refuse(Refusal.LEFT_ALONE, self._why_nothing())
+            return self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())
         if not desired.drifted:
             # Report one refusal with all reasons, under the kind with the highest priority.
             kinds = [kind for kind, _ in refused.values()]
-            return self._refuse(min(kinds, key=_ORDER.index), _reasons(refused.values()))
-        return Wanted(step=self._step(), desired=desired, refusals=tuple(self._left_out()))
+            return self._refuse(min(kinds, key=_REFUSAL_PRIORITY.index), _join_reasons(refused.values()))
+        return ResolvedStep(
+            step=self._build_step(), desired=desired, refusals=tuple(self._iter_property_refusals())
+        )
 
-    def _refused(self) -> dict[str, Obstacle]:
+    def _exclude_blocked(self) -> dict[str, Blocker]:
         """Reset blocked properties to their live values and return the blockers by name."""
         desired = self.desired
-        found = {name: (Refusal.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
-        found |= obstacles.obstacles(self.record, desired, self.live, self.context)
-        for name in found.keys() & desired.drifted:
+        blockers = {name: (RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
+        blockers |= obstacles.find_blockers(self.record, desired, self.live, self.context)
+        for name in blockers.keys() & desired.drifted:
             if name in self.live:
                 desired.values[name] = self.live[name]
             else:
                 desired.values.pop(name, None)
-        desired.drifted -= found.keys()
-        return found
+        desired.drifted -= blockers.keys()
+        return blockers
 
-    def _left_out(self) -> Iterator[RefusedResource]:
-        for kind in _ORDER:
-            names = frozenset(name for name, obstacle in self.refused.items() if obstacle[0] is kind)
+    def _iter_property_refusals(self) -> Iterator[RefusedResource]:
+        for kind in _REFUSAL_PRIORITY:
+            names = frozenset(name for name, blocker in self.refused.items() if blocker[0] is kind)
             if names:
-                yield self._refuse(kind, _reasons(self.refused[name] for name in sorted(names)), names)
+                yield self._refuse(kind, _join_reasons(self.refused[name] for name in sorted(names)), names)
 
-    def _step(self) -> PlannedResource:
+    def _build_step(self) -> PlannedResource:
         desired = self.desired
         written = list_written_paths(self.record, self.live, desired.values)
         return PlannedResource(
@@ -182,15 +199,15 @@ class _Drifted:
             type=self.record.resource_type,
             physical_id=self.physical_id,
             properties=tuple(sorted(desired.drifted)),
-            changes=self._shown(change for change in self.changes if overlaps(change.path, written)),
-            preserved=self._texts(desired.preserved),
-            left_alone=self._texts(desired.left_alone),
-            kept=self._texts(map(dotted, [*desired.kept, *self.unrecorded])),
-            warnings=self._texts(obstacles.risks(self.record, desired, self.live)),
-            live_digest=live_digest(self.record, self.bound, self.live, self.context),
+            changes=self._redact_changes(change for change in self.changes if overlaps(change.path, written)),
+            preserved=self._redact_all(desired.preserved),
+            left_alone=self._redact_all(desired.left_alone),
+            kept=self._redact_all(map(format_path, [*desired.kept, *self.unrecorded])),
+            warnings=self._redact_all(obstacles.list_warnings(self.record, desired, self.live)),
+            live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
 
-    def _why_nothing(self) -> str:
+    def _explain_empty_update(self) -> str:
         if self.desired.left_alone:
             return (
                 "only values that the template does not declare differ, and without an observed baseline "
@@ -203,42 +220,44 @@ class _Drifted:
             "template and deploy, or accept them"
         )
 
-    def _refuse(self, kind: Refusal, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
+    def _refuse(self, kind: RefusalKind, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
         refused = [change for change in self.changes if keys is None or change.path[0] in keys]
-        changes = self._shown(refused) or _entries(self.finding.changes)
-        left_alone = self._texts(self.desired.left_alone)
-        return _refused(self.finding, self.physical_id, kind, self._text(reason), changes, left_alone)
+        changes = self._redact_changes(refused) or _build_entries(self.finding.changes)
+        left_alone = self._redact_all(self.desired.left_alone)
+        return _build_refusal(self.finding, self.physical_id, kind, self._redact(reason), changes, left_alone)
 
-    def _shown(self, changes: Iterable[Change]) -> tuple[ChangeEntry, ...]:
-        return _entries(map(self.bound.redactor.redact_change, conceal(changes, self.bound, self.record)))
+    def _redact_changes(self, changes: Iterable[Change]) -> tuple[PlannedChange, ...]:
+        return _build_entries(
+            map(self.baseline.redactor.redact_change, mask_changes(changes, self.baseline, self.record))
+        )
 
     def _is_ignored(self, path: Path) -> bool:
-        return is_within(mask_path(path, self.record, self.bound), self.ignored)
+        return is_within(mask_path(path, self.record, self.baseline), self.ignored)
 
-    def _texts(self, texts: Iterable[str]) -> tuple[str, ...]:
-        return tuple(map(self._text, texts))
+    def _redact_all(self, texts: Iterable[str]) -> tuple[str, ...]:
+        return tuple(map(self._redact, texts))
 
-    def _text(self, text: str) -> str:
-        return self.bound.redactor.redact_text(text)
-
-
-_ORDER: Final = (Refusal.UPDATE_NOT_SUPPORTED, Refusal.REFUSED, Refusal.UNRESOLVABLE)
+    def _redact(self, text: str) -> str:
+        return self.baseline.redactor.redact_text(text)
 
 
-def _reasons(found: Iterable[Obstacle]) -> str:
-    return "; ".join(dict.fromkeys(reason for _, reason in found))
+_REFUSAL_PRIORITY: Final = (RefusalKind.UPDATE_NOT_SUPPORTED, RefusalKind.REFUSED, RefusalKind.UNRESOLVABLE)
 
 
-def _entries(changes: Iterable[Change]) -> tuple[ChangeEntry, ...]:
-    return tuple(map(ChangeEntry.of, changes))
+def _join_reasons(blockers: Iterable[Blocker]) -> str:
+    return "; ".join(dict.fromkeys(reason for _, reason in blockers))
 
 
-def _refused(
+def _build_entries(changes: Iterable[Change]) -> tuple[PlannedChange, ...]:
+    return tuple(map(PlannedChange.from_change, changes))
+
+
+def _build_refusal(
     finding: Finding,
     physical_id: str,
-    kind: Refusal,
+    kind: RefusalKind,
     reason: str,
-    changes: tuple[ChangeEntry, ...] = (),
+    changes: tuple[PlannedChange, ...] = (),
     left_alone: tuple[str, ...] = (),
 ) -> RefusedResource:
     return RefusedResource(
@@ -252,5 +271,5 @@ def _refused(
     )
 
 
-def _sorted(decided: Iterable[Any]) -> tuple[Any, ...]:
-    return tuple(sorted(decided, key=lambda one: one.logical_id))
+def _sort_by_logical_id(planned: Iterable[Any]) -> tuple[Any, ...]:
+    return tuple(sorted(planned, key=lambda resource: resource.logical_id))

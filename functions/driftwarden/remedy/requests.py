@@ -7,11 +7,13 @@ from typing import Any
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.remedy.update import Update
+from driftwarden.remedy.update import UpdateContext
 from driftwarden.resources.convert import Converter
 
 
-def together(update: Update, operation: str, params: Any, values: Mapping[str, Any]) -> dict[str, Any]:
+def build_request(
+    update: UpdateContext, operation: str, params: Any, values: Mapping[str, Any]
+) -> dict[str, Any]:
     """Merge `values`, keyed by dotted path, into the `params` that identify the resource.
 
     Raises:
@@ -21,18 +23,18 @@ def together(update: Update, operation: str, params: Any, values: Mapping[str, A
         raise UpdateFailed(f"the state of {update.record.logical_id} lacks a parameter for {operation}")
     request = dict(params)
     for path, value in values.items():
-        _put(request, path, value)
+        _set_path(request, path, value)
     return request
 
 
-def _put(request: dict[str, Any], path: str, value: Any) -> None:
-    *above, last = path.split(".")
-    for segment in above:
+def _set_path(request: dict[str, Any], path: str, value: Any) -> None:
+    *parents, last = path.split(".")
+    for segment in parents:
         request[segment] = dict(request.get(segment, {}))
         request = request[segment]
     request[last] = value
 
 
-def written(convert: Callable[[Any], Any], value: Any) -> Any:
+def serialize_value(convert: Callable[[Any], Any], value: Any) -> Any:
     """Convert a property value to its request form, using a function or a two-way converter."""
     return convert.write(value) if isinstance(convert, Converter) else convert(value)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 from typing import Final
 
-from driftwarden.choice import EVERYTHING, Choice
+from driftwarden.choice import SELECT_ALL, ResourceSelector
 from driftwarden.clients import Clients
 from driftwarden.errors import (
     DriftwardenError,
@@ -16,49 +16,49 @@ from driftwarden.errors import (
     StateUnreadable,
     UpdateFailed,
     UpdateNotSupported,
-    noted,
+    log_internal_error,
 )
-from driftwarden.examine import Examination, Examiner
+from driftwarden.examine import ResourceScanner, ResourceScanResult
 from driftwarden.frozen import dataclass
 from driftwarden.model import (
     Change,
+    DeletedResource,
     Finding,
-    Gone,
-    Live,
+    LiveResource,
     Outcome,
     Path,
     Properties,
     ReadResult,
-    Record,
+    ResourceState,
     StackState,
 )
-from driftwarden.read.api import read_into, reading_of
-from driftwarden.read.limits import Limits
-from driftwarden.remedy.desired import Desired
-from driftwarden.remedy.order import side_by_side, waits_for
-from driftwarden.remedy.plan import Wanted, plan_resource
-from driftwarden.remedy.removal import removing_of
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.limits import RateLimiter
+from driftwarden.remedy.desired import DesiredProperties
+from driftwarden.remedy.order import find_dependencies, run_in_dependency_order
+from driftwarden.remedy.plan import ResolvedStep, plan_resource
+from driftwarden.remedy.removal import plan_removal
 from driftwarden.remedy.scope import find_plan_mismatch, mask_path
 from driftwarden.remedy.steps import (
     PlanContent,
     PlannedResource,
-    Refusal,
+    RefusalKind,
     RefusedResource,
     RemovableResource,
-    Status,
+    RevertStatus,
 )
-from driftwarden.remedy.update import Patience, Update
+from driftwarden.remedy.update import RevertTimeouts, UpdateContext
 from driftwarden.remedy.verification import WriteVerifier
-from driftwarden.remedy.writes import push
-from driftwarden.resources.answers import ResourceGone
-from driftwarden.scan import ScanSettings, examiner_of, under_rules
-from driftwarden.secrets import Bound, LiveResolver, Redactor, without_values
-from driftwarden.secrets.bind import in_the_clear
+from driftwarden.remedy.writes import apply_update
+from driftwarden.resources.answers import ResourceDeletedError
+from driftwarden.scan import ScanSettings, create_resource_scanner, filter_finding
+from driftwarden.secrets import LiveResolver, Redactor, ResolvedBaseline, redact_request_values
+from driftwarden.secrets.bind import unwrap_secrets
 from driftwarden.state import LockOperation, StackLock, StateStore
 
-CONCURRENCY: Final = 4
+DEFAULT_CONCURRENCY: Final = 4
 
-RECORDED_ANEW: Final = (
+STATE_CHANGED_REASON: Final = (
     "it matches the state and nothing was sent, but the state was written since the plan was made and "
     "may no longer have the planned values"
 )
@@ -68,18 +68,18 @@ log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Result:
+class RevertResult:
     """The redacted result for one resource. `remaining` lists the values that still differ."""
 
     logical_id: str
     resource_type: str
-    status: Status
+    status: RevertStatus
     reason: str = ""
     remaining: tuple[Change, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Job:
+class RevertJob:
     """The step, the removal, or both for one resource.
 
     `only` selects paths of the step, and `removal_selector` paths of the removal.
@@ -88,28 +88,35 @@ class Job:
     logical_id: str
     resource_type: str
     step: PlannedResource | None = None
-    only: Choice = EVERYTHING
+    only: ResourceSelector = SELECT_ALL
     removal: RemovableResource | None = None
-    consent: Choice | None = None
+    removal_selector: ResourceSelector | None = None
 
 
-def _jobs(plan: PlanContent, only: Choice | None, removals: Choice | None) -> list[Job]:
-    steps = {one.logical_id: one for one in plan.resources if only is not None and only.takes(one.logical_id)}
-    going = {
-        one.logical_id: one
-        for one in plan.removals
-        if removals is not None and any(removals.covers(one.logical_id, item.at) for item in one.removable)
+def _build_jobs(
+    plan: PlanContent, only: ResourceSelector | None, removals: ResourceSelector | None
+) -> list[RevertJob]:
+    steps = {
+        resource.logical_id: resource
+        for resource in plan.resources
+        if only is not None and only.includes(resource.logical_id)
+    }
+    selected_removals = {
+        resource.logical_id: resource
+        for resource in plan.removals
+        if removals is not None
+        and any(removals.covers(resource.logical_id, item.path_segments) for item in resource.removable)
     }
     return [
-        Job(
+        RevertJob(
             logical_id=name,
-            resource_type=(steps.get(name) or going[name]).type,
+            resource_type=(steps.get(name) or selected_removals[name]).type,
             step=steps.get(name),
-            only=only or EVERYTHING,
-            removal=going.get(name),
-            consent=removals,
+            only=only or SELECT_ALL,
+            removal=selected_removals.get(name),
+            removal_selector=removals,
         )
-        for name in sorted(steps.keys() | going.keys())
+        for name in sorted(steps.keys() | selected_removals.keys())
     ]
 
 
@@ -121,20 +128,20 @@ class Reverter:
     clients: Clients
     redactor: Redactor
     settings: ScanSettings
-    concurrency: int = CONCURRENCY
-    patience: Patience = field(default_factory=Patience)
-    narrow: Callable[[Record, Properties], Clients] | None = None
+    concurrency: int = DEFAULT_CONCURRENCY
+    timeouts: RevertTimeouts = field(default_factory=RevertTimeouts)
+    get_write_clients: Callable[[ResourceState, Properties], Clients] | None = None
     """Returns clients scoped to one resource, given its state and live properties. Default: `clients`."""
 
     def revert(
         self,
         plan: PlanContent,
         *,
-        only: Choice | None = EVERYTHING,
-        removals: Choice | None = None,
-        sending: Callable[[str], None] = lambda logical_id: None,
-        told: Callable[[Result], None] = lambda result: None,
-    ) -> list[Result]:
+        only: ResourceSelector | None = SELECT_ALL,
+        removals: ResourceSelector | None = None,
+        before_write: Callable[[str], None] = lambda logical_id: None,
+        on_result: Callable[[RevertResult], None] = lambda result: None,
+    ) -> list[RevertResult]:
         """Execute a plan while holding the stack lock.
 
         Resources are updated concurrently, dependencies first. A resource that changed since planning is
@@ -155,44 +162,49 @@ class Reverter:
             LockHeld: Another process holds the lock.
             StateError: The state cannot be read.
         """
-        jobs = _jobs(plan, only, removals)
+        jobs = _build_jobs(plan, only, removals)
         with self.store.lock(plan.ref, LockOperation.REVERT) as lock:
-            read = self.store.load_document(plan.ref)
-            if read.state.unreadable:
-                raise StateUnreadable(unreadable_rows(read.state))
+            loaded = self.store.load_document(plan.ref)
+            if loaded.state.unreadable:
+                raise StateUnreadable(format_unreadable_state(loaded.state))
             stop = threading.Event()
-            work = self._work(plan, read.state, lock, stop, sending)
-            waits = waits_for([job.logical_id for job in jobs], read.state.records)
-            results = side_by_side(
-                {job.logical_id: job for job in jobs}, waits, work.one, stop, self.concurrency, told
+            worker = self._create_worker(plan, loaded.state, lock, stop, before_write)
+            dependencies = find_dependencies([job.logical_id for job in jobs], loaded.state.records)
+            results = run_in_dependency_order(
+                {job.logical_id: job for job in jobs},
+                dependencies,
+                worker.run,
+                stop,
+                self.concurrency,
+                on_result,
             )
             return sorted(results, key=lambda result: result.logical_id)
 
-    def _work(
+    def _create_worker(
         self,
         plan: PlanContent,
         state: StackState,
         lock: StackLock,
         stop: threading.Event,
-        sending: Callable[[str], None],
-    ) -> _Work:
+        before_write: Callable[[str], None],
+    ) -> _RevertWorker:
         resolver = LiveResolver(self.clients, self.redactor)
-        resolver.learn(state)
-        examiner = examiner_of(state, self.clients, resolver, Limits(), self.settings)
-        return _Work(
-            examiner=examiner,
+        resolver.register_stack_secrets(state)
+        scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
+        return _RevertWorker(
+            scanner=scanner,
             settings=self.settings,
             clients=self.clients,
-            narrow=self.narrow,
+            get_write_clients=self.get_write_clients,
             lock=lock,
-            patience=self.patience,
-            pause=_pause(stop),
-            sending=sending,
-            recorded_anew=state.origin.etag != plan.state.etag,
+            timeouts=self.timeouts,
+            pause=_make_interruptible_sleep(stop),
+            before_write=before_write,
+            state_changed=state.origin.etag != plan.state.etag,
         )
 
 
-def unreadable_rows(state: StackState) -> str:
+def format_unreadable_state(state: StackState) -> str:
     """Return the error message for a state that has unreadable resource entries."""
     rows = ", ".join(row.logical_id for row in state.unreadable)
     return (
@@ -201,7 +213,7 @@ def unreadable_rows(state: StackState) -> str:
     )
 
 
-def _pause(stop: threading.Event) -> Callable[[float], None]:
+def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
     def pause(seconds: float) -> None:
         if stop.wait(seconds):
             raise UpdateFailed("interrupted before the update could be verified")
@@ -210,149 +222,180 @@ def _pause(stop: threading.Event) -> Callable[[float], None]:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Work:
+class _RevertWorker:
     """Reverts the resources of one stack. Thread-safe."""
 
-    examiner: Examiner
+    scanner: ResourceScanner
     settings: ScanSettings
     clients: Clients
-    narrow: Callable[[Record, Properties], Clients] | None
+    get_write_clients: Callable[[ResourceState, Properties], Clients] | None
     lock: StackLock
-    patience: Patience
+    timeouts: RevertTimeouts
     pause: Callable[[float], None]
-    sending: Callable[[str], None]
-    recorded_anew: bool
+    before_write: Callable[[str], None]
+    state_changed: bool
 
-    def one(self, step: Job) -> Result:
+    def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
         try:
-            self.lock.check(self.examiner.state.ref)
-            return self._redacted(self._one(step))
+            self.lock.check(self.scanner.state.ref)
+            return self._redact(self._revert_resource(job))
         except DriftwardenError as error:
-            return self._redacted(_result(step, Status.FAILED, str(error)))
+            return self._redact(_build_result(job, RevertStatus.FAILED, str(error)))
         except Exception as error:
-            fault = noted(log, f"reverting {step.logical_id} ({step.resource_type}) failed", error)
+            fault = log_internal_error(log, f"reverting {job.logical_id} ({job.resource_type}) failed", error)
             reason = f"internal error ({fault}); check the resource before you retry"
-            return _result(step, Status.FAILED, reason)
+            return _build_result(job, RevertStatus.FAILED, reason)
 
-    def _one(self, job: Job) -> Result:
-        record = self.examiner.state.records.get(job.logical_id)
+    def _revert_resource(self, job: RevertJob) -> RevertResult:
+        record = self.scanner.state.records.get(job.logical_id)
         if record is None:
-            return _result(job, Status.CHANGED, "the resource is no longer in the state")
-        found = self.examiner.look_into(record)
-        finding = under_rules(found.finding, self.examiner.state, self.settings)
-        if found.reading is None or found.live is None or found.bound is None:
-            status = Status.CHANGED if finding.outcome is Outcome.DELETED else Status.FAILED
-            gone = "the resource was deleted; deploy the stack"
-            return _result(
-                job, status, gone if status is Status.CHANGED else finding.reason or "it could not be read"
+            return _build_result(job, RevertStatus.CHANGED, "the resource is no longer in the state")
+        scanned = self.scanner.scan_resource(record)
+        finding = filter_finding(scanned.finding, self.scanner.state, self.settings)
+        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
+            status = RevertStatus.CHANGED if finding.outcome is Outcome.DELETED else RevertStatus.FAILED
+            deleted_reason = "the resource was deleted; deploy the stack"
+            return _build_result(
+                job,
+                status,
+                deleted_reason
+                if status is RevertStatus.CHANGED
+                else finding.reason or "it could not be read",
             )
-        return self._apply(job, found, finding, found.bound, found.live)
+        return self._apply(job, scanned, finding, scanned.resolved_baseline, scanned.live)
 
     def _apply(
-        self, job: Job, found: Examination, finding: Finding, bound: Bound, live: Properties
-    ) -> Result:
+        self,
+        job: RevertJob,
+        scanned: ResourceScanResult,
+        finding: Finding,
+        baseline: ResolvedBaseline,
+        live: Properties,
+    ) -> RevertResult:
         """Write only if the update equals the selected plan entries. The CLI and the gate both end here."""
-        desired = self._drifted(job, found, finding)
-        if isinstance(desired, Result):
+        desired = self._resolve_step(job, scanned, finding)
+        if isinstance(desired, RevertResult):
             return desired
         entries = job.step.changes if job.step and desired.drifted else ()
-        desired, removed = self._removing(job, found, finding, desired)
-        if isinstance(desired, Result):
+        desired, removed = self._apply_removals(job, scanned, finding, desired)
+        if isinstance(desired, RevertResult):
             return desired
-        if not desired.drifted and self.recorded_anew:
-            return _result(job, Status.CHANGED, RECORDED_ANEW)
+        if not desired.drifted and self.state_changed:
+            return _build_result(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
         if not desired.drifted:
-            return _result(job, Status.REVERTED, "it already matches the state; nothing was sent")
-        approved = {entry.at for entry in entries if job.only.covers(job.logical_id, entry.at)}
-        approved |= {mask_path(path, found.record, bound) for path in removed}
-        if mismatch := find_plan_mismatch(found.record, bound, live, desired.values, approved):
-            return _result(job, Status.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy")
-        return self._write(job, found, desired, removed)
+            return _build_result(job, RevertStatus.REVERTED, "it already matches the state; nothing was sent")
+        approved = {
+            entry.path_segments for entry in entries if job.only.covers(job.logical_id, entry.path_segments)
+        }
+        approved |= {mask_path(path, scanned.record, baseline) for path in removed}
+        if mismatch := find_plan_mismatch(scanned.record, baseline, live, desired.values, approved):
+            return _build_result(
+                job, RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy"
+            )
+        return self._write(job, scanned, desired, removed)
 
-    def _drifted(self, job: Job, found: Examination, finding: Finding) -> Desired | Result:
+    def _resolve_step(
+        self, job: RevertJob, scanned: ResourceScanResult, finding: Finding
+    ) -> DesiredProperties | RevertResult:
         """Return the desired values for the selected paths, or a result if the step no longer applies."""
-        nothing = Desired(values=dict(found.live or {}))
+        unchanged = DesiredProperties(values=dict(scanned.live or {}))
         if job.step is None:
-            return nothing
-        decided = plan_resource(found, self.examiner, finding)
-        if isinstance(decided, Wanted) and not decided.step.is_still(job.step):
-            return _result(job, Status.CHANGED, "the resource changed since planning; make a new plan")
-        if isinstance(decided, Wanted) and job.only:
-            decided = plan_resource(found, self.examiner, job.only.narrowed(finding))
-        if isinstance(decided, RefusedResource):
-            return _result(job, _BECOMES[decided.kind], decided.reason)
-        return nothing if decided is None else decided.desired
+            return unchanged
+        planned = plan_resource(scanned, self.scanner, finding)
+        if isinstance(planned, ResolvedStep) and not planned.step.matches(job.step):
+            return _build_result(
+                job, RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
+            )
+        if isinstance(planned, ResolvedStep) and job.only:
+            planned = plan_resource(scanned, self.scanner, job.only.filter_finding(finding))
+        if isinstance(planned, RefusedResource):
+            return _build_result(job, _STATUS_BY_REFUSAL[planned.kind], planned.reason)
+        return unchanged if planned is None else planned.desired
 
-    def _removing(
-        self, job: Job, found: Examination, finding: Finding, desired: Desired
-    ) -> tuple[Desired | Result, frozenset[Path]]:
+    def _apply_removals(
+        self, job: RevertJob, scanned: ResourceScanResult, finding: Finding, desired: DesiredProperties
+    ) -> tuple[DesiredProperties | RevertResult, frozenset[Path]]:
         """Return `desired` without the approved undeclared values, and their paths."""
-        if job.removal is None or job.consent is None:
+        if job.removal is None or job.removal_selector is None:
             return desired, frozenset()
-        removing = removing_of(found, self.examiner, finding)
-        if removing is None:
+        resolved = plan_removal(scanned, self.scanner, finding)
+        if resolved is None:
             return desired, frozenset()
-        if not removing.removal.is_still(job.removal):
-            why = "its undeclared values changed since planning; make a new plan"
-            return _result(job, Status.CHANGED, why), frozenset()
-        paths = removing.chosen(job.consent)
-        return removing.applied(desired, paths), frozenset(paths)
+        if not resolved.removal.matches(job.removal):
+            reason = "its undeclared values changed since planning; make a new plan"
+            return _build_result(job, RevertStatus.CHANGED, reason), frozenset()
+        paths = resolved.select_paths(job.removal_selector)
+        return resolved.apply(desired, paths), frozenset(paths)
 
-    def _write(self, job: Job, found: Examination, desired: Desired, removed: frozenset[Path]) -> Result:
-        if found.reading is None or found.live is None or found.bound is None:
-            return _result(job, Status.FAILED, "it could not be read")
-        update = Update(
-            found.reading,
-            clients=self.narrow(found.record, found.live) if self.narrow else self.clients,
-            desired=in_the_clear(desired.values),
-            live=found.live,
+    def _write(
+        self,
+        job: RevertJob,
+        scanned: ResourceScanResult,
+        desired: DesiredProperties,
+        removed: frozenset[Path],
+    ) -> RevertResult:
+        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
+            return _build_result(job, RevertStatus.FAILED, "it could not be read")
+        update = UpdateContext(
+            scanned.read_context,
+            clients=self.get_write_clients(scanned.record, scanned.live)
+            if self.get_write_clients
+            else self.clients,
+            desired=unwrap_secrets(desired.values),
+            live=scanned.live,
             drifted=desired.drifted,
-            patience=self.patience,
+            timeouts=self.timeouts,
             pause=self.pause,
         )
-        self.sending(job.logical_id)
+        self.before_write(job.logical_id)
         problem = ""
         try:
-            push(update)
+            apply_update(update)
         except UpdateNotSupported as error:
-            return _result(job, Status.UPDATE_NOT_SUPPORTED, _said(error, update, found.bound))
+            return _build_result(
+                job,
+                RevertStatus.UPDATE_NOT_SUPPORTED,
+                _format_error(error, update, scanned.resolved_baseline),
+            )
         except (UpdateFailed, ReadError) as error:
-            problem = _said(error, update, found.bound)
-        except ResourceGone:
+            problem = _format_error(error, update, scanned.resolved_baseline)
+        except ResourceDeletedError:
             problem = "the resource was deleted"
         verifier = WriteVerifier(
-            record=found.record,
-            bound=found.bound,
-            context=self.examiner.context,
-            before=found.live,
+            record=scanned.record,
+            baseline=scanned.resolved_baseline,
+            context=self.scanner.context,
+            before=scanned.live,
             desired=desired.values,
             sent=update.drifted,
             removed=removed,
         )
-        return _less(self._verify(job, verifier, problem), update.withheld)
+        return _add_withheld(self._verify(job, verifier, problem), update.withheld)
 
-    def _verify(self, job: Job, verifier: WriteVerifier, problem: str) -> Result:
+    def _verify(self, job: RevertJob, verifier: WriteVerifier, problem: str) -> RevertResult:
         """Read the resource until it converges. After a failed write, read it once."""
-        access, records = self.examiner.access, self.examiner.state.records
-        result = _result(job, Status.FAILED, problem)
-        for delay in self.patience.settling[: 1 if problem else None]:
+        access, records = self.scanner.access, self.scanner.state.records
+        result = _build_result(job, RevertStatus.FAILED, problem)
+        for delay in self.timeouts.verify_delays[: 1 if problem else None]:
             self.pause(delay)
-            after = read_into(reading_of(verifier.record, access, records, verifier.bound.sent))
-            if not isinstance(after, Live):
-                unverified = f"it was written, but could not be read again: {_why_unread(after)}"
-                result = _result(job, Status.FAILED, problem or unverified)
+            after = run_read(
+                create_read_context(verifier.record, access, records, verifier.baseline.template_values)
+            )
+            if not isinstance(after, LiveResource):
+                unverified = f"it was written, but could not be read again: {_describe_read_failure(after)}"
+                result = _build_result(job, RevertStatus.FAILED, problem or unverified)
                 continue
             remaining, side_effects = verifier.verify(after.properties)
             if not remaining:
-                return _result(job, Status.REVERTED, side_effects)
-            status = Status.FAILED if problem else Status.NOT_CONVERGED
+                return _build_result(job, RevertStatus.REVERTED, side_effects)
+            status = RevertStatus.FAILED if problem else RevertStatus.NOT_CONVERGED
             reason = "; ".join(filter(None, (problem, side_effects)))
-            result = replace(_result(job, status, reason), remaining=remaining)
+            result = replace(_build_result(job, status, reason), remaining=remaining)
         return result
 
-    def _redacted(self, result: Result) -> Result:
-        redactor = self.examiner.resolver.redactor
+    def _redact(self, result: RevertResult) -> RevertResult:
+        redactor = self.scanner.resolver.redactor
         return replace(
             result,
             reason=redactor.redact_text(result.reason),
@@ -367,36 +410,38 @@ class _Work:
         )
 
 
-_BECOMES: Final = {
-    Refusal.DELETED: Status.CHANGED,
-    Refusal.NOT_COMPARED: Status.FAILED,
-    Refusal.UPDATE_NOT_SUPPORTED: Status.UPDATE_NOT_SUPPORTED,
-    Refusal.UNRESOLVABLE: Status.UNRESOLVABLE,
-    Refusal.REFUSED: Status.CHANGED,
-    Refusal.LEFT_ALONE: Status.CHANGED,
+_STATUS_BY_REFUSAL: Final = {
+    RefusalKind.DELETED: RevertStatus.CHANGED,
+    RefusalKind.NOT_COMPARED: RevertStatus.FAILED,
+    RefusalKind.UPDATE_NOT_SUPPORTED: RevertStatus.UPDATE_NOT_SUPPORTED,
+    RefusalKind.UNRESOLVABLE: RevertStatus.UNRESOLVABLE,
+    RefusalKind.REFUSED: RevertStatus.CHANGED,
+    RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
 }
 """The status of a planned step that is refused at execution time."""
 
 
-def _less(result: Result, withheld: Mapping[str, str]) -> Result:
+def _add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertResult:
     """Add the reasons for properties that were not sent to a result."""
     if not withheld:
         return result
-    why = "; ".join(dict.fromkeys([*filter(None, [result.reason]), *withheld.values()]))
-    status = Status.FAILED if result.status is Status.FAILED else Status.UNRESOLVABLE
-    return replace(result, status=status, reason=why)
+    reason = "; ".join(dict.fromkeys([*filter(None, [result.reason]), *withheld.values()]))
+    status = RevertStatus.FAILED if result.status is RevertStatus.FAILED else RevertStatus.UNRESOLVABLE
+    return replace(result, status=status, reason=reason)
 
 
-def _said(error: DriftwardenError, update: Update, bound: Bound) -> str:
+def _format_error(error: DriftwardenError, update: UpdateContext, baseline: ResolvedBaseline) -> str:
     """Return the error message without request values, which AWS may echo."""
-    return without_values(str(error), update.desired, update.record, bound)
+    return redact_request_values(str(error), update.desired, update.record, baseline)
 
 
-def _why_unread(result: ReadResult) -> str:
-    if isinstance(result, Gone):
+def _describe_read_failure(result: ReadResult) -> str:
+    if isinstance(result, DeletedResource):
         return "the resource was deleted"
     return str(getattr(result, "reason", "")) or "AWS did not respond"
 
 
-def _result(step: Job, status: Status, reason: str = "") -> Result:
-    return Result(logical_id=step.logical_id, resource_type=step.resource_type, status=status, reason=reason)
+def _build_result(job: RevertJob, status: RevertStatus, reason: str = "") -> RevertResult:
+    return RevertResult(
+        logical_id=job.logical_id, resource_type=job.resource_type, status=status, reason=reason
+    )

@@ -6,14 +6,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare import Context
-from driftwarden.compare.canonical.document import parsed
-from driftwarden.compare.differ import Differ
-from driftwarden.compare.rules import rules_of
-from driftwarden.model import ABSENT, Change, Path, Properties, Record
-from driftwarden.secrets import Bound, conceal
-from driftwarden.secrets.bind import in_the_clear
-from driftwarden.wording.paths import dotted
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.model import ABSENT, Change, Path, Properties, ResourceState
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.secrets.bind import unwrap_secrets
+from driftwarden.wording.paths import format_path
 
 
 def is_within(path: Path, parents: Iterable[Path]) -> bool:
@@ -26,10 +26,10 @@ def overlaps(path: Path, others: Iterable[Path]) -> bool:
     return any(path[: len(other)] == other[: len(path)] for other in others)
 
 
-def mask_path(path: Path, record: Record, bound: Bound) -> Path:
+def mask_path(path: Path, record: ResourceState, baseline: ResolvedBaseline) -> Path:
     """Return a path as plans and findings show it. A map key can contain a secret."""
-    (masked,) = conceal([Change(path=path)], bound, record)
-    return bound.redactor.redact_path(masked.path)
+    (masked,) = mask_changes([Change(path=path)], baseline, record)
+    return baseline.redactor.redact_path(masked.path)
 
 
 def limit_to_paths(live: Any, desired: Any, path: Path, selected: Collection[Path]) -> Any:
@@ -45,17 +45,19 @@ def limit_to_paths(live: Any, desired: Any, path: Path, selected: Collection[Pat
     return {key: value for key, value in members.items() if value is not ABSENT}
 
 
-def list_written_paths(record: Record, live: Properties, desired: Properties) -> list[Path]:
+def list_written_paths(record: ResourceState, live: Properties, desired: Properties) -> list[Path]:
     """Return the paths at which `desired` differs from `live`. A list counts as one value.
 
     No comparison rule is applied, so a rule that hides a difference cannot also hide a write.
     """
-    alternates = rules_of(record.resource_type).alternates
+    alternates = get_type_rules(record.resource_type).alternates
     paths: list[Path] = []
     for key in {**live, **desired}:
         before = live.get(key, live.get(alternates.get(key, ""), ABSENT))
-        after = in_the_clear(desired.get(key, ABSENT))
-        paths.extend(_diff_paths(before, parsed(after) if isinstance(before, Mapping) else after, (key,)))
+        after = unwrap_secrets(desired.get(key, ABSENT))
+        paths.extend(
+            _diff_paths(before, try_parse_json(after) if isinstance(before, Mapping) else after, (key,))
+        )
     return paths
 
 
@@ -68,30 +70,38 @@ def _diff_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
 
 
 def find_plan_mismatch(
-    record: Record, bound: Bound, live: Properties, desired: Properties, approved: Collection[Path]
+    record: ResourceState,
+    baseline: ResolvedBaseline,
+    live: Properties,
+    desired: Properties,
+    approved: Collection[Path],
 ) -> str:
     """Return why writing `desired` would not change exactly the `approved` (masked) paths, or ""."""
-    written = [mask_path(path, record, bound) for path in list_written_paths(record, live, desired)]
-    if extra := [dotted(path) for path in written if not is_within(path, approved)]:
+    written = [mask_path(path, record, baseline) for path in list_written_paths(record, live, desired)]
+    if extra := [format_path(path) for path in written if not is_within(path, approved)]:
         return f"the update would also change {', '.join(extra)}, which the selected plan entries do not show"
-    if missing := sorted(dotted(path) for path in approved if not overlaps(path, written)):
+    if missing := sorted(format_path(path) for path in approved if not overlaps(path, written)):
         return f"the update would not change {', '.join(missing)}, which the selected plan entries show"
     return ""
 
 
 def find_side_effects(
-    record: Record, context: Context, before: Properties, after: Properties, written: Collection[Path]
+    record: ResourceState,
+    context: ComparisonContext,
+    before: Properties,
+    after: Properties,
+    written: Collection[Path],
 ) -> list[Change]:
     """Return the unmasked differences between two reads, outside the `written` paths.
 
     Comparison rules apply, so timestamps, revision ids and reordered sets are not side effects.
     """
-    alternates = rules_of(record.resource_type).alternates
+    alternates = get_type_rules(record.resource_type).alternates
     expected = [*written, *((alternates.get(str(path[0]), path[0]), *path[1:]) for path in written)]
-    differ = Differ.of(replace(record, observed=before), before, context)
+    differ = ResourceDiffer.from_record(replace(record, observed=before), before, context)
     return [
         change
         for key in {**before, **after}
-        for change in differ.changes(key, before.get(key, ABSENT), after.get(key, ABSENT))
+        for change in differ.diff_property(key, before.get(key, ABSENT), after.get(key, ABSENT))
         if not overlaps(change.path, expected)
     ]

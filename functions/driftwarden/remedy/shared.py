@@ -5,35 +5,42 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from driftwarden.compare.values import alike
-from driftwarden.model import ABSENT, Record, StackState
+from driftwarden.compare.values import is_canonically_equal
+from driftwarden.model import ABSENT, ResourceState, StackState
 from driftwarden.remedy.steps import PlannedResource
 
 
-def warned(
+def add_shared_resource_warnings(
     steps: tuple[PlannedResource, ...], state: StackState, others: Iterable[StackState]
 ) -> tuple[PlannedResource, ...]:
     """Add a warning to each step for which another stack in the region has a different baseline."""
     if not steps:
         return steps
-    theirs: defaultdict[tuple[str, str], list[tuple[str, Record]]] = defaultdict(list)
+    other_records: defaultdict[tuple[str, str], list[tuple[str, ResourceState]]] = defaultdict(list)
     for other in others:
         if other.ref != state.ref and other.ref.region == state.ref.region:
             for record in other.records.values():
-                theirs[record.resource_type, record.physical_id].append((other.ref.name, record))
+                other_records[record.resource_type, record.physical_id].append((other.ref.name, record))
     return tuple(
         step.model_copy(
-            update={"warnings": (*step.warnings, *_said(step, state.records[step.logical_id], theirs))}
+            update={
+                "warnings": (
+                    *step.warnings,
+                    *_iter_warnings(step, state.records[step.logical_id], other_records),
+                )
+            }
         )
         for step in steps
     )
 
 
-def _said(
-    step: PlannedResource, record: Record, theirs: defaultdict[tuple[str, str], list[tuple[str, Record]]]
+def _iter_warnings(
+    step: PlannedResource,
+    record: ResourceState,
+    other_records: defaultdict[tuple[str, str], list[tuple[str, ResourceState]]],
 ) -> Iterator[str]:
-    for name, other in theirs[record.resource_type, record.physical_id]:
-        differing = [each for each in step.properties if _differ(record, other, each)]
+    for name, other in other_records[record.resource_type, record.physical_id]:
+        differing = [key for key in step.properties if _baselines_differ(record, other, key)]
         if differing:
             yield (
                 f"stack {name} records another value of {', '.join(differing)} for the same resource "
@@ -41,5 +48,5 @@ def _said(
             )
 
 
-def _differ(record: Record, other: Record, name: str) -> bool:
-    return not alike(record.baseline.get(name, ABSENT), other.baseline.get(name, ABSENT))
+def _baselines_differ(record: ResourceState, other: ResourceState, name: str) -> bool:
+    return not is_canonically_equal(record.baseline.get(name, ABSENT), other.baseline.get(name, ABSENT))

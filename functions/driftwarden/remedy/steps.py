@@ -12,13 +12,13 @@ from typing import Any, Self
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
 from driftwarden.model import ABSENT, Change, Path, StackRef, StateOrigin
-from driftwarden.remedy.digest import digest_of, unmarked
+from driftwarden.remedy.digest import compute_digest, strip_fingerprints
 from driftwarden.wording.json_model import StoredModel
-from driftwarden.wording.paths import dotted
-from driftwarden.wording.plain_json import plain
+from driftwarden.wording.paths import format_path
+from driftwarden.wording.plain_json import to_json_value
 
 
-class Refusal(StrEnum):
+class RefusalKind(StrEnum):
     """Why a resource is not reverted."""
 
     DELETED = "deleted"
@@ -29,7 +29,7 @@ class Refusal(StrEnum):
     LEFT_ALONE = "leftAlone"
 
 
-class Status(StrEnum):
+class RevertStatus(StrEnum):
     """The status of one resource's revert. Every status except `started` is final."""
 
     STARTED = "started"
@@ -41,7 +41,7 @@ class Status(StrEnum):
     FAILED = "failed"
 
 
-class ChangeEntry(StoredModel):
+class PlannedChange(StoredModel):
     """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
 
     path: str
@@ -50,16 +50,16 @@ class ChangeEntry(StoredModel):
     _at: Path = PrivateAttr(default=())
 
     @classmethod
-    def of(cls, change: Change) -> Self:
+    def from_change(cls, change: Change) -> Self:
         """Create an entry that goes from the live value to the baseline value."""
         sides = {"from": change.aws, "to": change.state}
-        held = {name: plain(value) for name, value in sides.items() if value is not ABSENT}
-        made = cls.model_validate({"path": dotted(change.path), **held})
-        made._at = change.path
-        return made
+        present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
+        entry = cls.model_validate({"path": format_path(change.path), **present})
+        entry._at = change.path
+        return entry
 
     @property
-    def at(self) -> Path:
+    def path_segments(self) -> Path:
         """The structured path. Empty in a plan loaded from storage."""
         return self._at
 
@@ -83,29 +83,29 @@ class StateObject(StoredModel):
     version_id: str | None
 
     @classmethod
-    def of(cls, origin: StateOrigin) -> Self:
+    def from_origin(cls, origin: StateOrigin) -> Self:
         """Copy the fields that identify the object version."""
         return cls(bucket=origin.bucket, key=origin.key, etag=origin.etag, version_id=origin.version_id)
 
 
-class _Planned(StoredModel):
+class _PlanEntry(StoredModel):
     """A resource in a plan, identified as in the state."""
 
     logical_id: str
     type: str
     physical_id: str
 
-    def is_still(self, before: Self) -> bool:
+    def matches(self, before: Self) -> bool:
         """Compare with an entry planned earlier by this process. Null and absent values differ."""
-        return self == before and self.plain() == before.plain()
+        return self == before and self.to_dict() == before.to_dict()
 
     @model_serializer(mode="wrap")
-    def _without_marks(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        found: dict[str, Any] = unmarked(serialize(self))
-        return found
+    def _strip_fingerprints(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        data: dict[str, Any] = strip_fingerprints(serialize(self))
+        return data
 
 
-class PlannedResource(_Planned):
+class PlannedResource(_PlanEntry):
     """A resource to revert.
 
     `properties` names the top-level properties to write. Three lists name values that stay unchanged:
@@ -114,24 +114,24 @@ class PlannedResource(_Planned):
     """
 
     properties: tuple[str, ...]
-    changes: tuple[ChangeEntry, ...]
+    changes: tuple[PlannedChange, ...]
     preserved: tuple[str, ...]
     left_alone: tuple[str, ...]
     kept: tuple[str, ...]
     warnings: tuple[str, ...]
     live_digest: str
 
-    def is_still(self, before: Self) -> bool:
+    def matches(self, before: Self) -> bool:
         """Compare without warnings, because some depend on other stacks that execution does not load."""
-        return super().is_still(before.model_copy(update={"warnings": self.warnings}))
+        return super().matches(before.model_copy(update={"warnings": self.warnings}))
 
 
-class RefusedResource(_Planned):
+class RefusedResource(_PlanEntry):
     """A resource that has drifted, or may have, and is not reverted."""
 
-    kind: Refusal
+    kind: RefusalKind
     reason: str
-    changes: tuple[ChangeEntry, ...]
+    changes: tuple[PlannedChange, ...]
     left_alone: tuple[str, ...]
 
 
@@ -146,27 +146,29 @@ class PlannedRemoval(StoredModel):
     _at: Path = PrivateAttr(default=())
 
     @classmethod
-    def of(cls, shown: Change, at: Path, *, how: str, cannot: str, warnings: tuple[str, ...]) -> Self:
+    def from_change(
+        cls, redacted: Change, path_segments: Path, *, how: str, cannot: str, warnings: tuple[str, ...]
+    ) -> Self:
         """Create an entry from a redacted change. `path_segments` is unredacted and never serialized."""
-        made = cls.model_validate(
+        entry = cls.model_validate(
             {
-                "path": dotted(shown.path),
-                "from": plain(shown.aws),
+                "path": format_path(redacted.path),
+                "from": to_json_value(redacted.aws),
                 "how": how,
                 "cannot": cannot,
                 "warnings": warnings,
             }
         )
-        made._at = at
-        return made
+        entry._at = path_segments
+        return entry
 
     @property
-    def at(self) -> Path:
+    def path_segments(self) -> Path:
         """The unredacted structured path. Empty in a plan loaded from storage."""
         return self._at
 
 
-class RemovableResource(_Planned):
+class RemovableResource(_PlanEntry):
     """The undeclared values of one resource. Each is removed only if it is explicitly approved."""
 
     items: tuple[PlannedRemoval, ...]
@@ -190,7 +192,7 @@ class PlanContent(StoredModel):
     removals: tuple[RemovableResource, ...] = Field(default=())
     _order: tuple[str, ...] = PrivateAttr(default=())
 
-    def in_order(self, names: Iterable[str]) -> Self:
+    def set_order(self, names: Iterable[str]) -> Self:
         """Set the execution order of the logical ids and return this plan."""
         self._order = tuple(names)
         return self
@@ -206,11 +208,11 @@ class PlanContent(StoredModel):
         return StackRef(self.stack, self.region)
 
     @property
-    def removable(self) -> int:
+    def removable_count(self) -> int:
         """The number of undeclared values that can be removed."""
         return sum(len(removal.removable) for removal in self.removals)
 
     @property
     def id(self) -> str:
         """The hex SHA-256 of the serialized plan."""
-        return digest_of(self.plain())
+        return compute_digest(self.to_dict())

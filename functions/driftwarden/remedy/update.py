@@ -11,23 +11,23 @@ from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
 from driftwarden.clients import Clients
-from driftwarden.compare.rules import rules_of
+from driftwarden.compare.rules import get_type_rules
 from driftwarden.errors import UpdateFailed, UpdateWithheld
 from driftwarden.frozen import dataclass
-from driftwarden.model import ABSENT, Properties, Record
-from driftwarden.read.engine import ask_again
-from driftwarden.read.reading import Reading
-from driftwarden.refusals import DENIED, code_of, message_of
-from driftwarden.remedy.desired import said_of
-from driftwarden.resources.actions import action_for
-from driftwarden.resources.answers import dig
+from driftwarden.model import ABSENT, Properties, ResourceState
+from driftwarden.read.engine import refresh_main_response
+from driftwarden.read.reading import ReadContext
+from driftwarden.refusals import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.remedy.desired import format_placeholder_refusal
+from driftwarden.resources.actions import get_iam_action
+from driftwarden.resources.answers import get_path
 from driftwarden.resources.convert import tag_map
-from driftwarden.resources.spec import AnyWrite, By, Items, ResourceType, Write
-from driftwarden.resources.tagging import authored_by_aws
-from driftwarden.secrets.placeholders import smuggled, withheld
-from driftwarden.wording.paths import dotted
+from driftwarden.resources.spec import AnyWrite, CustomWrite, ListWrite, ResourceType, Write
+from driftwarden.resources.tagging import is_aws_managed_tag
+from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
+from driftwarden.wording.paths import format_path
 
-BUSY: Final = frozenset(
+RETRYABLE_CODES: Final = frozenset(
     {
         "ConcurrentModification",
         "ConcurrentModificationException",
@@ -56,7 +56,7 @@ BUSY: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Patience:
+class RevertTimeouts:
     """Delay schedules of a revert, in seconds.
 
     Attributes:
@@ -65,12 +65,12 @@ class Patience:
         verify_delays: Before each read after the write. Some services are eventually consistent.
     """
 
-    retries: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
-    polls: tuple[float, ...] = (1, 2, 3, 5, *([10.0] * 120))
-    settling: tuple[float, ...] = (0, 1, 2, 4, 8)
+    retry_delays: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
+    poll_delays: tuple[float, ...] = (1, 2, 3, 5, *([10.0] * 120))
+    verify_delays: tuple[float, ...] = (0, 1, 2, 4, 8)
 
 
-class Update:
+class UpdateContext:
     """The values and API access for updating one resource.
 
     Attributes:
@@ -82,31 +82,31 @@ class Update:
 
     def __init__(
         self,
-        reading: Reading,
+        reading: ReadContext,
         *,
         clients: Clients,
         desired: Properties,
         live: Properties,
         drifted: frozenset[str],
-        patience: Patience,
+        timeouts: RevertTimeouts,
         pause: Callable[[float], None] = time.sleep,
     ) -> None:
         self.reading = reading
-        self.record: Record = reading.record
+        self.record: ResourceState = reading.record
         self.id = reading.id
         self.parts = reading.parts
         self.region = reading.region
         self.live = live
-        self.withheld: dict[str, str] = _withheld(desired, live, drifted, reading)
+        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, reading)
         self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
         for name in self.withheld.keys() - live.keys():
             del self.desired[name]
         self.drifted = drifted - self.withheld.keys()
         self.spec = reading.spec
         self._clients = clients
-        self._patience = patience
+        self._timeouts = timeouts
         self._pause = pause
-        self._declared = _operations(self.spec)
+        self._declared_operations = _index_operations(self.spec)
 
     @property
     def account(self) -> str:
@@ -117,45 +117,56 @@ class Update:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""
         return self.reading.get(path, default)
 
-    def wanted(self, path: str) -> Any:
+    def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
-        return dig(self.desired, path)
+        return get_path(self.desired, path)
 
-    def unset(self, path: str) -> bool:
+    def is_unset(self, path: str) -> bool:
         """Return whether the baseline leaves a dotted path unconfigured."""
-        return is_unset(self.wanted(path))
+        return is_unset(self.get_desired(path))
 
     def differs(self, path: str) -> bool:
         """Return whether the property or nested field at a dotted path drifted."""
         top = path.partition(".")[0]
-        return top in self.drifted and (top == path or self.wanted(path) != dig(self.live, path))
+        return top in self.drifted and (top == path or self.get_desired(path) != get_path(self.live, path))
 
-    def entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
+    def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
-        desired, live = (_keyed(dig(bag, path), key) for bag in (self.desired, self.live))
-        wrong = [entry for name, entry in desired.items() if live.get(name) != entry]
-        return wrong, [entry for name, entry in live.items() if name not in desired]
+        desired, live = (
+            _index_by_key(get_path(properties, path), key) for properties in (self.desired, self.live)
+        )
+        changed = [entry for name, entry in desired.items() if live.get(name) != entry]
+        return changed, [entry for name, entry in live.items() if name not in desired]
 
-    def tag_changes(self, of: str = "Tags") -> tuple[dict[str, str], list[str]]:
+    def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
         """Return the tags to set and the keys to remove, excluding tags written by AWS."""
-        desired, live = (user_tags(bag.get(of)) for bag in (self.desired, self.live))
-        wrong = {key: value for key, value in desired.items() if live.get(key) != value}
-        return wrong, sorted(live.keys() - desired.keys())
+        desired, live = (
+            get_user_tags(properties.get(property_name)) for properties in (self.desired, self.live)
+        )
+        changed = {key: value for key, value in desired.items() if live.get(key) != value}
+        return changed, sorted(live.keys() - desired.keys())
 
-    def fill(self, template: Any, **more: Any) -> Any:
+    def fill(self, template: Any, **extra: Any) -> Any:
         """Replace the placeholders in a request template. Keyword arguments define additional ones."""
         reading = self.reading
-        if more:
+        if extra:
             reading = copy.copy(reading)
-            reading.answers = {**self.reading.answers, **more}
+            reading.responses = {**self.reading.responses, **extra}
         return reading.fill(template)
 
-    def ask(self, operation: str, params: Mapping[str, Any], *, absent: tuple[str, ...] = ()) -> Any:
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
-        return self.reading.call(operation, params, absent=absent)
+        return self.reading.call(operation, params, not_configured_codes=not_configured_codes)
 
     def call(
-        self, operation: str, params: Mapping[str, Any], *, done: tuple[str, ...] = (), region: str = ""
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        already_applied_codes: tuple[str, ...] = (),
+        region: str = "",
     ) -> Any:
         """Call a declared write operation, retrying only on retryable error codes.
 
@@ -167,28 +178,31 @@ class Update:
                 was sent.
             UpdateFailed: The request failed.
         """
-        service, action = self._declared[operation]
-        found = smuggled(params, (self.live, *self.reading.answers.values()))
-        if found is not None:
+        service, action = self._declared_operations[operation]
+        placeholder = find_request_placeholder(params, (self.live, *self.reading.responses.values()))
+        if placeholder is not None:
             raise UpdateWithheld(
-                f"{service}:{operation} was not sent: {dotted(found.path)} would hold {found.kind} instead "
+                f"{service}:{operation} was not sent: "
+                f"{format_path(placeholder.path)} would hold {placeholder.kind} instead "
                 "of the value",
                 operation=f"{service}:{operation}",
             )
-        client = self._clients.writer(service, region or self.region)
-        busy = BUSY | frozenset(self.spec.busy)
-        pauses = iter(self._patience.retries)
+        client = self._clients.single_attempt_client(service, region or self.region)
+        retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
+        delays = iter(self._timeouts.retry_delays)
         while True:
-            self.reading.access.pace(service, operation, region or self.region)
+            self.reading.access.wait_for_quota(service, operation, region or self.region)
             try:
-                return _taken(getattr(client, xform_name(operation))(**params), f"{service}:{operation}")
+                return _check_failed_entries(
+                    getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
+                )
             except ClientError as error:
-                code = code_of(error)
-                if code in done:
+                code = get_error_code(error)
+                if code in already_applied_codes:
                     return ABSENT
-                pause = next(pauses, None) if code in busy else None
+                pause = next(delays, None) if code in retryable else None
                 if pause is None:
-                    raise _refused(error, f"{service}:{operation}", code, action) from error
+                    raise _build_update_error(error, f"{service}:{operation}", code, action) from error
                 self._pause(pause)
             except ParamValidationError as error:
                 raise UpdateFailed(
@@ -202,35 +216,35 @@ class Update:
                     operation=f"{service}:{operation}",
                 ) from error
 
-    def wait(self, ready: Callable[[Update], bool]) -> None:
+    def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
         """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
 
         def look() -> bool:
-            ask_again(self.reading)
-            return ready(self)
+            refresh_main_response(self.reading)
+            return condition(self)
 
         self.poll(look)
 
-    def poll(self, look: Callable[[], bool]) -> None:
+    def poll(self, condition: Callable[[], bool]) -> None:
         """Call a function until it returns true, raising UpdateFailed on timeout."""
-        for pause in self._patience.polls:
-            if look():
+        for pause in self._timeouts.poll_delays:
+            if condition():
                 return
             self._pause(pause)
         raise UpdateFailed(f"{self.id} was still being updated when the wait timed out")
 
 
-def _withheld(
-    desired: Properties, live: Properties, drifted: frozenset[str], reading: Reading
+def _find_withheld(
+    desired: Properties, live: Properties, drifted: frozenset[str], reading: ReadContext
 ) -> dict[str, str]:
     """Return the reason, by name, for each drifted property that contains a mask or reference."""
-    alternates = rules_of(reading.record.resource_type).alternates
+    alternates = get_type_rules(reading.record.resource_type).alternates
     reasons: dict[str, str] = {}
     for name in sorted(drifted & desired.keys()):
-        held = live.get(name, live.get(alternates.get(name, ""), ABSENT))
-        found = withheld(desired[name], held)
-        if found is not None:
-            reasons[name] = said_of(name, found)
+        live_value = live.get(name, live.get(alternates.get(name, ""), ABSENT))
+        placeholder = find_new_placeholder(desired[name], live_value)
+        if placeholder is not None:
+            reasons[name] = format_placeholder_refusal(name, placeholder)
     return reasons
 
 
@@ -239,34 +253,34 @@ def is_unset(value: Any) -> bool:
     return value is ABSENT or value is None or value in ("", [], {})
 
 
-def user_tags(value: Any) -> dict[str, str]:
+def get_user_tags(value: Any) -> dict[str, str]:
     """Convert a tag list or map to a dict, excluding tags written by AWS."""
     pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
-    return {key: text for key, text in pairs.items() if not authored_by_aws(key)}
+    return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key)}
 
 
-def _keyed(value: Any, key: str) -> dict[Any, Any]:
+def _index_by_key(value: Any, key: str) -> dict[Any, Any]:
     entries = value if isinstance(value, list) else []
     return {entry[key]: entry for entry in entries if isinstance(entry, Mapping) and key in entry}
 
 
-def _operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
+def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
     """Map each write operation of a type to (service, IAM action)."""
-    found: dict[str, tuple[str, str]] = {}
+    operations: dict[str, tuple[str, str]] = {}
     for write in spec.writes:
-        for one in operations_of(write):
-            service = one.service or spec.service
-            found[one.operation] = service, one.action or action_for(service, one.operation)
-    return found
+        for call in list_write_operations(write):
+            service = call.service or spec.service
+            operations[call.operation] = service, call.action or get_iam_action(service, call.operation)
+    return operations
 
 
-def operations_of(write: AnyWrite) -> tuple[Write, ...]:
+def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
     """Return one `Write` for each API operation that a write declaration may call."""
-    if isinstance(write, By):
+    if isinstance(write, CustomWrite):
         return tuple(Write(call) if isinstance(call, str) else call for call in write.calls)
     if isinstance(write, Write):
         return (write,)
-    if isinstance(write, Items):
+    if isinstance(write, ListWrite):
         return tuple(Write(operation) for operation in dict.fromkeys((write.add, write.remove)) if operation)
     actions = write.actions or ("", "")
     return tuple(
@@ -275,17 +289,17 @@ def operations_of(write: AnyWrite) -> tuple[Write, ...]:
     )
 
 
-def _taken(answer: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
+def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
     """Return the response, or raise if it reports a partial failure in `FailedEntryCount`."""
-    if answer.get("FailedEntryCount"):
-        first: Mapping[str, Any] = next(iter(answer.get("FailedEntries", ())), {})
-        said = " ".join(text for text in first.values() if isinstance(text, str))
-        raise UpdateFailed(f"{operation} rejected some entries: {said}", operation=operation)
-    return answer
+    if response.get("FailedEntryCount"):
+        first: Mapping[str, Any] = next(iter(response.get("FailedEntries", ())), {})
+        detail = " ".join(text for text in first.values() if isinstance(text, str))
+        raise UpdateFailed(f"{operation} rejected some entries: {detail}", operation=operation)
+    return response
 
 
-def _refused(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
-    message = message_of(error)
-    said = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    hint = f". Grant {action}" if code in DENIED else ""
-    return UpdateFailed(f"{said}{hint}", operation=operation, code=code)
+def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
+    message = get_error_message(error)
+    detail = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    hint = f". Grant {action}" if code in ACCESS_DENIED_CODES else ""
+    return UpdateFailed(f"{detail}{hint}", operation=operation, code=code)

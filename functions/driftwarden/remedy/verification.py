@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from dataclasses import field
 
-from driftwarden.compare import Context, compare
+from driftwarden.compare import ComparisonContext, compare
 from driftwarden.frozen import dataclass
-from driftwarden.model import Change, Path, Properties, Record
+from driftwarden.model import Change, Path, Properties, ResourceState
 from driftwarden.remedy.scope import find_side_effects, list_written_paths, mask_path, overlaps
-from driftwarden.secrets import Bound, conceal
-from driftwarden.wording.paths import dotted
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.wording.paths import format_path
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,9 +23,9 @@ class WriteVerifier:
         removed: Paths of the undeclared values that were removed.
     """
 
-    record: Record
-    bound: Bound
-    context: Context
+    record: ResourceState
+    baseline: ResolvedBaseline
+    context: ComparisonContext
     before: Properties = field(repr=False)
     desired: Properties = field(repr=False)
     sent: frozenset[str]
@@ -40,25 +40,27 @@ class WriteVerifier:
         differences = compare(self.record, values, after, self.context).changes
         remaining = [change for change in differences if change.path[0] in values]
         old, new = (
-            compare(self.record, self.bound.values, live, self.context) for live in (self.before, after)
+            compare(self.record, self.baseline.values, live, self.context) for live in (self.before, after)
         )
-        remaining += [change for change in new.appeared if change.path in self.removed]
+        remaining += [change for change in new.undeclared if change.path in self.removed]
 
         written = list_written_paths(self.record, self.before, self.desired)
         effects = find_side_effects(self.record, self.context, self.before, after, written)
-        drift = [change.path for change in (*old.changes, *old.appeared, *new.changes, *new.appeared)]
+        drift = [change.path for change in (*old.changes, *old.undeclared, *new.changes, *new.undeclared)]
         listed = [change.path for change in remaining]
         harmful = [
             self._mask_side_effect(effect)
             for effect in effects
             if overlaps(effect.path, drift) and not overlaps(effect.path, listed)
         ]
-        names = ", ".join(dotted(mask_path(effect.path, self.record, self.bound)) for effect in effects)
+        names = ", ".join(
+            format_path(mask_path(effect.path, self.record, self.baseline)) for effect in effects
+        )
         message = f"also changed during the update, outside the plan: {names}" if effects else ""
-        return (*conceal(remaining, self.bound, self.record), *harmful), message
+        return (*mask_changes(remaining, self.baseline, self.record), *harmful), message
 
     def _mask_side_effect(self, effect: Change) -> Change:
         # Both sides were read from AWS, so both are masked as live values.
         sides = [Change(path=effect.path, aws=value) for value in (effect.state, effect.aws)]
-        old, new = conceal(sides, self.bound, self.record)
+        old, new = mask_changes(sides, self.baseline, self.record)
         return Change(path=new.path, state=old.aws, aws=new.aws)

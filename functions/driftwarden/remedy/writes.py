@@ -9,16 +9,25 @@ from typing import Any
 from driftwarden.errors import UpdateWithheld
 from driftwarden.model import ABSENT
 from driftwarden.remedy import items, patches
-from driftwarden.remedy.requests import together, written
-from driftwarden.remedy.update import Update, is_unset
-from driftwarden.resources.answers import dig
+from driftwarden.remedy.requests import build_request, serialize_value
+from driftwarden.remedy.update import UpdateContext, is_unset
+from driftwarden.resources.answers import get_path
 from driftwarden.resources.convert import Converter
-from driftwarden.resources.spec import AnyWrite, By, Items, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.spec import (
+    AnyWrite,
+    CustomWrite,
+    ListWrite,
+    Prop,
+    ResourceType,
+    TagWrite,
+    Write,
+    as_is,
+)
 
-Member = tuple[str, Callable[[Any], Any]]
+RequestField = tuple[str, Callable[[Any], Any]]
 
 
-def push(update: Update) -> None:
+def apply_update(update: UpdateContext) -> None:
     """Execute the type's writes in declaration order.
 
     A write that contains a mask or reference is skipped and recorded in `update.withheld`.
@@ -27,32 +36,32 @@ def push(update: Update) -> None:
         UpdateFailed: A write failed. Earlier writes are not rolled back.
     """
     for write in update.spec.writes:
-        with _noted(update, *_paths(update, write)):
-            if isinstance(write, By):
-                if any(map(update.differs, _paths(update, write))):
-                    _checked(write, update)
+        with _record_withheld(update, *_list_paths(update, write)):
+            if isinstance(write, CustomWrite):
+                if any(map(update.differs, _list_paths(update, write))):
+                    _run_check(write, update)
                     write.run(update)
-            elif isinstance(write, Tags):
-                _tag(write, update)
-            elif isinstance(write, Items):
-                _change_items(write, update)
+            elif isinstance(write, TagWrite):
+                _update_tags(write, update)
+            elif isinstance(write, ListWrite):
+                _update_lists(write, update)
             elif write.when is None or write.when(update):
                 _write(write, update)
 
 
-def _checked(write: Write | Items | By, update: Update) -> None:
+def _run_check(write: Write | ListWrite | CustomWrite, update: UpdateContext) -> None:
     if write.check:
         write.check(update)
 
 
-def _paths(update: Update, write: AnyWrite) -> Iterable[str]:
-    if isinstance(write, By) and write.every:
+def _list_paths(update: UpdateContext, write: AnyWrite) -> Iterable[str]:
+    if isinstance(write, CustomWrite) and write.writes_all_properties:
         return update.drifted
-    return (*written_by(update.spec, write), *removed_by(update.spec, write))
+    return (*get_written_properties(update.spec, write), *get_removed_paths(update.spec, write))
 
 
 @contextmanager
-def _noted(update: Update, *paths: str) -> Iterator[None]:
+def _record_withheld(update: UpdateContext, *paths: str) -> Iterator[None]:
     try:
         yield
     except UpdateWithheld as error:
@@ -60,9 +69,9 @@ def _noted(update: Update, *paths: str) -> Iterator[None]:
         update.withheld |= dict.fromkeys(sorted(names), str(error))
 
 
-def unwritable(spec: ResourceType, top: str, desired: Mapping[str, Any]) -> str:
+def find_unwritable_reason(spec: ResourceType, top: str, desired: Mapping[str, Any]) -> str:
     """Return why the top-level property `top` cannot be set to its desired value, or ""."""
-    if any(isinstance(write, By) and write.every for write in spec.writes):
+    if any(isinstance(write, CustomWrite) and write.writes_all_properties for write in spec.writes):
         return ""
     parts = [prop for path, prop in spec.properties.items() if path.partition(".")[0] == top]
     if not any(prop.writes or prop.remove for prop in parts):
@@ -72,34 +81,34 @@ def unwritable(spec: ResourceType, top: str, desired: Mapping[str, Any]) -> str:
     return ""
 
 
-def written_by(spec: ResourceType, write: AnyWrite) -> dict[str, Prop]:
+def get_written_properties(spec: ResourceType, write: AnyWrite) -> dict[str, Prop]:
     """Return the properties that a write sends, by dotted path."""
     return {path: prop for path, prop in spec.properties.items() if write in prop.writes}
 
 
-def removed_by(spec: ResourceType, write: AnyWrite) -> list[str]:
+def get_removed_paths(spec: ResourceType, write: AnyWrite) -> list[str]:
     """Return the dotted paths of the properties that a delete call unsets."""
     return [path for path, prop in spec.properties.items() if prop.remove is write]
 
 
-def members(spec: ResourceType, write: Write) -> dict[str, Member]:
+def map_request_fields(spec: ResourceType, write: Write) -> dict[str, RequestField]:
     """Map property paths to (request field, serializer). Raises LookupError if a serializer is missing."""
     if write.style == "bare":
         return {}
-    above = "/" if write.style == "changes" else f"{write.under}." if write.under else ""
+    prefix = "/" if write.style == "changes" else f"{write.request_path}." if write.request_path else ""
     return {
-        path: (prop.to or above + spec.spelled(path), write_half(spec, path))
-        for path, prop in written_by(spec, write).items()
+        path: (prop.request_path or prefix + spec.to_api_name(path), get_serializer(spec, path))
+        for path, prop in get_written_properties(spec, write).items()
     }
 
 
-def write_half(spec: ResourceType, path: str) -> Callable[[Any], Any]:
+def get_serializer(spec: ResourceType, path: str) -> Callable[[Any], Any]:
     """Return a property's serializer. Raises LookupError if it only declares a read conversion."""
     prop = spec.properties[path]
-    convert = prop.send or prop.convert
+    convert = prop.serialize or prop.convert
     if isinstance(convert, Converter):
         return convert.write
-    if prop.send or (convert is as_is and not prop.read):
+    if prop.serialize or (convert is as_is and not prop.read):
         return convert
     raise LookupError(f"{spec.name}: {path} has no serializer; set `serialize`")
 
@@ -110,99 +119,110 @@ def _can_unset(prop: Prop) -> bool:
 
 def _unsets(write: AnyWrite, prop: Prop) -> bool:
     if isinstance(write, Write):
-        return write.style in {"whole", "put", "bare"} or prop.when_unset is not ABSENT
-    return write.unsets if isinstance(write, By) else not isinstance(write, Items) or bool(write.remove)
+        return write.style in {"whole", "put", "bare"} or prop.reset_value is not ABSENT
+    return (
+        write.can_unset
+        if isinstance(write, CustomWrite)
+        else not isinstance(write, ListWrite) or bool(write.remove)
+    )
 
 
-def _change_items(write: Items, update: Update) -> None:
-    for path, prop in written_by(update.spec, write).items():
+def _update_lists(write: ListWrite, update: UpdateContext) -> None:
+    for path, prop in get_written_properties(update.spec, write).items():
         if update.differs(path):
-            _checked(write, update)
-            items.change(write, update, path, prop)
+            _run_check(write, update)
+            items.update_list(write, update, path, prop)
 
 
-def _tag(write: Tags, update: Update) -> None:
-    of = next(iter(written_by(update.spec, write)))
-    if of not in update.drifted:
+def _update_tags(write: TagWrite, update: UpdateContext) -> None:
+    name = next(iter(get_written_properties(update.spec, write)))
+    if name not in update.drifted:
         return
-    wrong, extra = update.tag_changes(of)
-    named = update.fill(write.params)
-    if extra:
-        update.call(write.untag, together(update, write.untag, named, {write.keys_at: write.keys(extra)}))
-    if wrong:
-        pairs = written(write.pairs, [{"Key": key, "Value": value} for key, value in sorted(wrong.items())])
-        update.call(write.tag, together(update, write.tag, named, {write.pairs_at: pairs}))
+    to_set, to_remove = update.diff_tags(name)
+    params = update.fill(write.params)
+    if to_remove:
+        update.call(
+            write.untag,
+            build_request(update, write.untag, params, {write.keys_path: write.serialize_keys(to_remove)}),
+        )
+    if to_set:
+        pairs = serialize_value(
+            write.serialize_tags, [{"Key": key, "Value": value} for key, value in sorted(to_set.items())]
+        )
+        update.call(write.tag, build_request(update, write.tag, params, {write.tags_path: pairs}))
 
 
-def _write(write: Write, update: Update) -> None:
-    if any(update.differs(path) and update.unset(path) for path in removed_by(update.spec, write)):
+def _write(write: Write, update: UpdateContext) -> None:
+    if any(update.differs(path) and update.is_unset(path) for path in get_removed_paths(update.spec, write)):
         _send(write, update, update.fill(write.params), {})
     if write.style == "bare":
-        if any(map(update.differs, written_by(update.spec, write))):
+        if any(map(update.differs, get_written_properties(update.spec, write))):
             _send(write, update, update.fill(write.params), {})
         return
-    values = dict(_values(write, update))
+    values = dict(_iter_request_values(write, update))
     if write.style == "each":
         for path, (member, value) in values.items():
-            with _noted(update, path):
+            with _record_withheld(update, path):
                 _send_one(write, update, member, value)
     elif write.style == "changes" and values:
-        _checked(write, update)
-        if listed := list(_changes(write, update, values)):
-            _send(write, update, update.fill(write.params), {write.under: listed})
+        _run_check(write, update)
+        if operations := list(_iter_patch_operations(write, update, values)):
+            _send(write, update, update.fill(write.params), {write.request_path: operations})
     elif values:
         _send(write, update, update.fill(write.params), dict(values.values()))
 
 
-def _values(write: Write, update: Update) -> Iterator[tuple[str, tuple[str, Any]]]:
+def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[tuple[str, tuple[str, Any]]]:
     """Yield (property path, (request field, value)) for each value that the write must send."""
-    targets = members(update.spec, write)
-    whole = write.style in {"whole", "put"} and any(update.differs(path) for path in targets)
+    targets = map_request_fields(update.spec, write)
+    send_all = write.style in {"whole", "put"} and any(update.differs(path) for path in targets)
     for path, (member, convert) in targets.items():
         drifted = update.differs(path)
-        if not drifted and not whole:
+        if not drifted and not send_all:
             continue
-        value = update.wanted(path) if drifted else dig(update.live, path)
-        made = _made(write, update.spec.properties[path], convert, value)
-        if made is not ABSENT:
-            yield path, (member, made)
+        value = update.get_desired(path) if drifted else get_path(update.live, path)
+        serialized = _serialize(write, update.spec.properties[path], convert, value)
+        if serialized is not ABSENT:
+            yield path, (member, serialized)
 
 
-def _made(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
+def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
     """Return the request form of a value, or ABSENT to omit it."""
     if is_unset(value):
-        value = ABSENT if write.style == "put" else prop.when_unset
+        value = ABSENT if write.style == "put" else prop.reset_value
     return value if value is ABSENT or value is None else convert(value)
 
 
-def _changes(
-    write: Write, update: Update, values: Mapping[str, tuple[str, Any]]
-) -> Iterator[patches.Operation]:
-    for path, (pointer, wanted) in values.items():
-        convert = write_half(update.spec, path)
-        found = _made(write, update.spec.properties[path], convert, dig(update.live, path))
-        yield from patches.operations(pointer.rstrip("/"), wanted, None if found is ABSENT else found)
+def _iter_patch_operations(
+    write: Write, update: UpdateContext, values: Mapping[str, tuple[str, Any]]
+) -> Iterator[patches.PatchOperation]:
+    for path, (pointer, desired) in values.items():
+        convert = get_serializer(update.spec, path)
+        live = _serialize(write, update.spec.properties[path], convert, get_path(update.live, path))
+        yield from patches.build_patch_operations(
+            pointer.rstrip("/"), desired, None if live is ABSENT else live
+        )
 
 
-def _send_one(write: Write, update: Update, member: str, value: Any) -> None:
+def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> None:
     params = update.fill(write.params, member=member, value=value)
-    _send(write, update, params, {} if places_value(write.params) else {member: value})
+    _send(write, update, params, {} if has_value_placeholder(write.params) else {member: value})
 
 
-def places_value(params: Any) -> bool:
+def has_value_placeholder(params: Any) -> bool:
     """Return whether a request template contains `{value}` at any depth."""
     if isinstance(params, Mapping):
-        return any(map(places_value, params.values()))
-    return any(map(places_value, params)) if isinstance(params, list) else params == "{value}"
+        return any(map(has_value_placeholder, params.values()))
+    return any(map(has_value_placeholder, params)) if isinstance(params, list) else params == "{value}"
 
 
-def _send(write: Write, update: Update, params: Any, values: Mapping[str, Any]) -> None:
-    _checked(write, update)
-    request: Mapping[str, Any] = together(update, write.operation, params, values)
-    if write.complete:
-        request = write.complete(update, dict(request))
+def _send(write: Write, update: UpdateContext, params: Any, values: Mapping[str, Any]) -> None:
+    _run_check(write, update)
+    request: Mapping[str, Any] = build_request(update, write.operation, params, values)
+    if write.finalize_request:
+        request = write.finalize_request(update, dict(request))
         if not request:
             return
-    update.call(write.operation, request, done=write.done)
-    if write.ready:
-        update.wait(write.ready)
+    update.call(write.operation, request, already_applied_codes=write.already_applied_codes)
+    if write.wait_until:
+        update.wait(write.wait_until)

@@ -10,16 +10,24 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from driftwarden.errors import in_words
-from driftwarden.exit_status import DRIFTED, detection_status, uncompared_cause
+from driftwarden.errors import summarize_error
+from driftwarden.exit_status import DRIFTED, compute_exit_code, get_not_compared_cause
 from driftwarden.frozen import dataclass
-from driftwarden.model import Cause, Level, Outcome, StackId, StackRef, StackReport, StateOrigin
-from driftwarden.report.stack import stack_object
+from driftwarden.model import (
+    NotComparedCause,
+    Outcome,
+    SeverityLevel,
+    StackId,
+    StackRef,
+    StackReport,
+    StateOrigin,
+)
+from driftwarden.report.stack import build_stack_object
 from driftwarden.secrets.redact import Redactor
 from driftwarden.version import __version__
 from driftwarden.wording.json_model import JsonModel
-from driftwarden.wording.moments import timestamp
-from driftwarden.wording.plain_json import dumps, plain
+from driftwarden.wording.moments import format_timestamp
+from driftwarden.wording.plain_json import dumps, to_json_value
 
 SCHEMA_VERSION: Final = 1
 
@@ -60,7 +68,7 @@ class DriftedEntry(CleanEntry):
 class NotComparedEntry(CleanEntry):
     """A resource that was not fully compared."""
 
-    cause: Cause
+    cause: NotComparedCause
 
 
 class MaskedEntry(ResourceEntry):
@@ -69,7 +77,7 @@ class MaskedEntry(ResourceEntry):
     paths: list[str]
 
 
-class AppearedEntry(ResourceEntry):
+class UndeclaredEntry(ResourceEntry):
     """Properties that the template does not declare, that were empty at deployment and are now set."""
 
     changes: list[ChangeEntry]
@@ -82,14 +90,14 @@ class SeverityEntry(ResourceEntry):
     """
 
     path: str | None = None
-    level: Level | None = None
+    level: SeverityLevel | None = None
     reason: str = ""
     rule: str = ""
     controls: list[str] = Field(default=[])
-    may_hide: Level | None = None
+    may_hide: SeverityLevel | None = None
 
 
-class UnansweredEntry(JsonModel):
+class UnreturnedEntry(JsonModel):
     """A declared property that AWS does not return, with the reason."""
 
     path: str
@@ -99,20 +107,20 @@ class UnansweredEntry(JsonModel):
 class PartlyComparedEntry(ResourceEntry):
     """A resource with declared properties that AWS does not return."""
 
-    paths: list[UnansweredEntry]
+    paths: list[UnreturnedEntry]
 
 
-class RecalledPath(JsonModel):
+class SnapshotPath(JsonModel):
     """The path of an unrecorded property and the time of its snapshot."""
 
     path: str
     since: str
 
 
-class RecalledEntry(ResourceEntry):
+class SnapshotChangeEntry(ResourceEntry):
     """The changes to a resource that were detected by comparing with a snapshot."""
 
-    paths: list[RecalledPath]
+    paths: list[SnapshotPath]
 
 
 class IgnoredEntry(ResourceEntry):
@@ -138,14 +146,14 @@ class StackObject(JsonModel):
     not_compared: list[NotComparedEntry]
     masked: list[MaskedEntry] = Field(default=[])
     partly_compared: list[PartlyComparedEntry] = Field(default=[])
-    appeared: list[AppearedEntry] = Field(default=[])
-    recalled: list[RecalledEntry] = Field(default=[])
+    appeared: list[UndeclaredEntry] = Field(default=[])
+    recalled: list[SnapshotChangeEntry] = Field(default=[])
     ignored: list[IgnoredEntry] = Field(default=[])
     severities: list[SeverityEntry] = Field(default=[])
     warnings: list[str] = Field(default=[])
 
 
-class Tool(JsonModel):
+class ToolInfo(JsonModel):
     """The name and version of the tool that generated the report."""
 
     name: Literal["driftwarden"]
@@ -162,7 +170,7 @@ class StateObject(JsonModel):
     last_modified: str | None
 
 
-class Summary(JsonModel):
+class ScanSummary(JsonModel):
     """Resource counts by outcome. `checked` counts fully compared and deleted resources."""
 
     resources: int
@@ -175,21 +183,21 @@ class Summary(JsonModel):
     masked: int
 
 
-class Failure(JsonModel):
+class ScanFailure(JsonModel):
     """The exception that stopped a scan, with a redacted message."""
 
     error_class: str = Field(alias="class")
     message: str
 
 
-class Reason(JsonModel):
+class NotComparedReason(JsonModel):
     """A redacted explanation of why a resource was not fully compared."""
 
     logical_id: str
     reason: str
 
 
-class Who(JsonModel):
+class ChangeActor(JsonModel):
     """The principal and CloudTrail event that most likely caused a change."""
 
     person: str
@@ -201,13 +209,13 @@ class Who(JsonModel):
     url: str
 
     @property
-    def sentence(self) -> str:
+    def description(self) -> str:
         """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
         role = f" (role {self.role})" if self.role else ""
         return f"{self.person}{role}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
 
 
-class LifeEntry(ResourceEntry):
+class HistoryEntry(ResourceEntry):
     """A finding's lifecycle state, timestamps and the number of scans that reported it."""
 
     path: str = ""
@@ -215,10 +223,10 @@ class LifeEntry(ResourceEntry):
     since: str
     first_seen: str
     count: int
-    who: Who | None = None
+    who: ChangeActor | None = None
 
 
-class Document(JsonModel):
+class ScanReport(JsonModel):
     """The report of one scan of a stack. A failed scan has `error` instead of `report`.
 
     `lookedAt` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
@@ -226,7 +234,7 @@ class Document(JsonModel):
 
     schema_version: Literal[1]
     scan_id: str
-    tool: Tool
+    tool: ToolInfo
     account: str
     stack: str
     region: str
@@ -234,30 +242,30 @@ class Document(JsonModel):
     finished_at: str
     exit_status: Literal[0, 1, 2]
     state: StateObject | None = None
-    summary: Summary
+    summary: ScanSummary
     report: StackObject | None = None
-    reasons: list[Reason] = Field(default=[])
-    error: Failure | None = None
+    reasons: list[NotComparedReason] = Field(default=[])
+    error: ScanFailure | None = None
     during_deployment: str = ""
     memory_lost: bool = False
     looked_at: list[str] = Field(default=[])
-    lives: list[LifeEntry] = Field(default=[])
+    lives: list[HistoryEntry] = Field(default=[])
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON, omitting unset fields."""
         return dumps(self.model_dump(by_alias=True, exclude_unset=True), indent=True)
 
     @property
-    def level(self) -> Level | None:
+    def level(self) -> SeverityLevel | None:
         """The highest severity, or None if there are no findings or the scan failed."""
         return next((level for level, number in self.levels.items() if number), None)
 
     @property
-    def levels(self) -> dict[Level, int]:
+    def levels(self) -> dict[SeverityLevel, int]:
         """Finding counts by severity, most severe first."""
         entries = self.report.severities if self.report else []
-        found = Counter(entry.level for entry in entries)
-        return {level: found[level] for level in Level}
+        counts = Counter(entry.level for entry in entries)
+        return {level: counts[level] for level in SeverityLevel}
 
     @property
     def stack_id(self) -> StackId:
@@ -265,7 +273,7 @@ class Document(JsonModel):
         return StackId(account=self.account, region=self.region, name=self.stack)
 
     @property
-    def is_part(self) -> bool:
+    def is_partial(self) -> bool:
         """Whether the scan was limited to selected resources."""
         return bool(self.looked_at)
 
@@ -275,7 +283,7 @@ class Document(JsonModel):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ScanId:
+class ScanMetadata:
     """The id, account, start time (UTC) and scope of a scan.
 
     `scanned_resources` lists the logical ids of a partial scan, and is empty for a full scan.
@@ -284,10 +292,12 @@ class ScanId:
     scan_id: str
     account: str
     started: datetime
-    looked_at: tuple[str, ...] = ()
+    scanned_resources: tuple[str, ...] = ()
 
 
-def completed(report: StackReport, *, scan: ScanId, finished: datetime, redactor: Redactor) -> Document:
+def build_scan_report(
+    report: StackReport, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
+) -> ScanReport:
     """Build the stored report for a completed scan.
 
     Args:
@@ -297,89 +307,100 @@ def completed(report: StackReport, *, scan: ScanId, finished: datetime, redactor
         redactor: Removes the secrets that were resolved during the scan.
     """
     report = redactor.redact_report(report)
-    return Document.model_validate(
+    return ScanReport.model_validate(
         {
-            **_head(scan, report.ref, finished),
-            "exitStatus": detection_status([report]),
+            **_build_header(scan, report.ref, finished),
+            "exitStatus": compute_exit_code([report]),
             "summary": summarize(report),
-            "report": stack_object(report),
-            **({"state": _state(report.origin)} if report.origin else {}),
-            **({"reasons": reasons} if (reasons := _reasons(report)) else {}),
-            **({"duringDeployment": plain(report.during_deployment)} if report.during_deployment else {}),
-            **({"memoryLost": True} if report.memory_lost else {}),
+            "report": build_stack_object(report),
+            **({"state": _build_state_object(report.origin)} if report.origin else {}),
+            **({"reasons": reasons} if (reasons := _list_reasons(report)) else {}),
+            **(
+                {"duringDeployment": to_json_value(report.during_deployment)}
+                if report.during_deployment
+                else {}
+            ),
+            **({"memoryLost": True} if report.snapshot_reset else {}),
         }
     )
 
 
-def crashed(
-    ref: StackRef, error: BaseException, *, scan: ScanId, finished: datetime, redactor: Redactor
-) -> Document:
+def build_failure_report(
+    ref: StackRef, error: BaseException, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
+) -> ScanReport:
     """Build the stored report for a failed scan: the redacted error, exit status 1 and no results."""
-    return Document.model_validate(
+    return ScanReport.model_validate(
         {
-            **_head(scan, ref, finished),
+            **_build_header(scan, ref, finished),
             "exitStatus": DRIFTED,
             "summary": summarize(None),
-            "error": {"class": type(error).__name__, "message": plain(redactor.redact_text(in_words(error)))},
+            "error": {
+                "class": type(error).__name__,
+                "message": to_json_value(redactor.redact_text(summarize_error(error))),
+            },
         }
     )
 
 
-def summarize(report: StackReport | None) -> Summary:
+def summarize(report: StackReport | None) -> ScanSummary:
     """Count the resources by outcome. All counts are zero if `report` is None."""
     findings = report.findings if report else ()
     counts = Counter(finding.outcome for finding in findings)
     compared = (Outcome.DRIFTED, Outcome.DELETED, Outcome.CLEAN)
-    return Summary(
+    return ScanSummary(
         resources=len(findings),
         checked=sum(
-            f.outcome in compared and uncompared_cause(f) is None and not f.unanswered for f in findings
+            f.outcome in compared and get_not_compared_cause(f) is None and not f.unreturned for f in findings
         ),
         drifted=counts[Outcome.DRIFTED],
         deleted=counts[Outcome.DELETED],
-        not_compared=sum(uncompared_cause(f) is not None for f in findings),
+        not_compared=sum(get_not_compared_cause(f) is not None for f in findings),
         not_supported=counts[Outcome.NOT_SUPPORTED],
         skipped=counts[Outcome.SKIPPED],
         masked=sum(bool(f.masked) for f in findings),
     )
 
 
-def schema_text() -> str:
+def render_schema() -> str:
     """Return the contents of `report.schema.json`."""
-    return dumps(Document.model_json_schema(by_alias=True), indent=True).decode() + "\n"
+    return dumps(ScanReport.model_json_schema(by_alias=True), indent=True).decode() + "\n"
 
 
-def _head(scan: ScanId, ref: StackRef, finished: datetime) -> dict[str, Any]:
+def _build_header(scan: ScanMetadata, ref: StackRef, finished: datetime) -> dict[str, Any]:
     return {
         "schemaVersion": SCHEMA_VERSION,
         "scanId": scan.scan_id,
         "tool": {"name": "driftwarden", "version": __version__},
         "account": scan.account,
-        "stack": plain(ref.name),
-        "region": plain(ref.region),
-        "startedAt": timestamp(scan.started),
-        "finishedAt": timestamp(finished),
-        **({"lookedAt": [plain(name) for name in scan.looked_at]} if scan.looked_at else {}),
+        "stack": to_json_value(ref.name),
+        "region": to_json_value(ref.region),
+        "startedAt": format_timestamp(scan.started),
+        "finishedAt": format_timestamp(finished),
+        **(
+            {"lookedAt": [to_json_value(name) for name in scan.scanned_resources]}
+            if scan.scanned_resources
+            else {}
+        ),
     }
 
 
-def _state(origin: StateOrigin) -> StateObject:
+def _build_state_object(origin: StateOrigin) -> StateObject:
     return StateObject(
         bucket=origin.bucket,
-        key=plain(origin.key),
+        key=to_json_value(origin.key),
         etag=origin.etag,
         version_id=origin.version_id,
         last_modified=origin.last_modified,
     )
 
 
-def _reasons(report: StackReport) -> list[dict[str, str]]:
+def _list_reasons(report: StackReport) -> list[dict[str, str]]:
     return [
-        {"logicalId": plain(finding.logical_id), "reason": plain(finding.reason)}
+        {"logicalId": to_json_value(finding.logical_id), "reason": to_json_value(finding.reason)}
         for finding in report.findings
-        if finding.reason and uncompared_cause(finding) is not None
+        if finding.reason and get_not_compared_cause(finding) is not None
     ]
 
 
 if __name__ == "__main__":
-    Path(__file__).with_name("report.schema.json").write_text(schema_text(), encoding="utf-8")
+    Path(__file__).with_name("report.schema.json").write_text(render_schema(), encoding="utf-8")

@@ -19,13 +19,14 @@ from driftwarden.version import __version__
 _TEMPLATES: Final = Path(__file__).with_name("templates")
 
 
-def rendered(template: str, **values: Any) -> bytes:
+def render_page(template: str, **values: Any) -> bytes:
     """Render a file from `templates/` as UTF-8, HTML-escaping all `values`."""
-    style, script = _file("style.css"), _file("page.js")
-    page = _environment().get_template(template)
+    style, script = _read_asset("style.css"), _read_asset("page.js")
+    page = _get_environment().get_template(template)
     return page.render(
         policy=(
-            f"default-src 'none'; style-src '{_hash(style)}'; script-src '{_hash(script)}'; "
+            f"default-src 'none'; style-src '{_compute_csp_hash(style)}'; "
+            f"script-src '{_compute_csp_hash(script)}'; "
             "base-uri 'none'; form-action 'none'"
         ),
         # Safe to leave unescaped: these are packaged assets, not user input.
@@ -37,16 +38,16 @@ def rendered(template: str, **values: Any) -> bytes:
 
 
 @cache
-def _environment() -> Environment:
+def _get_environment() -> Environment:
     return Environment(
         loader=FileSystemLoader(_TEMPLATES), autoescape=True, undefined=StrictUndefined, trim_blocks=True
     )
 
 
 @cache
-def _file(name: str) -> str:
+def _read_asset(name: str) -> str:
     return (_TEMPLATES / name).read_text(encoding="utf-8")
 
 
-def _hash(text: str) -> str:
+def _compute_csp_hash(text: str) -> str:
     return f"sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from driftwarden.exit_status import uncompared_cause
-from driftwarden.model import ABSENT, Change, Finding, Level, Outcome, Path, Severity, StackReport
-from driftwarden.wording.paths import dotted
-from driftwarden.wording.plain_json import plain
+from driftwarden.exit_status import get_not_compared_cause
+from driftwarden.model import ABSENT, Change, Finding, Outcome, Path, Severity, SeverityLevel, StackReport
+from driftwarden.wording.paths import format_path
+from driftwarden.wording.plain_json import to_json_value
 
 
-def stack_object(report: StackReport) -> dict[str, Any]:
+def build_stack_object(report: StackReport) -> dict[str, Any]:
     """Build the JSON object that `--json` prints for one stack.
 
     Returns:
@@ -21,20 +21,26 @@ def stack_object(report: StackReport) -> dict[str, Any]:
     groups: dict[str, list[dict[str, Any]]] = {
         "drifted": [
             {
-                **_head(finding),
+                **_build_resource_fields(finding),
                 "referencesUnresolved": finding.references_unresolved,
-                "changes": _changes(finding.changes),
+                "changes": _serialize_changes(finding.changes),
             }
-            for finding in _of(report, Outcome.DRIFTED)
+            for finding in _filter_by_outcome(report, Outcome.DRIFTED)
         ],
-        "deleted": [_head(finding) for finding in _of(report, Outcome.DELETED)],
+        "deleted": [
+            _build_resource_fields(finding) for finding in _filter_by_outcome(report, Outcome.DELETED)
+        ],
         "clean": [
-            {**_head(finding), "referencesUnresolved": finding.references_unresolved}
-            for finding in _of(report, Outcome.CLEAN)
+            {**_build_resource_fields(finding), "referencesUnresolved": finding.references_unresolved}
+            for finding in _filter_by_outcome(report, Outcome.CLEAN)
         ],
-        "notSupported": [_head(finding) for finding in _of(report, Outcome.NOT_SUPPORTED)],
-        "skipped": [_head(finding) for finding in _of(report, Outcome.SKIPPED)],
-        "notCompared": _not_compared(report),
+        "notSupported": [
+            _build_resource_fields(finding) for finding in _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
+        ],
+        "skipped": [
+            _build_resource_fields(finding) for finding in _filter_by_outcome(report, Outcome.SKIPPED)
+        ],
+        "notCompared": _list_not_compared(report),
     }
     account = {"account": report.account} if report.account else {}
     return {
@@ -42,79 +48,88 @@ def stack_object(report: StackReport) -> dict[str, Any]:
         "region": report.ref.region,
         **account,
         **groups,
-        **_optional_groups(report),
+        **_build_optional_groups(report),
     }
 
 
-def _of(report: StackReport, outcome: Outcome) -> Iterable[Finding]:
+def _filter_by_outcome(report: StackReport, outcome: Outcome) -> Iterable[Finding]:
     return (finding for finding in report.findings if finding.outcome is outcome)
 
 
-def _head(finding: Finding) -> dict[str, Any]:
-    return {"logicalId": plain(finding.logical_id), "type": plain(finding.resource_type)}
+def _build_resource_fields(finding: Finding) -> dict[str, Any]:
+    return {"logicalId": to_json_value(finding.logical_id), "type": to_json_value(finding.resource_type)}
 
 
-def _not_compared(report: StackReport) -> list[dict[str, Any]]:
+def _list_not_compared(report: StackReport) -> list[dict[str, Any]]:
     return [
-        {**_head(finding), "referencesUnresolved": finding.references_unresolved, "cause": cause.value}
+        {
+            **_build_resource_fields(finding),
+            "referencesUnresolved": finding.references_unresolved,
+            "cause": cause.value,
+        }
         for finding in report.findings
-        if (cause := uncompared_cause(finding)) is not None
+        if (cause := get_not_compared_cause(finding)) is not None
     ]
 
 
-def _optional_groups(report: StackReport) -> dict[str, Any]:
+def _build_optional_groups(report: StackReport) -> dict[str, Any]:
     groups: dict[str, list[Any]] = {
         "masked": [
-            {**_head(finding), "paths": [plain(dotted(path)) for path in finding.masked]}
+            {
+                **_build_resource_fields(finding),
+                "paths": [to_json_value(format_path(path)) for path in finding.masked],
+            }
             for finding in report.findings
             if finding.masked
         ],
         "partlyCompared": [
             {
-                **_head(finding),
+                **_build_resource_fields(finding),
                 "paths": [
-                    {"path": plain(dotted(each.path)), "reason": each.reason} for each in finding.unanswered
+                    {"path": to_json_value(format_path(item.path)), "reason": item.reason}
+                    for item in finding.unreturned
                 ],
             }
             for finding in report.findings
-            if finding.unanswered
+            if finding.unreturned
         ],
         "appeared": [
-            {**_head(finding), "changes": _changes(finding.appeared)}
+            {**_build_resource_fields(finding), "changes": _serialize_changes(finding.appeared)}
             for finding in report.findings
             if finding.appeared
         ],
         "recalled": [
             {
-                **_head(finding),
+                **_build_resource_fields(finding),
                 "paths": [
-                    {"path": plain(dotted(each.path)), "since": each.since} for each in finding.recalled
+                    {"path": to_json_value(format_path(item.path)), "since": item.since}
+                    for item in finding.snapshot_changes
                 ],
             }
             for finding in report.findings
-            if finding.recalled
+            if finding.snapshot_changes
         ],
         "ignored": [
             {
-                **_head(finding),
+                **_build_resource_fields(finding),
                 "changes": [
-                    {**plain_change(ignored.change), "reason": plain(ignored.reason)}
+                    {**serialize_change(ignored.change), "reason": to_json_value(ignored.reason)}
                     for ignored in finding.ignored
                 ],
             }
             for finding in report.findings
             if finding.ignored
         ],
-        "severities": _severities(report),
-        "warnings": [plain(warning) for warning in (*report.warnings, *_reasons(report))],
+        "severities": _list_severities(report),
+        "warnings": [to_json_value(warning) for warning in (*report.warnings, *_format_reasons(report))],
     }
     return {name: entries for name, entries in groups.items() if entries}
 
 
-def _severities(report: StackReport) -> list[dict[str, Any]]:
+def _list_severities(report: StackReport) -> list[dict[str, Any]]:
     """List changes and deletions by severity, then uncompared resources by potential severity."""
     entries = [
-        {**_head(finding), **_judgement(path, severity)}
+        {**_build_resource_fields(finding), **_build_severity_fields(path, severity)}
         for finding in report.findings
         for path, severity in (
             ((), finding.deletion),
@@ -122,41 +137,43 @@ def _severities(report: StackReport) -> list[dict[str, Any]]:
         )
         if severity is not None
     ]
-    hidden = [
-        {**_head(finding), "mayHide": finding.may_hide.value}
-        for finding in sorted(report.findings, key=lambda f: f.may_hide.rank if f.may_hide else 0)
-        if finding.may_hide is not None
+    potential = [
+        {**_build_resource_fields(finding), "mayHide": finding.potential_severity.value}
+        for finding in sorted(
+            report.findings, key=lambda f: f.potential_severity.rank if f.potential_severity else 0
+        )
+        if finding.potential_severity is not None
     ]
-    return [*sorted(entries, key=lambda entry: Level(entry["level"]).rank), *hidden]
+    return [*sorted(entries, key=lambda entry: SeverityLevel(entry["level"]).rank), *potential]
 
 
-def _judgement(path: Path, severity: Severity) -> dict[str, Any]:
+def _build_severity_fields(path: Path, severity: Severity) -> dict[str, Any]:
     return {
-        **({"path": plain(dotted(path))} if path else {}),
+        **({"path": to_json_value(format_path(path))} if path else {}),
         "level": severity.level.value,
-        "reason": plain(severity.reason),
+        "reason": to_json_value(severity.reason),
         "rule": severity.rule,
         **({"controls": [*severity.controls]} if severity.controls else {}),
     }
 
 
-def _reasons(report: StackReport) -> Iterable[str]:
+def _format_reasons(report: StackReport) -> Iterable[str]:
     return (
         f"{finding.logical_id} ({finding.resource_type}): {finding.reason}"
         for finding in report.findings
-        if finding.reason and uncompared_cause(finding) is not None
+        if finding.reason and get_not_compared_cause(finding) is not None
     )
 
 
-def _changes(changes: Iterable[Change]) -> list[dict[str, Any]]:
-    return [plain_change(change) for change in changes]
+def _serialize_changes(changes: Iterable[Change]) -> list[dict[str, Any]]:
+    return [serialize_change(change) for change in changes]
 
 
-def plain_change(change: Change) -> dict[str, Any]:
+def serialize_change(change: Change) -> dict[str, Any]:
     """Convert a change to `{path, stateValue, awsValue}`, omitting an absent side."""
-    entry = {"path": plain(dotted(change.path))}
+    entry = {"path": to_json_value(format_path(change.path))}
     if change.state is not ABSENT:
-        entry["stateValue"] = plain(change.state)
+        entry["stateValue"] = to_json_value(change.state)
     if change.aws is not ABSENT:
-        entry["awsValue"] = plain(change.aws)
+        entry["awsValue"] = to_json_value(change.aws)
     return entry

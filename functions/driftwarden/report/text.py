@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from driftwarden.model import Cause, Change, Finding, Level, Outcome, Severity, StackReport
-from driftwarden.wording.lines import Line, Style, change_lines
-from driftwarden.wording.paths import dotted
+from driftwarden.model import Change, Finding, NotComparedCause, Outcome, Severity, SeverityLevel, StackReport
+from driftwarden.wording.lines import Style, StyledLine, format_change_lines
+from driftwarden.wording.paths import format_path
 from driftwarden.wording.plain_text import escape_controls
 
-SIGNS: Final[Mapping[Level, Style]] = {
-    Level.CRITICAL: "critical",
-    Level.HIGH: "bad",
-    Level.MEDIUM: "warn",
-    Level.LOW: "dim",
+SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
+    SeverityLevel.CRITICAL: "critical",
+    SeverityLevel.HIGH: "bad",
+    SeverityLevel.MEDIUM: "warn",
+    SeverityLevel.LOW: "dim",
 }
 
 
-def report_lines(report: StackReport, width: int = 0) -> Iterator[Line]:
+def format_report(report: StackReport, width: int = 0) -> Iterator[StyledLine]:
     """Yield the findings by severity, then the coverage gaps, then a summary line.
 
     A stack with nothing to report produces only the summary line.
@@ -27,177 +27,202 @@ def report_lines(report: StackReport, width: int = 0) -> Iterator[Line]:
         report: The redacted results.
         width: Terminal width in characters; 0 disables wrapping.
     """
-    told = [
-        *_findings(report, width),
-        *(Line(f"  ! {_safe(warning)}", "warn") for warning in report.warnings),
+    lines = [
+        *_format_sections(report, width),
+        *(StyledLine(f"  ! {_escape(warning)}", "warn") for warning in report.warnings),
     ]
-    if told:
-        yield Line(_stack(report), "title")
-        yield from told
-    yield _summary(report)
+    if lines:
+        yield StyledLine(_format_stack(report), "title")
+        yield from lines
+    yield _format_summary(report)
 
 
-def _findings(report: StackReport, width: int) -> Iterator[Line]:
-    yield from _found(report, width)
-    yield from _ignored(report)
-    yield from _masked(report)
-    yield from _unanswered(report)
-    yield from _incomplete(report)
-    yield from _unsupported(report)
+def _format_sections(report: StackReport, width: int) -> Iterator[StyledLine]:
+    yield from _format_drift(report, width)
+    yield from _format_ignored(report)
+    yield from _format_masked(report)
+    yield from _format_unreturned(report)
+    yield from _format_incomplete(report)
+    yield from _format_unsupported(report)
 
 
-def _of(report: StackReport, outcome: Outcome) -> list[Finding]:
+def _filter_by_outcome(report: StackReport, outcome: Outcome) -> list[Finding]:
     return [f for f in report.findings if f.outcome is outcome]
 
 
-def _name(finding: Finding) -> str:
-    kind = f" ({_safe(finding.resource_type)})" if finding.resource_type else ""
-    return _safe(finding.logical_id) + kind
+def _format_resource(finding: Finding) -> str:
+    kind = f" ({_escape(finding.resource_type)})" if finding.resource_type else ""
+    return _escape(finding.logical_id) + kind
 
 
-def _found(report: StackReport, width: int) -> Iterator[Line]:
-    told = [f for f in report.findings if f.changes or f.appeared or f.outcome is Outcome.DELETED]
+def _format_drift(report: StackReport, width: int) -> Iterator[StyledLine]:
+    findings = [f for f in report.findings if f.changes or f.appeared or f.outcome is Outcome.DELETED]
     level = None
-    for finding in sorted(told, key=lambda f: f.level.rank if f.level else len(Level)):
+    for finding in sorted(findings, key=lambda f: f.level.rank if f.level else len(SeverityLevel)):
         if finding.level is not None and finding.level is not level:
             level = finding.level
-            yield Line(f"  {level.value.upper()}", SIGNS[level])
-        yield from _finding(finding, width)
+            yield StyledLine(f"  {level.value.upper()}", SEVERITY_STYLES[level])
+        yield from _format_finding(finding, width)
 
 
-def _finding(finding: Finding, width: int) -> Iterator[Line]:
+def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
     if finding.outcome is Outcome.DELETED:
-        yield Line(f"  - {_name(finding)}: deleted in AWS, still recorded in state", "bad")
-        yield from _why(finding.deletion)
+        yield StyledLine(f"  - {_format_resource(finding)}: deleted in AWS, still recorded in state", "bad")
+        yield from _format_severity(finding.deletion)
     elif finding.changes:
-        yield Line(f"  ~ {_name(finding)}", "bad")
+        yield StyledLine(f"  ~ {_format_resource(finding)}", "bad")
     else:
-        yield Line(f"  + {_name(finding)}: values that the template never declared", "warn")
+        yield StyledLine(f"  + {_format_resource(finding)}: values that the template never declared", "warn")
     undeclared = set(map(id, finding.appeared)) if finding.changes else set()
-    remembered = {one.path: one.since for one in finding.recalled}
-    for change in sorted((*finding.changes, *finding.appeared), key=_rank):
-        yield from change_lines(dotted(change.path), change.state, change.aws, width)
+    snapshot_times = {
+        snapshot_change.path: snapshot_change.since for snapshot_change in finding.snapshot_changes
+    }
+    for change in sorted((*finding.changes, *finding.appeared), key=_get_rank):
+        yield from format_change_lines(format_path(change.path), change.state, change.aws, width)
         note = "not declared by the template" if id(change) in undeclared else ""
-        if since := remembered.get(change.path):
+        if since := snapshot_times.get(change.path):
             note = f"changed since the snapshot of {since}"
-        yield from _why(change.severity, note)
+        yield from _format_severity(change.severity, note)
 
 
-def _why(severity: Severity | None, note: str = "") -> Iterator[Line]:
+def _format_severity(severity: Severity | None, note: str = "") -> Iterator[StyledLine]:
     if severity is not None:
-        by = ", ".join((severity.rule, *severity.controls))
+        rule_ids = ", ".join((severity.rule, *severity.controls))
         note = f"; {note}" if note else ""
-        text = f"        {severity.level.value}: {_safe(severity.reason)}{note} [{by}]"
-        yield Line(text, SIGNS[severity.level])
+        text = f"        {severity.level.value}: {_escape(severity.reason)}{note} [{rule_ids}]"
+        yield StyledLine(text, SEVERITY_STYLES[severity.level])
     elif note:
-        yield Line(f"        {note}", "warn")
+        yield StyledLine(f"        {note}", "warn")
 
 
-def _rank(change: Change) -> int:
-    return change.severity.level.rank if change.severity else len(Level)
+def _get_rank(change: Change) -> int:
+    return change.severity.level.rank if change.severity else len(SeverityLevel)
 
 
-def _ignored(report: StackReport) -> Iterator[Line]:
+def _format_ignored(report: StackReport) -> Iterator[StyledLine]:
     for finding in report.findings:
         for ignored in finding.ignored:
-            path = _safe(dotted(ignored.change.path))
-            yield Line(f"  . {_name(finding)} {path}: ignored ({_safe(ignored.reason)})", "dim")
+            path = _escape(format_path(ignored.change.path))
+            yield StyledLine(
+                f"  . {_format_resource(finding)} {path}: ignored ({_escape(ignored.reason)})", "dim"
+            )
 
 
-def _masked(report: StackReport) -> Iterator[Line]:
-    found = [f for f in report.findings if f.masked]
-    if found:
-        yield Line(f"  {_count(found, 'resource')} with NoEcho values, which cannot be compared:", "dim")
-    for finding in found:
-        paths = ", ".join(_safe(dotted(p)) for p in finding.masked)
-        yield Line(f"    {_name(finding)}: {paths}", "dim")
+def _format_masked(report: StackReport) -> Iterator[StyledLine]:
+    findings = [f for f in report.findings if f.masked]
+    if findings:
+        yield StyledLine(
+            f"  {_format_count(findings, 'resource')} with NoEcho values, which cannot be compared:", "dim"
+        )
+    for finding in findings:
+        paths = ", ".join(_escape(format_path(p)) for p in finding.masked)
+        yield StyledLine(f"    {_format_resource(finding)}: {paths}", "dim")
 
 
-def _unanswered(report: StackReport) -> Iterator[Line]:
-    found = [f for f in report.findings if f.unanswered]
-    if found:
-        heading = f"  {_count(found, 'resource')} with declared values that AWS does not return:"
-        yield Line(heading, "warn")
-    for finding in found:
-        for each in finding.unanswered:
-            yield Line(f"    ! {_name(finding)} {_safe(dotted(each.path))}: {_safe(each.reason)}", "warn")
+def _format_unreturned(report: StackReport) -> Iterator[StyledLine]:
+    findings = [f for f in report.findings if f.unreturned]
+    if findings:
+        heading = f"  {_format_count(findings, 'resource')} with declared values that AWS does not return:"
+        yield StyledLine(heading, "warn")
+    for finding in findings:
+        for unreturned in finding.unreturned:
+            yield StyledLine(
+                f"    ! {_format_resource(finding)} {_escape(format_path(unreturned.path))}: "
+                f"{_escape(unreturned.reason)}",
+                "warn",
+            )
 
 
-def _incomplete(report: StackReport) -> Iterator[Line]:
-    found = [f for f in report.findings if f.cause is not None]
-    if not found:
+def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
+    findings = [f for f in report.findings if f.cause is not None]
+    if not findings:
         return
-    failed = [f for f in found if _not_at_all(f)]
+    failed = [f for f in findings if _is_uncompared(f)]
     if failed:
         heading = (
-            f"  {_count(found, 'resource')} NOT fully compared — {len(failed)} not compared AT ALL "
+            f"  {_format_count(findings, 'resource')} NOT fully compared — {len(failed)} not compared AT ALL "
             "(the read or comparison failed, or there was nothing to compare with):"
         )
     else:
-        heading = f"  {_count(found, 'resource')} only PARTIALLY compared:"
-    yield Line(heading, "warn")
-    for finding in found:
+        heading = f"  {_format_count(findings, 'resource')} only PARTIALLY compared:"
+    yield StyledLine(heading, "warn")
+    for finding in findings:
         cause = finding.cause.value if finding.cause else ""
-        reason = f": {_safe(finding.reason)}" if finding.reason else ""
-        yield Line(f"    ! {_name(finding)} [{cause}]{reason}", "warn")
-        if finding.may_hide is not None:
-            yield Line(f"        potential severity of undetected drift: {finding.may_hide.value}", "dim")
+        reason = f": {_escape(finding.reason)}" if finding.reason else ""
+        yield StyledLine(f"    ! {_format_resource(finding)} [{cause}]{reason}", "warn")
+        if finding.potential_severity is not None:
+            yield StyledLine(
+                f"        potential severity of undetected drift: {finding.potential_severity.value}", "dim"
+            )
 
 
-def _unsupported(report: StackReport) -> Iterator[Line]:
-    found = _of(report, Outcome.NOT_SUPPORTED)
-    if found:
-        yield Line(f"  {_count(found, 'resource')} with drift unknown (unsupported resource type):", "dim")
-    for finding in found:
-        yield Line(f"    ? {_name(finding)}", "dim")
+def _format_unsupported(report: StackReport) -> Iterator[StyledLine]:
+    findings = _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
+    if findings:
+        yield StyledLine(
+            f"  {_format_count(findings, 'resource')} with drift unknown (unsupported resource type):", "dim"
+        )
+    for finding in findings:
+        yield StyledLine(f"    ? {_format_resource(finding)}", "dim")
 
 
-def _not_at_all(finding: Finding) -> bool:
-    return finding.cause not in {None, Cause.REFUSED, Cause.UNRESOLVED_TOKEN}
+def _is_uncompared(finding: Finding) -> bool:
+    return finding.cause not in {None, NotComparedCause.REFUSED, NotComparedCause.UNRESOLVED_TOKEN}
 
 
-def _partly(finding: Finding) -> bool:
-    return bool(finding.unanswered) or (finding.cause is not None and not _not_at_all(finding))
+def _is_partly_compared(finding: Finding) -> bool:
+    return bool(finding.unreturned) or (finding.cause is not None and not _is_uncompared(finding))
 
 
-def _summary(report: StackReport) -> Line:
+def _format_summary(report: StackReport) -> StyledLine:
     """Format the summary line, with a check mark only for a complete, clean scan."""
-    drifted, deleted = _of(report, Outcome.DRIFTED), _of(report, Outcome.DELETED)
-    coverage = _coverage(report)
+    drifted, deleted = (
+        _filter_by_outcome(report, Outcome.DRIFTED),
+        _filter_by_outcome(report, Outcome.DELETED),
+    )
+    coverage = _format_coverage(report)
     if drifted or deleted:
-        parts = [_count(drifted, "resource") + " drifted"] if drifted else []
+        parts = [_format_count(drifted, "resource") + " drifted"] if drifted else []
         parts += [f"{len(deleted)} deleted"] if deleted else []
-        return Line(f"✗ {_stack(report)}: {', '.join(parts)} — {coverage}", "bad")
-    if any(f.outcome is Outcome.CLEAN or _partly(f) for f in report.findings):
+        return StyledLine(f"✗ {_format_stack(report)}: {', '.join(parts)} — {coverage}", "bad")
+    if any(f.outcome is Outcome.CLEAN or _is_partly_compared(f) for f in report.findings):
         complete = not any(
-            _partly(f) or f.cause or f.outcome is Outcome.NOT_SUPPORTED for f in report.findings
+            _is_partly_compared(f) or f.cause or f.outcome is Outcome.NOT_SUPPORTED for f in report.findings
         )
         glyph, style = ("✓", "good") if complete else ("⚠", "warn")
-        return Line(f"{glyph} {_stack(report)}: no drift detected — {coverage}", style)  # type: ignore[arg-type]
-    return Line(f"⚠ {_stack(report)}: no drift detected, but NOTHING was compared — {coverage}", "warn")
+        return StyledLine(f"{glyph} {_format_stack(report)}: no drift detected — {coverage}", style)  # type: ignore[arg-type]
+    return StyledLine(
+        f"⚠ {_format_stack(report)}: no drift detected, but NOTHING was compared — {coverage}", "warn"
+    )
 
 
-def _stack(report: StackReport) -> str:
-    region = _safe(report.ref.region) or "region unknown"
-    return f"{_safe(report.ref.name)} ({region}{f', account {report.account}' if report.account else ''})"
+def _format_stack(report: StackReport) -> str:
+    region = _escape(report.ref.region) or "region unknown"
+    return f"{_escape(report.ref.name)} ({region}{f', account {report.account}' if report.account else ''})"
 
 
-def _coverage(report: StackReport) -> str:
+def _format_coverage(report: StackReport) -> str:
     """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
-    partly = [f for f in report.findings if f.cause is not None or f.unanswered]
-    unsupported, skipped = _of(report, Outcome.NOT_SUPPORTED), _of(report, Outcome.SKIPPED)
+    partly = [f for f in report.findings if f.cause is not None or f.unreturned]
+    unsupported, skipped = (
+        _filter_by_outcome(report, Outcome.NOT_SUPPORTED),
+        _filter_by_outcome(report, Outcome.SKIPPED),
+    )
     attempted = len(report.findings) - len(unsupported) - len(skipped)
-    whole = attempted - len(partly)
+    fully_checked = attempted - len(partly)
     if partly:
-        failed = sum(map(_not_at_all, partly))
+        failed = sum(map(_is_uncompared, partly))
         kinds = [f"{len(partly) - failed} only partially compared"] if len(partly) > failed else []
         kinds += [f"{failed} not compared at all"] if failed else []
-        text = f"{whole} of {attempted} resource{_s(attempted)} fully checked ({', '.join(kinds)})"
+        text = (
+            f"{fully_checked} of {attempted} resource{_get_plural_suffix(attempted)} fully checked "
+            f"({', '.join(kinds)})"
+        )
     elif attempted:
-        text = f"{attempted} resource{_s(attempted)} checked"
+        text = f"{attempted} resource{_get_plural_suffix(attempted)} checked"
     else:
         total = len(report.findings)
-        text = f"0 of {total} resource{_s(total)} checked"
+        text = f"0 of {total} resource{_get_plural_suffix(total)} checked"
     extra = [f"{len(unsupported)} unsupported"] if unsupported else []
     extra += [f"{len(skipped)} skipped"] if skipped else []
     if attempted or not extra:
@@ -205,14 +230,14 @@ def _coverage(report: StackReport) -> str:
     return f"{text} ({', '.join(extra)})"
 
 
-def _safe(text: str) -> str:
+def _escape(text: str) -> str:
     return escape_controls(text)
 
 
-def _count(things: Iterable[object], noun: str) -> str:
-    number = len(list(things))
-    return f"{number} {noun}{_s(number)}"
+def _format_count(items: Iterable[object], noun: str) -> str:
+    number = len(list(items))
+    return f"{number} {noun}{_get_plural_suffix(number)}"
 
 
-def _s(number: int) -> str:
+def _get_plural_suffix(number: int) -> str:
     return "" if number == 1 else "s"

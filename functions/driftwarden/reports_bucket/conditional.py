@@ -4,29 +4,29 @@ from __future__ import annotations
 
 from driftwarden.errors import PublishError
 from driftwarden.frozen import dataclass
-from driftwarden.refusals import NO_OBJECT, NOT_THE_SAME, code_of
-from driftwarden.reports_bucket.bucket import AWS_FAILURES, ReportBucket, Reports
+from driftwarden.refusals import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
+from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket, ReportSource
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class VersionedObject:
     """An object's body and ETag. Both are None if it is missing or access is denied."""
 
     body: bytes | None = None
     etag: str | None = None
 
 
-def held(reports: Reports, key: str) -> Held:
+def get_versioned(reports: ReportSource, key: str) -> VersionedObject:
     """Read an object with its ETag.
 
     Raises:
         PublishError: s3:GetObject failed.
     """
-    found = reports.get(key)
-    return Held(*found) if found else Held()
+    stored = reports.get(key)
+    return VersionedObject(*stored) if stored else VersionedObject()
 
 
-def replaced(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> bool:
+def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> bool:
     """Write a JSON object if it still has the given ETag (or does not exist, for None).
 
     Returns:
@@ -39,13 +39,13 @@ def replaced(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> b
     try:
         bucket.put(key, body, **condition)
     except PublishError as error:
-        if code_of(error.__cause__) in NOT_THE_SAME:
+        if get_error_code(error.__cause__) in WRITE_CONFLICT_CODES:
             return False
         raise
     return True
 
 
-def removed(bucket: ReportBucket, key: str, etag: str | None) -> bool:
+def delete_if_unchanged(bucket: ReportBucket, key: str, etag: str | None) -> bool:
     """Delete an object if it still has the given ETag (or unconditionally, for None).
 
     Returns:
@@ -55,9 +55,9 @@ def removed(bucket: ReportBucket, key: str, etag: str | None) -> bool:
         PublishError: s3:DeleteObject failed for another reason.
     """
     try:
-        bucket.client.delete_object(**bucket.where, Key=key, **({"IfMatch": etag} if etag else {}))
-    except AWS_FAILURES as error:
-        if code_of(error) in NOT_THE_SAME | NO_OBJECT:
+        bucket.client.delete_object(**bucket.bucket_params, Key=key, **({"IfMatch": etag} if etag else {}))
+    except AWS_ERRORS as error:
+        if get_error_code(error) in WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES:
             return False
-        raise bucket.failure("DeleteObject", key, error) from error
+        raise bucket.build_error("DeleteObject", key, error) from error
     return True

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from driftwarden.model import StackId
-from driftwarden.report.document import Document
-from driftwarden.reports_bucket.keys import latest_key, stack_of
+from driftwarden.report.document import ScanReport
+from driftwarden.reports_bucket.keys import build_latest_key, parse_stack_key
 
 
 class ReportFolder:
@@ -16,20 +16,20 @@ class ReportFolder:
     def __init__(self, path: Path) -> None:
         self._path = path
 
-    def store_latest(self, document: Document) -> None:
+    def store_latest(self, document: ScanReport) -> None:
         """Atomically replace the stack's latest report. Raises `OSError` if the write fails."""
-        target = self._path / latest_key(document.stack_id)
+        target = self._path / build_latest_key(document.stack_id)
         target.parent.mkdir(parents=True, exist_ok=True)
-        unfinished = target.with_suffix(".part")
-        unfinished.write_bytes(document.json_bytes())
-        unfinished.replace(target)
+        temporary = target.with_suffix(".part")
+        temporary.write_bytes(document.to_json_bytes())
+        temporary.replace(target)
 
-    def stacks(self, kind: str) -> dict[StackId, datetime]:
+    def list_stacks(self, prefix: str) -> dict[StackId, datetime]:
         """Return the modification time of each stack's file under `prefix`."""
         return {
             stack: datetime.fromtimestamp(path.stat().st_mtime, UTC)
-            for path in (self._path / kind).rglob("*.json")
-            if (stack := stack_of(path.relative_to(self._path).as_posix(), kind))
+            for path in (self._path / prefix).rglob("*.json")
+            if (stack := parse_stack_key(path.relative_to(self._path).as_posix(), prefix))
         }
 
     def get(self, key: str) -> tuple[bytes, str] | None:

@@ -11,33 +11,33 @@ from typing import Final
 from pydantic import ValidationError
 
 from driftwarden.model import StackId
-from driftwarden.report.document import Document
-from driftwarden.reports_bucket.bucket import Reports
-from driftwarden.reports_bucket.keys import LATEST, latest_key
+from driftwarden.report.document import ScanReport
+from driftwarden.reports_bucket.bucket import ReportSource
+from driftwarden.reports_bucket.keys import LATEST, build_latest_key
 
-_READS_AT_ONCE: Final = 16
+_MAX_CONCURRENT_READS: Final = 16
 
 
-def last_report(reports: Reports, stack: StackId) -> Document | None:
+def load_latest_report(reports: ReportSource, stack: StackId) -> ScanReport | None:
     """Load a stack's latest report, or return None if it is missing or fails validation."""
-    found = reports.get(latest_key(stack))
-    if found is None:
+    stored = reports.get(build_latest_key(stack))
+    if stored is None:
         return None
     try:
-        return Document.model_validate_json(found[0])
+        return ScanReport.model_validate_json(stored[0])
     except ValidationError:
         return None
 
 
-def scanned_since(reports: Reports, moment: datetime) -> Iterator[StackId]:
+def iter_scanned_since(reports: ReportSource, since: datetime) -> Iterator[StackId]:
     """Yield the stacks whose latest scan completed without an error at or after `since`."""
-    recent = [stack for stack, written in reports.stacks(LATEST).items() if written >= moment]
-    for stack, last in zip(recent, last_reports(reports, recent), strict=True):
+    recent = [stack for stack, modified in reports.list_stacks(LATEST).items() if modified >= since]
+    for stack, last in zip(recent, load_latest_reports(reports, recent), strict=True):
         if last is not None and last.error is None:
             yield stack
 
 
-def last_reports(reports: Reports, stacks: Iterable[StackId]) -> Iterator[Document | None]:
+def load_latest_reports(reports: ReportSource, stacks: Iterable[StackId]) -> Iterator[ScanReport | None]:
     """Load the latest reports concurrently, yielding a report or None per stack in input order."""
-    with ThreadPoolExecutor(_READS_AT_ONCE) as pool:
-        yield from pool.map(partial(last_report, reports), stacks)
+    with ThreadPoolExecutor(_MAX_CONCURRENT_READS) as pool:
+        yield from pool.map(partial(load_latest_report, reports), stacks)

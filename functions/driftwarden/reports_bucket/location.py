@@ -6,9 +6,9 @@ from typing import Final
 from urllib.parse import quote
 
 from driftwarden.frozen import dataclass
-from driftwarden.reports_bucket.keys import html_key
+from driftwarden.reports_bucket.keys import build_html_key
 
-_CONSOLES: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
+_CONSOLE_HOSTS: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,12 +27,12 @@ class ReportLocation:
     @property
     def page_uri(self) -> str:
         """The S3 URI of the HTML report."""
-        return f"s3://{self.bucket}/{html_key(self.key)}"
+        return f"s3://{self.bucket}/{build_html_key(self.key)}"
 
     @property
     def console_url(self) -> str:
         """The report's URL in the S3 console of the region's partition."""
-        host = next((host for start, host in _CONSOLES.items() if self.region.startswith(start)), None)
+        host = next((host for start, host in _CONSOLE_HOSTS.items() if self.region.startswith(start)), None)
         host = host or f"{self.region}.console.aws.amazon.com"
         return (
             f"https://{host}/s3/object/{quote(self.bucket)}?region={quote(self.region)}"

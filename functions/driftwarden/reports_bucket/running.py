@@ -11,40 +11,40 @@ from botocore.exceptions import ClientError
 from driftwarden.errors import PublishError
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackId
-from driftwarden.refusals import NO_OBJECT, NOT_THE_SAME, code_of, describe
-from driftwarden.reports_bucket.bucket import AWS_FAILURES, ReportBucket
-from driftwarden.reports_bucket.keys import running_key
-from driftwarden.wording.moments import timestamp
+from driftwarden.refusals import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, format_aws_error, get_error_code
+from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket
+from driftwarden.reports_bucket.keys import build_lease_key
+from driftwarden.wording.moments import format_timestamp
 
-_LOST: Final = NOT_THE_SAME | NO_OBJECT
-_ATTEMPTS: Final = 3
+_CONFLICT_CODES: Final = WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES
+_MAX_ATTEMPTS: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Mine:
+class LeaseAcquired:
     """A lease held by this scan. `etag` is needed to release it."""
 
     etag: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Theirs:
+class LeaseHeld:
     """A lease held by another scan until `expires` (ISO 8601) at the latest."""
 
     scan_id: str
     expires: str
-    part: bool = False
+    is_partial: bool = False
 
 
-def claim(
+def acquire_lease(
     bucket: ReportBucket,
     stack: StackId,
     *,
     scan_id: str,
     now: datetime,
     expires: datetime,
-    part: bool = False,
-) -> Mine | Theirs:
+    is_partial: bool = False,
+) -> LeaseAcquired | LeaseHeld:
     """Try to acquire the scan lease for a stack.
 
     An existing lease is taken over if it is expired, malformed or left by an earlier attempt of the same
@@ -64,85 +64,91 @@ def claim(
     Raises:
         PublishError: An S3 request failed.
     """
-    marker: dict[str, Any] = {
+    lease: dict[str, Any] = {
         "scanId": scan_id,
-        "startedAt": timestamp(now),
-        "expiresAt": timestamp(expires),
-        **({"part": True} if part else {}),
+        "startedAt": format_timestamp(now),
+        "expiresAt": format_timestamp(expires),
+        **({"part": True} if is_partial else {}),
     }
-    body = json.dumps(marker).encode()
-    theirs = Theirs(scan_id="unknown", expires="unknown")
+    body = json.dumps(lease).encode()
+    holder = LeaseHeld(scan_id="unknown", expires="unknown")
     try:
-        for _ in range(_ATTEMPTS):
+        for _ in range(_MAX_ATTEMPTS):
             if etag := _put(bucket, stack, body, IfNoneMatch="*"):
-                return Mine(etag=etag)
-            if (found := _held(bucket, stack)) is None:
+                return LeaseAcquired(etag=etag)
+            if (stored := _read_lease(bucket, stack)) is None:
                 continue
-            theirs, held = found
-            gives_way = theirs.scan_id == scan_id or (theirs.part and not part)
-            if theirs.expires > timestamp(now) and not gives_way:
-                return theirs
-            if etag := _put(bucket, stack, body, IfMatch=held):
-                return Mine(etag=etag)
-    except AWS_FAILURES as error:
+            holder, holder_etag = stored
+            can_take_over = holder.scan_id == scan_id or (holder.is_partial and not is_partial)
+            if holder.expires > format_timestamp(now) and not can_take_over:
+                return holder
+            if etag := _put(bucket, stack, body, IfMatch=holder_etag):
+                return LeaseAcquired(etag=etag)
+    except AWS_ERRORS as error:
         raise PublishError(
-            f"Could not acquire the scan lease s3://{bucket.name}/{running_key(stack)} "
-            f"({describe(error)}). Allow s3:GetObject, s3:PutObject, s3:DeleteObject on it."
+            f"Could not acquire the scan lease s3://{bucket.name}/{build_lease_key(stack)} "
+            f"({format_aws_error(error)}). Allow s3:GetObject, s3:PutObject, s3:DeleteObject on it."
         ) from error
-    return theirs
+    return holder
 
 
-def release(bucket: ReportBucket, stack: StackId, mine: Mine) -> None:
+def release_lease(bucket: ReportBucket, stack: StackId, lease: LeaseAcquired) -> None:
     """Delete the lease unless another scan has taken it over.
 
     Raises:
         PublishError: s3:DeleteObject failed.
     """
     try:
-        bucket.client.delete_object(**bucket.where, Key=running_key(stack), IfMatch=mine.etag)
+        bucket.client.delete_object(**bucket.bucket_params, Key=build_lease_key(stack), IfMatch=lease.etag)
     except ClientError as error:
-        if code_of(error) not in _LOST:
-            raise _not_released(bucket, stack, describe(error)) from error
-    except AWS_FAILURES as error:
-        raise _not_released(bucket, stack, describe(error)) from error
+        if get_error_code(error) not in _CONFLICT_CODES:
+            raise _build_release_error(bucket, stack, format_aws_error(error)) from error
+    except AWS_ERRORS as error:
+        raise _build_release_error(bucket, stack, format_aws_error(error)) from error
 
 
 def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: str) -> str | None:
     """Write the lease and return its ETag, or None if the precondition failed."""
     try:
-        answer = bucket.client.put_object(
-            **bucket.where, Key=running_key(stack), Body=body, ContentType="application/json", **condition
+        response = bucket.client.put_object(
+            **bucket.bucket_params,
+            Key=build_lease_key(stack),
+            Body=body,
+            ContentType="application/json",
+            **condition,
         )
     except ClientError as error:
-        if code_of(error) in _LOST:
+        if get_error_code(error) in _CONFLICT_CODES:
             return None
         raise
-    return str(answer["ETag"])
+    return str(response["ETag"])
 
 
-def _held(bucket: ReportBucket, stack: StackId) -> tuple[Theirs, str] | None:
+def _read_lease(bucket: ReportBucket, stack: StackId) -> tuple[LeaseHeld, str] | None:
     """Return the holder and the ETag, or None if the lease has been released."""
     try:
-        answer = bucket.client.get_object(**bucket.where, Key=running_key(stack))
+        response = bucket.client.get_object(**bucket.bucket_params, Key=build_lease_key(stack))
     except ClientError as error:
-        if code_of(error) in _LOST:
+        if get_error_code(error) in _CONFLICT_CODES:
             return None
         raise
-    return _holder(answer["Body"].read()), str(answer["ETag"])
+    return _parse_lease(response["Body"].read()), str(response["ETag"])
 
 
-def _holder(body: bytes) -> Theirs:
+def _parse_lease(body: bytes) -> LeaseHeld:
     try:
-        marker: Any = json.loads(body)
-        return Theirs(
-            scan_id=str(marker["scanId"]), expires=str(marker["expiresAt"]), part=marker.get("part") is True
+        lease: Any = json.loads(body)
+        return LeaseHeld(
+            scan_id=str(lease["scanId"]),
+            expires=str(lease["expiresAt"]),
+            is_partial=lease.get("part") is True,
         )
     except (ValueError, KeyError, TypeError, AttributeError):
-        return Theirs(scan_id="", expires="")
+        return LeaseHeld(scan_id="", expires="")
 
 
-def _not_released(bucket: ReportBucket, stack: StackId, detail: str) -> PublishError:
+def _build_release_error(bucket: ReportBucket, stack: StackId, detail: str) -> PublishError:
     return PublishError(
-        f"Could not release the scan lease s3://{bucket.name}/{running_key(stack)} ({detail}). Scans of "
+        f"Could not release the scan lease s3://{bucket.name}/{build_lease_key(stack)} ({detail}). Scans of "
         "this stack are skipped until it expires; allow the role s3:DeleteObject and s3:GetObject on it."
     )

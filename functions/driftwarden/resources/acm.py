@@ -2,49 +2,50 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.convert import each, pick, tag_list
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.convert import map_items, pick, tag_list
 from driftwarden.resources.sources import DOMAIN_NAMES
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
 CERTIFICATE = ResourceType(
     name="AWS::CertificateManager::Certificate",
     service="acm",
-    gone=("ResourceNotFoundException",),
+    not_found_codes=("ResourceNotFoundException",),
     calls=(
-        Call("DescribeCertificate", {"CertificateArn": "{id}"}, at="Certificate"),
+        Call("DescribeCertificate", {"CertificateArn": "{id}"}, result_path="Certificate"),
         Call(
             "ListTagsForCertificate",
             {"CertificateArn": "{id}"},
-            at="Tags",
-            into="tags",
-            lacking=[],
-            absent=("ResourceNotFoundException",),
+            result_path="Tags",
+            result_key="tags",
+            default=[],
+            not_configured_codes=("ResourceNotFoundException",),
         ),
     ),
     properties={
         "CertificateAuthorityArn": Prop(),
-        "CertificateExport": Prop(at="Options.Export"),
+        "CertificateExport": Prop(response_path="Options.Export"),
         "CertificateTransparencyLoggingPreference": Prop(
-            at="Options.CertificateTransparencyLoggingPreference"
+            response_path="Options.CertificateTransparencyLoggingPreference"
         ),
         "DomainName": Prop(),
         "DomainValidationOptions": Prop(
-            each(pick("DomainName", "ValidationDomain")),
-            kind=Kind.AT_LEAST,
+            map_items(pick("DomainName", "ValidationDomain")),
+            kind=ComparisonKind.AT_LEAST,
             evidence="AWS returns an entry for every name on the certificate",
         ),
-        "Id": Prop(unread="it is an alias of the ARN that identifies the certificate"),
+        "Id": Prop(unreadable_reason="it is an alias of the ARN that identifies the certificate"),
         "KeyAlgorithm": Prop(),
         "SubjectAlternativeNames": Prop(
-            kind=Kind.AT_LEAST, evidence="CertificateDetail reference: includes the primary domain name"
+            kind=ComparisonKind.AT_LEAST,
+            evidence="CertificateDetail reference: includes the primary domain name",
         ),
-        "SubjectAlternativeNames.*": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
-        "Tags": Prop(tag_list, at="tags"),
+        "SubjectAlternativeNames.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+        "Tags": Prop(tag_list, response_path="tags"),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (CERTIFICATE,)

@@ -24,7 +24,7 @@ _PREFIXES: Final = {
     "stepfunctions": "states",
 }
 
-_RENAMED: Final = {
+_ACTION_OVERRIDES: Final = {
     ("lambda", "GetLayerVersionByArn"): "lambda:GetLayerVersion",
     ("s3", "HeadBucket"): "s3:ListBucket",
     ("s3", "HeadObject"): "s3:GetObject",
@@ -43,14 +43,14 @@ _RENAMED: Final = {
     ("s3", "ListObjectsV2"): "s3:ListBucket",
 }
 
-_HTTP_NAMED: Final = frozenset({"apigateway", "apigatewayv2"})
+_HTTP_ACTION_SERVICES: Final = frozenset({"apigateway", "apigatewayv2"})
 """API Gateway names its actions after the HTTP method; every read is a GET."""
 
 _HTTP_METHODS: Final = {"Update": "PATCH", "Put": "PUT", "Delete": "DELETE"}
 """HTTP method by the operation name's leading verb."""
 
 
-def action_for(service: str, operation: str) -> str:
+def get_iam_action(service: str, operation: str) -> str:
     """Return the IAM action that authorizes an operation.
 
     Args:
@@ -60,7 +60,7 @@ def action_for(service: str, operation: str) -> str:
     Returns:
         The action, such as `s3:ListBucket`.
     """
-    if service in _HTTP_NAMED:
+    if service in _HTTP_ACTION_SERVICES:
         methods = (method for verb, method in _HTTP_METHODS.items() if operation.startswith(verb))
         return f"apigateway:{next(methods, 'GET')}"
-    return _RENAMED.get((service, operation)) or f"{_PREFIXES.get(service, service)}:{operation}"
+    return _ACTION_OVERRIDES.get((service, operation)) or f"{_PREFIXES.get(service, service)}:{operation}"

@@ -9,26 +9,26 @@ from driftwarden.errors import ReadError
 from driftwarden.model import ABSENT
 
 
-class ResourceGone(Exception):
+class ResourceDeletedError(Exception):
     """AWS reported that the resource does not exist."""
 
 
-class NotAddressable(Exception):
+class NotAddressableError(Exception):
     """The state entry lacks an identifier that the main call needs."""
 
 
-class EmptyAnswer(ReadError):
+class EmptyResponseError(ReadError):
     """A successful response does not contain the resource."""
 
-    def __init__(self, operation: str, lacks: str) -> None:
+    def __init__(self, operation: str, missing_field: str) -> None:
         super().__init__(
-            f"{operation} returned a response without {lacks}. Run the scan again.",
+            f"{operation} returned a response without {missing_field}. Run the scan again.",
             operation=operation,
             code="UnexpectedAnswer",
         )
 
 
-class NotFoundBeside(EmptyAnswer):
+class InconsistentNotFoundError(EmptyResponseError):
     """A secondary call did not find a resource that the main call found. This does not prove deletion."""
 
     def __init__(self, operation: str, code: str) -> None:
@@ -46,13 +46,13 @@ class PhysicalId(str):
     __slots__ = ("parts",)
     parts: list[str]
 
-    def __new__(cls, whole: str, parts: list[str]) -> PhysicalId:
-        made = super().__new__(cls, whole)
-        made.parts = parts
-        return made
+    def __new__(cls, value: str, parts: list[str]) -> PhysicalId:
+        instance = super().__new__(cls, value)
+        instance.parts = parts
+        return instance
 
 
-def dig(value: Any, path: str) -> Any:
+def get_path(value: Any, path: str) -> Any:
     """Look up a nested value.
 
     Args:

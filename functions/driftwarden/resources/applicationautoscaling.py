@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from driftwarden.model import Record
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.siblings import Bands, Stack, names_of
+from driftwarden.model import ResourceState
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.siblings import ScalingRangesFinder, SiblingLookup, collect_identifiers
 from driftwarden.resources.spec import Prop, ResourceType
 
 
-def scaled_by(dimension: str, owns: Callable[[Record, str], bool]) -> Bands:
+def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> ScalingRangesFinder:
     """Declare that scalable targets in the stack scale a number.
 
     Args:
@@ -19,7 +19,7 @@ def scaled_by(dimension: str, owns: Callable[[Record, str], bool]) -> Bands:
         owns: Returns whether a target's `ResourceId` refers to the resource.
     """
 
-    def bands(record: Record, stack: Stack) -> Iterator[tuple[Any, Any]]:
+    def find_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[Any, Any]]:
         for target in stack.of_type("AWS::ApplicationAutoScaling::ScalableTarget"):
             parts = (*target.physical_id.split("|"), "", "")
             resource = target.properties.get("ResourceId", parts[0])
@@ -28,15 +28,15 @@ def scaled_by(dimension: str, owns: Callable[[Record, str], bool]) -> Bands:
             ):
                 yield target.properties.get("MinCapacity"), target.properties.get("MaxCapacity")
 
-    return bands
+    return find_ranges
 
 
-def is_named(kind: str, name: str) -> Callable[[Record, str], bool]:
+def match_resource_id(kind: str, name: str) -> Callable[[ResourceState, str], bool]:
     """Build a matcher for resource ids `{kind}/{identifier}`. `name` is the resource's name property."""
 
-    def owns(record: Record, resource: str) -> bool:
+    def owns(record: ResourceState, resource: str) -> bool:
         prefix, _, rest = resource.partition("/")
-        return prefix == kind and rest in names_of(record, name)
+        return prefix == kind and rest in collect_identifiers(record, name)
 
     return owns
 
@@ -44,9 +44,9 @@ def is_named(kind: str, name: str) -> Callable[[Record, str], bool]:
 SCALABLE_TARGET = ResourceType(
     name="AWS::ApplicationAutoScaling::ScalableTarget",
     properties={
-        "RoleARN": Prop(kind=Kind.SERVICE_ROLE, evidence="RegisterScalableTarget reference"),
+        "RoleARN": Prop(kind=ComparisonKind.SERVICE_ROLE, evidence="RegisterScalableTarget reference"),
         "ScheduledActions": Prop(
-            kind=Keyed(("ScheduledActionName",)), evidence="PutScheduledAction reference"
+            kind=KeyedList(("ScheduledActionName",)), evidence="PutScheduledAction reference"
         ),
     },
 )

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 GATEWAY_ROUTE = ResourceType(
     name="AWS::AppMesh::GatewayRoute",
     properties={
-        "Spec.Http2Route.Match.QueryParameters": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Spec.Http2Route.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -18,8 +18,8 @@ GATEWAY_ROUTE = ResourceType(
 ROUTE = ResourceType(
     name="AWS::AppMesh::Route",
     properties={
-        "Spec.Http2Route.Match.QueryParameters": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Spec.Http2Route.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Spec.HttpRoute.Match.QueryParameters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

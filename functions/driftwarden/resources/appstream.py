@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.applicationautoscaling import is_named, scaled_by
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
@@ -11,7 +11,7 @@ FLEET = ResourceType(
     name="AWS::AppStream::Fleet",
     properties={
         "ComputeCapacity.DesiredInstances": Prop(
-            moved_by=scaled_by("appstream:fleet:DesiredCapacity", is_named("fleet", "Name"))
+            autoscaled_by=scaled_by("appstream:fleet:DesiredCapacity", match_resource_id("fleet", "Name"))
         )
     },
 )
@@ -19,9 +19,9 @@ FLEET = ResourceType(
 STACK = ResourceType(
     name="AWS::AppStream::Stack",
     properties={
-        "StorageConnectors": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "StorageConnectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "UserSettings": Prop(
-            kind=Kind.AT_LEAST, evidence="Stack reference: all actions are enabled by default"
+            kind=ComparisonKind.AT_LEAST, evidence="Stack reference: all actions are enabled by default"
         ),
     },
 )

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 ASSESSMENT = ResourceType(
     name="AWS::AuditManager::Assessment",
     properties={
-        "Roles": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Roles": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

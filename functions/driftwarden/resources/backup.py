@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Keyed
+from driftwarden.resources.comparing import KeyedList
 from driftwarden.resources.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 BACKUP_PLAN = ResourceType(
     name="AWS::Backup::BackupPlan",
     properties={
-        "BackupPlan.BackupPlanRule": Prop(kind=Keyed(("RuleName",)), evidence=TERRAFORM),
+        "BackupPlan.BackupPlanRule": Prop(kind=KeyedList(("RuleName",)), evidence=TERRAFORM),
         "BackupPlan.BackupPlanRule.*.CopyActions": Prop(
-            kind=Keyed(("DestinationBackupVaultArn",)), evidence=TERRAFORM
+            kind=KeyedList(("DestinationBackupVaultArn",)), evidence=TERRAFORM
         ),
     },
 )
 
 
 BACKUP_VAULT = ResourceType(
-    name="AWS::Backup::BackupVault", properties={"AccessPolicy": Prop(users_own=True, evidence=RECORDED)}
+    name="AWS::Backup::BackupVault",
+    properties={"AccessPolicy": Prop(never_defaulted=True, evidence=RECORDED)},
 )
 
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.siblings import between
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.siblings import scaled_between
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
@@ -12,9 +12,10 @@ COMPUTE_ENVIRONMENT = ResourceType(
     name="AWS::Batch::ComputeEnvironment",
     properties={
         "ComputeResources.DesiredvCpus": Prop(
-            moved_by=between("ComputeResources", "MinvCpus", "MaxvCpus"), evidence="ComputeResource reference"
+            autoscaled_by=scaled_between("ComputeResources", "MinvCpus", "MaxvCpus"),
+            evidence="ComputeResource reference",
         ),
-        "ComputeResources.Ec2Configuration": Prop(filled=UNKNOWN, evidence=RECORDED),
+        "ComputeResources.Ec2Configuration": Prop(initial_value=UNKNOWN, evidence=RECORDED),
     },
 )
 
@@ -23,10 +24,10 @@ JOB_DEFINITION = ResourceType(
     name="AWS::Batch::JobDefinition",
     properties={
         "ContainerProperties.FargatePlatformConfiguration.PlatformVersion": Prop(
-            kind=Kind.CHOSEN, evidence="FargatePlatformConfiguration reference"
+            kind=ComparisonKind.CHOSEN, evidence="FargatePlatformConfiguration reference"
         ),
         "EcsProperties.TaskProperties.*.PlatformVersion": Prop(
-            kind=Kind.CHOSEN, evidence="EcsTaskProperties reference"
+            kind=ComparisonKind.CHOSEN, evidence="EcsTaskProperties reference"
         ),
     },
 )

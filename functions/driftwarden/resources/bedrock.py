@@ -8,7 +8,7 @@ from driftwarden.resources.spec import Prop, ResourceType
 
 AGENT_ALIAS = ResourceType(
     name="AWS::Bedrock::AgentAlias",
-    properties={"RoutingConfiguration": Prop(filled=UNKNOWN, evidence=RECORDED)},
+    properties={"RoutingConfiguration": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
 )
 
 

@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import TERRAFORM, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 BUDGET = ResourceType(
     name="AWS::Budgets::Budget",
     properties={
         "Budget.BudgetLimit": Prop(
-            rewritten="an auto-adjusting budget resets it each period",
+            rewritten_reason="an auto-adjusting budget resets it each period",
             evidence="AutoAdjustData reference",
         ),
-        "Budget.FilterExpression.And": Prop(kind=Kind.SET, evidence="Expression reference"),
-        "Budget.FilterExpression.Or": Prop(kind=Kind.SET, evidence="Expression reference"),
-        "Budget.TimePeriod.End": Prop(kind=Kind.INSTANT, evidence="TimePeriod reference"),
-        "Budget.TimePeriod.Start": Prop(kind=Kind.INSTANT, evidence="TimePeriod reference"),
+        "Budget.FilterExpression.And": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
+        "Budget.FilterExpression.Or": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
+        "Budget.TimePeriod.End": Prop(kind=ComparisonKind.INSTANT, evidence="TimePeriod reference"),
+        "Budget.TimePeriod.Start": Prop(kind=ComparisonKind.INSTANT, evidence="TimePeriod reference"),
         "NotificationsWithSubscribers": Prop(
-            unread="the Cloud Control read handler does not return it",
-            held=True,
-            kind=Kind.SET,
-            evidence=UNANSWERED,
+            unreadable_reason="the Cloud Control read handler does not return it",
+            partly_compared=True,
+            kind=ComparisonKind.SET,
+            evidence=NOT_IN_RESPONSE,
         ),
-        "NotificationsWithSubscribers.*.Subscribers": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "NotificationsWithSubscribers.*.Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -31,7 +31,7 @@ BUDGET = ResourceType(
 BUDGETS_ACTION = ResourceType(
     name="AWS::Budgets::BudgetsAction",
     properties={
-        "Subscribers": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 from driftwarden.resources.applicationautoscaling import scaled_by
 from driftwarden.resources.spec import Prop, ResourceType
 
 
-def _is_table(record: Record, resource: str) -> bool:
+def _is_table(record: ResourceState, resource: str) -> bool:
     names = record.properties
     return resource == f"keyspace/{names.get('KeyspaceName')}/table/{names.get('TableName')}"
 
@@ -16,7 +16,7 @@ TABLE = ResourceType(
     name="AWS::Cassandra::Table",
     properties={
         f"BillingMode.ProvisionedThroughput.{kind}CapacityUnits": Prop(
-            moved_by=scaled_by(f"cassandra:table:{kind}CapacityUnits", _is_table)
+            autoscaled_by=scaled_by(f"cassandra:table:{kind}CapacityUnits", _is_table)
         )
         for kind in ("Read", "Write")
     },

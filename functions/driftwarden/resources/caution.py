@@ -14,7 +14,7 @@ def always(desired: Any, live: Any) -> bool:
     return True
 
 
-def lower(desired: Any, live: Any) -> bool:
+def decreases(desired: Any, live: Any) -> bool:
     """Return whether the desired number is below the live one, or either is not a number."""
     try:
         return float(desired) < float(live)
@@ -22,24 +22,24 @@ def lower(desired: Any, live: Any) -> bool:
         return True
 
 
-def emptied(desired: Any, live: Any) -> bool:
+def becomes_empty(desired: Any, live: Any) -> bool:
     """Return whether the desired value is missing or empty."""
     return desired is ABSENT or desired in (None, "", [], {})
 
 
-def loses(desired: Any, live: Any) -> bool:
+def removes_elements(desired: Any, live: Any) -> bool:
     """Return whether the live list has an element that the desired list lacks."""
     kept = desired if isinstance(desired, list) else []
-    return isinstance(live, list) and any(one not in kept for one in live)
+    return isinstance(live, list) and any(element not in kept for element in live)
 
 
-def older(desired: Any, live: Any) -> bool:
+def downgrades(desired: Any, live: Any) -> bool:
     """Return whether the desired version is older than the live one, or either cannot be parsed."""
     try:
-        ours, theirs = ([int(part) for part in str(side).split(".")] for side in (desired, live))
+        desired_parts, live_parts = ([int(part) for part in str(side).split(".")] for side in (desired, live))
     except ValueError:
         return True
-    return ours < theirs[: len(ours)]
+    return desired_parts < live_parts[: len(desired_parts)]
 
 
 def becomes(*values: Any) -> Callable[[Any, Any], bool]:
@@ -50,7 +50,7 @@ def becomes(*values: Any) -> Callable[[Any, Any], bool]:
     return lambda desired, live: desired in values and not (desired is False and live in (ABSENT, None))
 
 
-def beyond(*names: str) -> Callable[[Any, Any], bool]:
+def differs_outside(*names: str) -> Callable[[Any, Any], bool]:
     """Build a predicate that matches any difference except in the named fields, at any depth.
 
     A named field that the desired value lacks still counts as a difference.
@@ -71,7 +71,7 @@ def beyond(*names: str) -> Callable[[Any, Any], bool]:
 
 
 @dataclass(frozen=True, slots=True)
-class Caution:
+class RevertWarning:
     """A consequence of a revert, or a reason to refuse it.
 
     Attributes:
@@ -82,8 +82,8 @@ class Caution:
 
     text: str
     when: Callable[[Any, Any], bool] = always
-    loses: bool = False
+    loses_data: bool = False
 
-    def comes_true(self, desired: Any, live: Any) -> bool:
+    def is_triggered_by(self, desired: Any, live: Any) -> bool:
         """Return whether the change causes the consequence, and the live value does not have it already."""
         return self.when is always or (self.when(desired, live) and not self.when(live, live))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
-_GUARDRAILS = Prop(filled=["arn:aws:iam::aws:policy/AdministratorAccess"], evidence=RECORDED)
+_GUARDRAILS = Prop(initial_value=["arn:aws:iam::aws:policy/AdministratorAccess"], evidence=RECORDED)
 
 SLACK_CHANNEL = ResourceType(
     name="AWS::Chatbot::SlackChannelConfiguration", properties={"GuardrailPolicies": _GUARDRAILS}

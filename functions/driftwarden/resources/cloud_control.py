@@ -13,39 +13,43 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.model import ABSENT
-from driftwarden.resources.contexts import Reading, Update
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
 from driftwarden.resources.convert import tag_list
-from driftwarden.resources.spec import By, Call, ResourceType, Write
-from driftwarden.resources.tagging import authored_by_aws, is_tag_property
-from driftwarden.schema import SchemaPath, schema_of
+from driftwarden.resources.spec import Call, CustomWrite, ResourceType, Write
+from driftwarden.resources.tagging import is_aws_managed_tag, is_tag_property
+from driftwarden.schema import SchemaPath, get_schema
 
 SERVICE: Final = "cloudcontrol"
 
 _NOT_SUPPORTED: Final = frozenset({"TypeNotFoundException", "UnsupportedActionException"})
 _NOT_UPDATABLE: Final = "NotUpdatable"
-_ENDED: Final = frozenset({"SUCCESS", "FAILED", "CANCEL_COMPLETE"})
+_TERMINAL_STATUSES: Final = frozenset({"SUCCESS", "FAILED", "CANCEL_COMPLETE"})
 
 
-def _read(reading: Reading) -> Mapping[str, Any]:
-    answer = reading.call("GetResource", {"TypeName": reading.record.resource_type, "Identifier": reading.id})
-    properties: dict[str, Any] = json.loads(answer["ResourceDescription"]["Properties"])
+def _read(reading: ResourceRead) -> Mapping[str, Any]:
+    response = reading.call(
+        "GetResource", {"TypeName": reading.record.resource_type, "Identifier": reading.id}
+    )
+    properties: dict[str, Any] = json.loads(response["ResourceDescription"]["Properties"])
     tags = properties.get("Tags")
     if isinstance(tags, list) and all(isinstance(t, dict) and "Key" in t for t in tags):
         properties["Tags"] = tag_list(tags)
     return properties
 
 
-def push_patch(update: Update) -> None:
+def apply_patch(update: ResourceUpdate) -> None:
     """Revert the drifted properties with `UpdateResource` and wait for the result.
 
     Raises:
         UpdateNotSupported: The type's handler does not support the update.
         UpdateFailed: The update failed for any other reason.
     """
-    _send(update, update.id, patch(_with_system_tags(update), update.live, update.drifted))
+    _send_patch(
+        update, update.id, build_patch(_fetch_and_merge_system_tags(update), update.live, update.drifted)
+    )
 
 
-def push_difference(update: Update) -> None:
+def apply_rebased_patch(update: ResourceUpdate) -> None:
     """Revert, through Cloud Control, a resource that was read through its service API.
 
     The patch is rebased on the `GetResource` result, so fields that the service reader omits are preserved.
@@ -53,27 +57,29 @@ def push_difference(update: Update) -> None:
     Raises:
         UpdateNotSupported: The primary identifier is unknown, or write-only properties would be lost.
     """
-    schema = schema_of(update.record.resource_type)
+    schema = get_schema(update.record.resource_type)
     declared = update.reading.properties
-    lost = [path[0] for path in (schema.write_only if schema else ()) if _holds(declared, path)]
-    if schema is None or lost:
-        named = ", ".join(dict.fromkeys(lost)) or "its properties"
+    write_only = [path[0] for path in (schema.write_only if schema else ()) if _has_value_at(declared, path)]
+    if schema is None or write_only:
+        names = ", ".join(dict.fromkeys(write_only)) or "its properties"
         raise UpdateNotSupported(
-            f"Cloud Control would lose {named}, which cannot be read back; deploy the stack",
+            f"Cloud Control would lose {names}, which cannot be read back; deploy the stack",
             operation=f"{SERVICE}:UpdateResource",
         )
-    identifier = _identifier(update, schema.identifier)
-    answer = update.ask("GetResource", {"TypeName": update.record.resource_type, "Identifier": identifier})
-    stored = json.loads(answer["ResourceDescription"]["Properties"])
-    desired = _with_tags_of(update, stored)
-    document = list(_onto(stored, patch(desired, update.live, update.drifted)))
+    identifier = _build_identifier(update, schema.identifier)
+    response = update.call_read(
+        "GetResource", {"TypeName": update.record.resource_type, "Identifier": identifier}
+    )
+    stored = json.loads(response["ResourceDescription"]["Properties"])
+    desired = _merge_system_tags(update, stored)
+    document = list(_rebase_patch(stored, build_patch(desired, update.live, update.drifted)))
     if document:
-        _send(update, identifier, document)
+        _send_patch(update, identifier, document)
 
 
-def _identifier(update: Update, names: Sequence[str]) -> str:
+def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
     """Join the values of the type's primary identifier with pipes."""
-    parts = [_named(update, name) for name in names]
+    parts = [_find_identifier_part(update, name) for name in names]
     if len(parts) == 1 and parts[0] is ABSENT and len(update.parts) == 1:
         parts = [update.id]
     if not parts or not all(isinstance(part, str) and part for part in parts):
@@ -85,46 +91,46 @@ def _identifier(update: Update, names: Sequence[str]) -> str:
     return "|".join(parts)
 
 
-def _named(update: Update, name: str) -> Any:
-    told = (update.get(f"main.{spelled}") for spelled in (name, f"{name[0].lower()}{name[1:]}"))
-    bags = (update.live, update.reading.properties, update.record.attributes)
-    candidates = (*(bag.get(name, ABSENT) for bag in bags), *told)
+def _find_identifier_part(update: ResourceUpdate, name: str) -> Any:
+    response_values = (update.get(f"main.{api_name}") for api_name in (name, f"{name[0].lower()}{name[1:]}"))
+    sources = (update.live, update.reading.properties, update.record.attributes)
+    candidates = (*(source.get(name, ABSENT) for source in sources), *response_values)
     return next((found for found in candidates if isinstance(found, str) and found), ABSENT)
 
 
-def _holds(value: Any, path: SchemaPath) -> bool:
+def _has_value_at(value: Any, path: SchemaPath) -> bool:
     if not path:
         return value not in (None, "", [], {})
     if path[0] == "*":
-        return isinstance(value, list) and any(_holds(item, path[1:]) for item in value)
-    return isinstance(value, Mapping) and path[0] in value and _holds(value[path[0]], path[1:])
+        return isinstance(value, list) and any(_has_value_at(item, path[1:]) for item in value)
+    return isinstance(value, Mapping) and path[0] in value and _has_value_at(value[path[0]], path[1:])
 
 
-def _onto(stored: Any, document: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+def _rebase_patch(stored: Any, document: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     """Adapt a patch to Cloud Control's model of the resource.
 
     Removals of missing fields are dropped. Other operations become `add`, which also replaces an existing
     value (RFC 6902, section 4.1).
     """
     for operation in document:
-        *above, last = (
+        *parent_path, last = (
             part.replace("~1", "/").replace("~0", "~") for part in operation["path"].split("/")[1:]
         )
-        holder = stored
-        for part in above:
-            holder = holder.get(part, ABSENT) if isinstance(holder, Mapping) else ABSENT
-        if not isinstance(holder, Mapping):
+        parent = stored
+        for part in parent_path:
+            parent = parent.get(part, ABSENT) if isinstance(parent, Mapping) else ABSENT
+        if not isinstance(parent, Mapping):
             raise UpdateFailed(
-                f"cannot patch {'/'.join(above)}: Cloud Control returned no object at that path",
+                f"cannot patch {'/'.join(parent_path)}: Cloud Control returned no object at that path",
                 operation=f"{SERVICE}:UpdateResource",
             )
         if operation["op"] != "remove":
             yield {**operation, "op": "add"}
-        elif last in holder:
+        elif last in parent:
             yield operation
 
 
-def _send(update: Update, identifier: str, document: list[dict[str, Any]]) -> None:
+def _send_patch(update: ResourceUpdate, identifier: str, document: list[dict[str, Any]]) -> None:
     request = {
         "TypeName": update.record.resource_type,
         "Identifier": identifier,
@@ -137,19 +143,23 @@ def _send(update: Update, identifier: str, document: list[dict[str, Any]]) -> No
         if error.code in _NOT_SUPPORTED:
             raise UpdateNotSupported(str(error), operation=error.operation, code=error.code) from error
         raise
-    _follow(update, event)
+    _wait_for_request(update, event)
 
 
-def patch(desired: Mapping[str, Any], live: Mapping[str, Any], names: frozenset[str]) -> list[dict[str, Any]]:
+def build_patch(
+    desired: Mapping[str, Any], live: Mapping[str, Any], names: frozenset[str]
+) -> list[dict[str, Any]]:
     """Build the RFC 6902 patch from `live` to `desired` for top-level `names`; lists are replaced whole."""
     return [
         operation
         for name in sorted(names)
-        for operation in _operations(f"/{_escaped(name)}", desired.get(name, ABSENT), live.get(name, ABSENT))
+        for operation in _diff_values(
+            f"/{_escape_pointer(name)}", desired.get(name, ABSENT), live.get(name, ABSENT)
+        )
     ]
 
 
-def _operations(pointer: str, desired: Any, live: Any) -> Iterator[dict[str, Any]]:
+def _diff_values(pointer: str, desired: Any, live: Any) -> Iterator[dict[str, Any]]:
     if desired == live:
         return
     if desired is ABSENT:
@@ -158,24 +168,26 @@ def _operations(pointer: str, desired: Any, live: Any) -> Iterator[dict[str, Any
         yield {"op": "add", "path": pointer, "value": desired}
     elif isinstance(desired, Mapping) and isinstance(live, Mapping) and live:
         for key in sorted({*desired, *live}):
-            inner = f"{pointer}/{_escaped(key)}"
-            yield from _operations(inner, desired.get(key, ABSENT), live.get(key, ABSENT))
+            inner = f"{pointer}/{_escape_pointer(key)}"
+            yield from _diff_values(inner, desired.get(key, ABSENT), live.get(key, ABSENT))
     else:
         yield {"op": "replace", "path": pointer, "value": desired}
 
 
-def _escaped(key: str) -> str:
+def _escape_pointer(key: str) -> str:
     return key.replace("~", "~0").replace("/", "~1")
 
 
-def _with_system_tags(update: Update) -> dict[str, Any]:
-    if not _tag_lists(update):
+def _fetch_and_merge_system_tags(update: ResourceUpdate) -> dict[str, Any]:
+    if not _find_drifted_tag_lists(update):
         return dict(update.desired)
-    answer = update.ask("GetResource", {"TypeName": update.record.resource_type, "Identifier": update.id})
-    return _with_tags_of(update, json.loads(answer["ResourceDescription"]["Properties"]))
+    response = update.call_read(
+        "GetResource", {"TypeName": update.record.resource_type, "Identifier": update.id}
+    )
+    return _merge_system_tags(update, json.loads(response["ResourceDescription"]["Properties"]))
 
 
-def _tag_lists(update: Update) -> list[str]:
+def _find_drifted_tag_lists(update: ResourceUpdate) -> list[str]:
     return [
         name
         for name in update.drifted
@@ -183,30 +195,30 @@ def _tag_lists(update: Update) -> list[str]:
     ]
 
 
-def _with_tags_of(update: Update, stored: Mapping[str, Any]) -> dict[str, Any]:
+def _merge_system_tags(update: ResourceUpdate, stored: Mapping[str, Any]) -> dict[str, Any]:
     """Add live AWS-managed tags to the desired tags, because a patch replaces the whole list."""
     desired = dict(update.desired)
-    for name in _tag_lists(update):
-        held = stored.get(name)
-        system = [tag for tag in held if _is_system(tag)] if isinstance(held, list) else []
+    for name in _find_drifted_tag_lists(update):
+        live_tags = stored.get(name)
+        system = [tag for tag in live_tags if _is_system_tag(tag)] if isinstance(live_tags, list) else []
         desired[name] = [*(tag for tag in system if tag not in desired[name]), *desired[name]]
     return desired
 
 
-def _is_system(tag: Any) -> bool:
-    return isinstance(tag, Mapping) and isinstance(tag.get("Key"), str) and authored_by_aws(tag["Key"])
+def _is_system_tag(tag: Any) -> bool:
+    return isinstance(tag, Mapping) and isinstance(tag.get("Key"), str) and is_aws_managed_tag(tag["Key"])
 
 
-def _follow(update: Update, event: Mapping[str, Any]) -> None:
+def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
     latest = dict(event)
 
-    def ended() -> bool:
-        if latest.get("OperationStatus") not in _ENDED:
-            answer = update.ask("GetResourceRequestStatus", {"RequestToken": event["RequestToken"]})
-            latest.update(answer["ProgressEvent"])
-        return latest.get("OperationStatus") in _ENDED
+    def has_finished() -> bool:
+        if latest.get("OperationStatus") not in _TERMINAL_STATUSES:
+            response = update.call_read("GetResourceRequestStatus", {"RequestToken": event["RequestToken"]})
+            latest.update(response["ProgressEvent"])
+        return latest.get("OperationStatus") in _TERMINAL_STATUSES
 
-    update.poll(ended)
+    update.poll(has_finished)
     if latest.get("OperationStatus") == "SUCCESS":
         return
     code, message = latest.get("ErrorCode", ""), latest.get("StatusMessage", "")
@@ -217,24 +229,26 @@ def _follow(update: Update, event: Mapping[str, Any]) -> None:
     )
 
 
-PATCH_READS: Final = (
-    Call("GetResource", service=SERVICE, gone=False),
-    Call("GetResourceRequestStatus", service=SERVICE, gone=False),
+CLOUD_CONTROL_READS: Final = (
+    Call("GetResource", service=SERVICE, detects_deletion=False),
+    Call("GetResourceRequestStatus", service=SERVICE, detects_deletion=False),
 )
 """The `update_read_calls` of a type that uses `CLOUD_CONTROL_WRITE`."""
-PATCHED: Final = By(push_difference, (Write("UpdateResource", service=SERVICE),), every=True)
+CLOUD_CONTROL_WRITE: Final = CustomWrite(
+    apply_rebased_patch, (Write("UpdateResource", service=SERVICE),), writes_all_properties=True
+)
 """Cloud Control update for a type with a service reader. The handler uses the caller's credentials."""
 
-_PATCH: Final = By(push_patch, ("UpdateResource",), every=True)
+_PATCH: Final = CustomWrite(apply_patch, ("UpdateResource",), writes_all_properties=True)
 
-ANY_TYPE: Final = ResourceType(
+CLOUD_CONTROL_TYPE: Final = ResourceType(
     name="",
     service=SERVICE,
-    gone=("ResourceNotFoundException",),
-    more=(Call("GetResource"),),
-    asks=(Call("GetResourceRequestStatus", gone=False),),
-    custom=_read,
+    not_found_codes=("ResourceNotFoundException",),
+    extra_read_calls=(Call("GetResource"),),
+    update_read_calls=(Call("GetResourceRequestStatus", detects_deletion=False),),
+    custom_reader=_read,
     writes=(_PATCH,),
-    busy=("ConcurrentOperationException",),
+    retryable_codes=("ConcurrentOperationException",),
 )
 """Fallback declaration for any type with a Cloud Control handler."""

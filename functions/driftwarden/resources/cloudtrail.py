@@ -6,34 +6,34 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update, declares
-from driftwarden.resources.convert import each, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.convert import map_items, pick, tag_list
 from driftwarden.resources.sources import RECORDED
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
 
-_GONE = ("TrailNotFoundException",)
-_NOT_OFFERED = "InvalidParameterException: Unknown CloudTrail action"
+_NOT_FOUND_CODES = ("TrailNotFoundException",)
+_INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"
 """The error from endpoints that do not support Insights."""
 
 
-def _basic_selectors(answer: Mapping[str, Any]) -> Any:
+def _convert_basic_selectors(response: Mapping[str, Any]) -> Any:
     """A trail has either basic or advanced selectors."""
-    return ABSENT if answer.get("AdvancedEventSelectors") else answer.get("EventSelectors") or []
+    return ABSENT if response.get("AdvancedEventSelectors") else response.get("EventSelectors") or []
 
 
-def _insights(reading: Reading) -> Any:
+def _read_insights(reading: ResourceRead) -> Any:
     """Read Insights selectors. cdkd does not capture EventCategories, so include it only if declared."""
     declared = reading.properties.get("InsightSelectors")
-    chosen = isinstance(declared, list) and any(
+    declares_categories = isinstance(declared, list) and any(
         "EventCategories" in s for s in declared if isinstance(s, dict)
     )
-    members = pick("InsightType", "EventCategories") if chosen else pick("InsightType")
-    return each(members)(reading.get("insights", []))
+    fields = pick("InsightType", "EventCategories") if declares_categories else pick("InsightType")
+    return map_items(fields)(reading.get("insights", []))
 
 
-def _one_kind(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Send only one kind of selector; basic and advanced selectors replace each other."""
     if "AdvancedEventSelectors" in request:
         request.pop("EventSelectors", None)
@@ -43,98 +43,121 @@ def _one_kind(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 _UPDATE = Write("UpdateTrail", {"Name": "{id}"})
 # The log group and its role must be sent together.
 _DELIVER = Write("UpdateTrail", {"Name": "{id}"}, style="whole")
-_SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, complete=_one_kind)
+_SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, finalize_request=_prefer_advanced_selectors)
 _INSIGHTS = Write("PutInsightSelectors", {"TrailName": "{id}"})
 _START = Write(
-    "StartLogging", {"Name": "{id}"}, style="bare", when=lambda update: update.wanted("IsLogging") is True
+    "StartLogging",
+    {"Name": "{id}"},
+    style="bare",
+    when=lambda update: update.get_desired("IsLogging") is True,
 )
 _STOP = Write(
-    "StopLogging", {"Name": "{id}"}, style="bare", when=lambda update: update.wanted("IsLogging") is False
+    "StopLogging",
+    {"Name": "{id}"},
+    style="bare",
+    when=lambda update: update.get_desired("IsLogging") is False,
 )
-_TAGS = Tags(
+_TAGS = TagWrite(
     "AddTags",
     "RemoveTags",
     {"ResourceId": "{main.TrailARN}"},
-    pairs_at="TagsList",
-    keys_at="TagsList",
-    keys=lambda keys: [{"Key": key} for key in keys],
+    tags_path="TagsList",
+    keys_path="TagsList",
+    serialize_keys=lambda keys: [{"Key": key} for key in keys],
 )
 
 TRAIL = ResourceType(
     name="AWS::CloudTrail::Trail",
     service="cloudtrail",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("GetTrail", {"Name": "{id}"}, at="Trail"),
-        Call("GetTrailStatus", {"Name": "{id}"}, at="IsLogging", into="logging", lacking=False, absent=_GONE),
-        Call("GetEventSelectors", {"TrailName": "{id}"}, into="events", absent=_GONE),
+        Call("GetTrail", {"Name": "{id}"}, result_path="Trail"),
+        Call(
+            "GetTrailStatus",
+            {"Name": "{id}"},
+            result_path="IsLogging",
+            result_key="logging",
+            default=False,
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "GetEventSelectors",
+            {"TrailName": "{id}"},
+            result_key="events",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
         Call(
             "GetInsightSelectors",
             {"TrailName": "{id}"},
-            at="InsightSelectors",
-            into="insights",
-            absent=("InsightNotEnabledException", _NOT_OFFERED, *_GONE),
+            result_path="InsightSelectors",
+            result_key="insights",
+            not_configured_codes=("InsightNotEnabledException", _INSIGHTS_UNSUPPORTED, *_NOT_FOUND_CODES),
         ),
         Call(
             "GetEventConfiguration",
             {"TrailName": "{id}"},
-            at="AggregationConfigurations",
-            into="aggregation",
-            absent=_GONE,
-            when=declares("AggregationConfigurations"),
+            result_path="AggregationConfigurations",
+            result_key="aggregation",
+            not_configured_codes=_NOT_FOUND_CODES,
+            when=template_declares("AggregationConfigurations"),
         ),
         Call(
             "ListTags",
             {"ResourceIdList": ["{TrailARN}"]},
-            at="ResourceTagList.0.TagsList",
-            into="tags",
-            absent=("ResourceNotFoundException", *_GONE),
+            result_path="ResourceTagList.0.TagsList",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFoundException", *_NOT_FOUND_CODES),
         ),
     ),
     properties={
         "AdvancedEventSelectors": Prop(
-            at="events.AdvancedEventSelectors", write=_SELECT, warn="the set of logged events changes"
+            response_path="events.AdvancedEventSelectors",
+            write=_SELECT,
+            warn="the set of logged events changes",
         ),
-        "AggregationConfigurations": Prop(at="aggregation"),
+        "AggregationConfigurations": Prop(response_path="aggregation"),
         "CloudWatchLogsLogGroupArn": Prop(empty="", write=_DELIVER),
         "CloudWatchLogsRoleArn": Prop(empty="", write=_DELIVER),
         "EnableLogFileValidation": Prop(
-            at="LogFileValidationEnabled", empty=False, write=_UPDATE, to="EnableLogFileValidation"
+            response_path="LogFileValidationEnabled",
+            empty=False,
+            write=_UPDATE,
+            request_path="EnableLogFileValidation",
         ),
         "EventSelectors": Prop(
-            _basic_selectors,
-            at="events",
-            send=as_is,
-            filled=[{"IncludeManagementEvents": True, "ReadWriteType": "All"}],
+            _convert_basic_selectors,
+            response_path="events",
+            serialize=as_is,
+            initial_value=[{"IncludeManagementEvents": True, "ReadWriteType": "All"}],
             write=_SELECT,
             warn="the set of logged events changes",
             evidence=RECORDED,
         ),
         "IncludeGlobalServiceEvents": Prop(empty=True, write=_UPDATE),
-        "InsightSelectors": Prop(read=_insights, write=_INSIGHTS, send=as_is, unset=[]),
+        "InsightSelectors": Prop(read=_read_insights, write=_INSIGHTS, serialize=as_is, unset=[]),
         "IsLogging": Prop(
-            at="logging",
+            response_path="logging",
             write=(_START, _STOP),
-            warn=Caution("the trail stops logging", becomes(False)),
+            warn=RevertWarning("the trail stops logging", becomes(False)),
         ),
         "IsMultiRegionTrail": Prop(
             empty=False,
             write=_UPDATE,
-            warn=Caution("events in other regions are no longer logged", becomes(False)),
+            warn=RevertWarning("events in other regions are no longer logged", becomes(False)),
         ),
         "IsOrganizationTrail": Prop(empty=False, write=_UPDATE),
         "KMSKeyId": Prop(
-            at="KmsKeyId",
+            response_path="KmsKeyId",
             empty="",
             write=_UPDATE,
-            to="KmsKeyId",
+            request_path="KmsKeyId",
             warn="reading new log files requires a different key",
         ),
         "S3BucketName": Prop(write=_UPDATE),
         "S3KeyPrefix": Prop(empty="", write=_UPDATE),
         "SnsTopicName": Prop(empty="", write=_UPDATE),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
-        "TrailName": Prop(at="Name"),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+        "TrailName": Prop(response_path="Name"),
     },
     writes=(_UPDATE, _DELIVER, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),
 )
@@ -142,7 +165,9 @@ TRAIL = ResourceType(
 DASHBOARD = ResourceType(
     name="AWS::CloudTrail::Dashboard",
     properties={
-        "Widgets.*.QueryParameters": Prop(kind=Kind.ORDERED, evidence="query parameters are positional"),
+        "Widgets.*.QueryParameters": Prop(
+            kind=ComparisonKind.ORDERED, evidence="query parameters are positional"
+        ),
     },
 )
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Update
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
 from driftwarden.resources.convert import tag_list
-from driftwarden.resources.sources import DEPLOY_TOOL, EXPERIENCE, TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.sources import CDKD_READER, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
-_ONE_METRIC: Final = (
+_SINGLE_METRIC_FIELDS: Final = (
     "MetricName",
     "Namespace",
     "Statistic",
@@ -25,54 +25,64 @@ _ONE_METRIC: Final = (
 )
 
 
-def _not_tracked(update: Update) -> None:
+def _check_not_target_tracking(update: ResourceUpdate) -> None:
     if update.id.startswith("TargetTracking-"):
         raise UpdateFailed("the alarm belongs to a target tracking policy, which would overwrite it")
 
 
-def _of_one_kind(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Keep either a metric or an expression, and a statistic or a percentile, based on what drifted."""
     if "Metrics" in request and not ("MetricName" in request and "Metrics" not in update.drifted):
-        others: tuple[str, ...] = _ONE_METRIC
+        excluded: tuple[str, ...] = _SINGLE_METRIC_FIELDS
     else:
         percentile = "ExtendedStatistic" in update.drifted or "Statistic" not in request
         other = "Statistic" if percentile and "ExtendedStatistic" in request else "ExtendedStatistic"
-        others = ("Metrics", "ThresholdMetricId", other)
-    return {name: value for name, value in request.items() if name not in others}
+        excluded = ("Metrics", "ThresholdMetricId", other)
+    return {name: value for name, value in request.items() if name not in excluded}
 
 
-_PUT = Write("PutMetricAlarm", {"AlarmName": "{id}"}, style="put", check=_not_tracked, complete=_of_one_kind)
-_TAGS = Tags("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn}"})
+_PUT = Write(
+    "PutMetricAlarm",
+    {"AlarmName": "{id}"},
+    style="put",
+    check=_check_not_target_tracking,
+    finalize_request=_drop_conflicting_fields,
+)
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn}"})
 
 ALARM = ResourceType(
     name="AWS::CloudWatch::Alarm",
     service="cloudwatch",
     calls=(
-        Call("DescribeAlarms", {"AlarmNames": ["{id}"], "AlarmTypes": ["MetricAlarm"]}, at="MetricAlarms.0"),
+        Call(
+            "DescribeAlarms",
+            {"AlarmNames": ["{id}"], "AlarmTypes": ["MetricAlarm"]},
+            result_path="MetricAlarms.0",
+        ),
         Call(
             "ListTagsForResource",
             {"ResourceARN": "{main.AlarmArn}"},
-            at="Tags",
-            into="tags",
-            absent=("ResourceNotFoundException", "ResourceNotFound"),
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFoundException", "ResourceNotFound"),
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "DescribeAlarms",
-            {"AlarmNames": NAMES, "AlarmTypes": ["MetricAlarm"], "MaxRecords": 100},
+            {"AlarmNames": RESOURCE_NAMES, "AlarmTypes": ["MetricAlarm"], "MaxRecords": 100},
             "MetricAlarms",
             "AlarmName",
-            most=100,
+            max_names=100,
         ),
-        tags_by("ListTagsForResource", arn_of("cloudwatch", "alarm:{id}")),
+        build_tag_batch("ListTagsForResource", build_arn_template("cloudwatch", "alarm:{id}")),
     ),
     properties={
         "ActionConfiguration": Prop(write=_PUT),
         "ActionsEnabled": Prop(
             empty=True,
             write=_PUT,
-            warn=Caution("alarm actions are enabled again", lambda desired, _: bool(desired)),
+            warn=RevertWarning("alarm actions are enabled again", lambda desired, _: bool(desired)),
         ),
         "AlarmActions": Prop(empty=[], write=_PUT),
         "AlarmDescription": Prop(empty="", write=_PUT),
@@ -86,17 +96,19 @@ ALARM = ResourceType(
         "EvaluationPeriods": Prop(write=_PUT),
         "EvaluationWindow": Prop(write=_PUT),
         "ExtendedStatistic": Prop(write=_PUT),
-        "InsufficientDataActions": Prop(empty=[], write=_PUT, kind=Kind.SET, evidence=TERRAFORM),
-        "MetricName": Prop(empty="", write=_PUT, evidence=DEPLOY_TOOL),
-        "Metrics": Prop(empty=[], kind=Keyed(("Id",)), write=_PUT, evidence=TERRAFORM),
+        "InsufficientDataActions": Prop(empty=[], write=_PUT, kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "MetricName": Prop(empty="", write=_PUT, evidence=CDKD_READER),
+        "Metrics": Prop(empty=[], kind=KeyedList(("Id",)), write=_PUT, evidence=TERRAFORM),
         "Namespace": Prop(empty="", write=_PUT),
-        "OKActions": Prop(empty=[], write=_PUT, kind=Kind.SET, evidence=TERRAFORM),
+        "OKActions": Prop(empty=[], write=_PUT, kind=ComparisonKind.SET, evidence=TERRAFORM),
         "Period": Prop(write=_PUT),
         "Statistic": Prop(empty="", write=_PUT),
-        "Tags": Prop(tag_list, at="tags", write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "Threshold": Prop(write=_PUT),
         "ThresholdMetricId": Prop(write=_PUT),
-        "TreatMissingData": Prop(empty="", filled="missing", write=_PUT, evidence="PutMetricAlarm reference"),
+        "TreatMissingData": Prop(
+            empty="", initial_value="missing", write=_PUT, evidence="PutMetricAlarm reference"
+        ),
         "Unit": Prop(empty="", write=_PUT),
         "WarmUpConfiguration": Prop(write=_PUT),
     },
@@ -107,7 +119,7 @@ ANOMALY_DETECTOR = ResourceType(
     name="AWS::CloudWatch::AnomalyDetector",
     properties={
         "MetricMathAnomalyDetector.MetricDataQueries.*.Label": Prop(
-            unread="CloudWatch does not return it", held=True, evidence=EXPERIENCE
+            unreadable_reason="CloudWatch does not return it", partly_compared=True, evidence=UNDOCUMENTED
         ),
     },
 )
@@ -116,8 +128,8 @@ ANOMALY_DETECTOR = ResourceType(
 COMPOSITE_ALARM = ResourceType(
     name="AWS::CloudWatch::CompositeAlarm",
     properties={
-        "InsufficientDataActions": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "OKActions": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "InsufficientDataActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "OKActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -126,9 +138,11 @@ LOG_ALARM = ResourceType(
     name="AWS::CloudWatch::LogAlarm",
     properties={
         "InsufficientDataActions": Prop(
-            kind=Kind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
+            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
         ),
-        "OKActions": Prop(kind=Kind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"),
+        "OKActions": Prop(
+            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
+        ),
     },
 )
 
@@ -136,9 +150,9 @@ LOG_ALARM = ResourceType(
 METRIC_STREAM = ResourceType(
     name="AWS::CloudWatch::MetricStream",
     properties={
-        "ExcludeFilters": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "IncludeFilters": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "StatisticsConfigurations": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "ExcludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "IncludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "StatisticsConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

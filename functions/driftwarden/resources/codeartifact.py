@@ -8,7 +8,9 @@ from driftwarden.resources.spec import Prop, ResourceType
 DOMAIN = ResourceType(
     name="AWS::CodeArtifact::Domain",
     properties={
-        "PermissionsPolicyDocument": Prop(users_own=True, evidence="PutDomainPermissionsPolicy reference")
+        "PermissionsPolicyDocument": Prop(
+            never_defaulted=True, evidence="PutDomainPermissionsPolicy reference"
+        )
     },
 )
 
@@ -16,7 +18,7 @@ DOMAIN = ResourceType(
 REPOSITORY = ResourceType(
     name="AWS::CodeArtifact::Repository",
     properties={
-        "PermissionsPolicyDocument": Prop(users_own=True, evidence=RECORDED),
+        "PermissionsPolicyDocument": Prop(never_defaulted=True, evidence=RECORDED),
     },
 )
 

@@ -3,39 +3,44 @@
 from __future__ import annotations
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import declares
-from driftwarden.resources.convert import capitalised, each, tag_list
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import template_declares
+from driftwarden.resources.convert import capitalize_keys, map_items, tag_list
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
 REPOSITORY = ResourceType(
     name="AWS::CodeCommit::Repository",
     service="codecommit",
-    lowercase=True,
-    gone=("RepositoryDoesNotExistException",),
+    camel_case_api=True,
+    not_found_codes=("RepositoryDoesNotExistException",),
     calls=(
-        Call("GetRepository", {"repositoryName": "{id}"}, at="repositoryMetadata"),
-        Call("ListTagsForResource", {"resourceArn": "{Arn}"}, at="tags", into="tags"),
+        Call("GetRepository", {"repositoryName": "{id}"}, result_path="repositoryMetadata"),
+        Call("ListTagsForResource", {"resourceArn": "{Arn}"}, result_path="tags", result_key="tags"),
         Call(
             "GetRepositoryTriggers",
             {"repositoryName": "{id}"},
-            at="triggers",
-            into="triggers",
-            lacking=[],
-            when=declares("Triggers"),
+            result_path="triggers",
+            result_key="triggers",
+            default=[],
+            when=template_declares("Triggers"),
         ),
     ),
     properties={
-        "KmsKeyId": Prop(empty="", filled=UNKNOWN, evidence="CreateRepository reference"),
+        "KmsKeyId": Prop(empty="", initial_value=UNKNOWN, evidence="CreateRepository reference"),
         "RepositoryDescription": Prop(empty=""),
         "RepositoryName": Prop(),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
-        "Triggers": Prop(each(capitalised()), at="triggers", kind=Keyed(("Name",)), evidence=TERRAFORM),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Triggers": Prop(
+            map_items(capitalize_keys()),
+            response_path="triggers",
+            kind=KeyedList(("Name",)),
+            evidence=TERRAFORM,
+        ),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (REPOSITORY,)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 NOTIFICATION_RULE = ResourceType(
     name="AWS::CodeStarNotifications::NotificationRule",
     properties={
-        "Targets": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Targets": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

@@ -8,7 +8,7 @@ from typing import TypeAlias
 from driftwarden.frozen import dataclass
 
 
-class Kind(Enum):
+class ComparisonKind(Enum):
     """How to compare a value whose registry schema is incomplete or wrong."""
 
     ORDERED = "a list whose order has a meaning, whatever the schema says"
@@ -38,10 +38,10 @@ class Kind(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Keyed:
+class KeyedList:
     """An unordered list whose elements are identified by `key_fields`."""
 
-    members: tuple[str, ...]
+    key_fields: tuple[str, ...]
 
 
-Likeness: TypeAlias = "Kind | Keyed"
+ComparisonMode: TypeAlias = "ComparisonKind | KeyedList"

@@ -2,21 +2,27 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import TERRAFORM, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
-_FLOW = {"Content": Prop(kind=Kind.JSON, evidence=TERRAFORM)}
+_FLOW = {"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)}
 
 TYPES = (
     ResourceType(
         name="AWS::Connect::AgentStatus",
-        properties={"ResetOrderNumber": Prop(unread="it is a deployment instruction", evidence=UNANSWERED)},
+        properties={
+            "ResetOrderNumber": Prop(
+                unreadable_reason="it is a deployment instruction", evidence=NOT_IN_RESPONSE
+            )
+        },
     ),
     ResourceType(name="AWS::Connect::ContactFlow", properties=_FLOW),
     ResourceType(name="AWS::Connect::ContactFlowModule", properties=_FLOW),
     ResourceType(
         name="AWS::Connect::TaskTemplate",
-        properties={"ClientToken": Prop(unread="it only identifies the request", evidence=UNANSWERED)},
+        properties={
+            "ClientToken": Prop(unreadable_reason="it only identifies the request", evidence=NOT_IN_RESPONSE)
+        },
     ),
 )

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from driftwarden.model import ABSENT, Properties, Record
+from driftwarden.model import ABSENT, Properties, ResourceState
 
 
-class Reading(Protocol):
+class ResourceRead(Protocol):
     """Context for reading one resource: its state entry, the responses so far, and API access."""
 
     @property
@@ -28,14 +28,14 @@ class Reading(Protocol):
     def account(self) -> str: ...
 
     @property
-    def record(self) -> Record: ...
+    def record(self) -> ResourceState: ...
 
     @property
     def properties(self) -> Properties:
         """The template properties."""
 
     @property
-    def siblings(self) -> Mapping[str, Record]: ...
+    def siblings(self) -> Mapping[str, ResourceState]: ...
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path such as `main.Arn` or `props.Name`, or `default`."""
@@ -48,14 +48,14 @@ class Reading(Protocol):
         operation: str,
         params: Mapping[str, Any],
         *,
-        absent: tuple[str, ...] = (),
-        pages_of: str = "",
+        not_configured_codes: tuple[str, ...] = (),
+        paginate_path: str = "",
         region: str = "",
     ) -> Any:
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
 
-class Update(Protocol):
+class ResourceUpdate(Protocol):
     """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests."""
 
     @property
@@ -71,10 +71,10 @@ class Update(Protocol):
     def account(self) -> str: ...
 
     @property
-    def record(self) -> Record: ...
+    def record(self) -> ResourceState: ...
 
     @property
-    def reading(self) -> Reading: ...
+    def reading(self) -> ResourceRead: ...
 
     @property
     def desired(self) -> Properties: ...
@@ -89,39 +89,46 @@ class Update(Protocol):
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""
 
-    def wanted(self, path: str) -> Any:
+    def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
 
-    def unset(self, path: str) -> bool:
+    def is_unset(self, path: str) -> bool:
         """Return whether the baseline leaves a dotted path unconfigured."""
 
     def differs(self, path: str) -> bool:
         """Return whether the property or nested field at a dotted path drifted."""
 
-    def entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
+    def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
 
-    def tag_changes(self, of: str = "Tags") -> tuple[dict[str, str], list[str]]:
+    def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
         """Return the tags to set and the keys to remove."""
 
     def fill(self, template: Any) -> Any:
         """Replace the placeholders in a request template."""
 
-    def ask(self, operation: str, params: Mapping[str, Any], *, absent: tuple[str, ...] = ()) -> Any:
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
         """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
 
     def call(
-        self, operation: str, params: Mapping[str, Any], *, done: tuple[str, ...] = (), region: str = ""
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        already_applied_codes: tuple[str, ...] = (),
+        region: str = "",
     ) -> Any:
         """Call a declared write operation, raising UpdateFailed if it fails."""
 
-    def wait(self, ready: Callable[[Update], bool]) -> None:
+    def wait(self, condition: Callable[[ResourceUpdate], bool]) -> None:
         """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
 
-    def poll(self, look: Callable[[], bool]) -> None:
+    def poll(self, condition: Callable[[], bool]) -> None:
         """Call a function until it returns true, raising UpdateFailed on timeout."""
 
 
-def declares(*names: str) -> Callable[[Reading], bool]:
+def template_declares(*names: str) -> Callable[[ResourceRead], bool]:
     """Build a `Call.when` condition that is true if the template declares any of these properties."""
     return lambda reading: any(reading.get(f"props.{name}") is not ABSENT for name in names)

@@ -14,21 +14,21 @@ from typing import Any
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
 
-Convert = Callable[[Any], Any]
+ConvertFunction = Callable[[Any], Any]
 
 
 @dataclass(frozen=True, slots=True)
 class Converter:
     """A two-way conversion. The service treats `write(read(x))` as equal to `x`."""
 
-    read: Convert
-    write: Convert
+    read: ConvertFunction
+    write: ConvertFunction
 
     def __call__(self, value: Any) -> Any:
         return self.read(value)
 
 
-def _number(value: Any) -> Any:
+def _parse_number(value: Any) -> Any:
     try:
         number = float(value)
     except (TypeError, ValueError):
@@ -36,7 +36,7 @@ def _number(value: Any) -> Any:
     return int(number) if number.is_integer() else number
 
 
-def _json(value: Any) -> Any:
+def _parse_json(value: Any) -> Any:
     if not isinstance(value, str):
         return value
     try:
@@ -45,51 +45,53 @@ def _json(value: Any) -> Any:
         return value
 
 
-def _compact(value: Any) -> str:
+def _dump_json(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
 
 
-def _tag_pairs(tags: Any) -> list[dict[str, str]]:
+def _to_tag_list(tags: Any) -> list[dict[str, str]]:
     pairs: Iterable[tuple[Any, Any]]
     if isinstance(tags, Mapping):
         pairs = tags.items()
     else:
-        pairs = ((_first(t, "Key", "key", "TagKey"), _first(t, "Value", "value", "TagValue")) for t in tags)
+        pairs = (
+            (_get_first(t, "Key", "key", "TagKey"), _get_first(t, "Value", "value", "TagValue")) for t in tags
+        )
     kept = [(k, v) for k, v in pairs if k and not k.startswith("aws:")]
     return [{"Key": k, "Value": "" if v is None else v} for k, v in sorted(kept, key=lambda pair: pair[0])]
 
 
-def _first(tag: Mapping[str, Any], *names: str) -> Any:
+def _get_first(tag: Mapping[str, Any], *names: str) -> Any:
     return next((tag[name] for name in names if name in tag), None)
 
 
-def _as_map(tags: Any) -> dict[str, str]:
-    return {t["Key"]: t["Value"] for t in _tag_pairs(tags)}
+def _to_tag_map(tags: Any) -> dict[str, str]:
+    return {t["Key"]: t["Value"] for t in _to_tag_list(tags)}
 
 
-def _text(value: Any) -> str:
+def _to_string(value: Any) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     return str(value)
 
 
-number = Converter(read=_number, write=_text)
+number = Converter(read=_parse_number, write=_to_string)
 """Converts a number that the API represents as a string."""
 
-flag = Converter(read=lambda value: _text(value) == "true", write=_text)
+flag = Converter(read=lambda value: _to_string(value) == "true", write=_to_string)
 """Converts a boolean that the API represents as a string."""
 
-json_document = Converter(read=_json, write=_compact)
+json_document = Converter(read=_parse_json, write=_dump_json)
 """Converts a JSON string to its parsed value. Invalid JSON is left unchanged."""
 
-tag_list = Converter(read=_tag_pairs, write=_tag_pairs)
+tag_list = Converter(read=_to_tag_list, write=_to_tag_list)
 """Converts tags in any API format to `[{Key, Value}]`, sorted and without `aws:` keys."""
 
-tag_map = Converter(read=_as_map, write=_as_map)
+tag_map = Converter(read=_to_tag_map, write=_to_tag_map)
 """Converts tags in any API format to a map, sorted and without `aws:` keys."""
 
 
-def non_empty(convert: Convert | None = None) -> Convert:
+def non_empty(convert: ConvertFunction | None = None) -> ConvertFunction:
     """Build a converter that maps empty input (None, "", [], {}) to ABSENT, else applies `convert`."""
 
     def read(value: Any) -> Any:
@@ -102,103 +104,107 @@ def non_empty(convert: Convert | None = None) -> Convert:
     return read if convert else Converter(read=read, write=lambda value: value)
 
 
-def _both(read: Convert, write: Convert, *parts: Convert | None) -> Convert:
+def _build_converter(
+    read: ConvertFunction, write: ConvertFunction, *parts: ConvertFunction | None
+) -> ConvertFunction:
     """Return a two-way converter if every part is two-way, otherwise just `read`."""
     one_way = any(part is not None and not isinstance(part, Converter) for part in parts)
     return read if one_way else Converter(read=read, write=write)
 
 
-def back(convert: Convert | None, value: Any) -> Any:
+def to_request_value(convert: ConvertFunction | None, value: Any) -> Any:
     """Convert a property to its request value. Return it unchanged if `convert` is not a `Converter`."""
     return convert.write(value) if isinstance(convert, Converter) else value
 
 
-def if_any(convert: Convert) -> Convert:
+def drop_empty_result(convert: ConvertFunction) -> ConvertFunction:
     """Build a converter that applies `convert` and maps a falsy result to ABSENT."""
-    return _both(lambda value: convert(value) or ABSENT, lambda value: back(convert, value), convert)
+    return _build_converter(
+        lambda value: convert(value) or ABSENT, lambda value: to_request_value(convert, value), convert
+    )
 
 
-def pick(*names: str, **renamed: str | tuple[str, Convert]) -> Convert:
+def pick(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFunction:
     """Build a converter that keeps only the given fields of an object.
 
     Args:
         *names: Fields to copy unchanged.
         **renamed: `Property="ApiField"` or `Property=("ApiField", convert)`.
     """
-    members: dict[str, tuple[str, Convert | None]] = {name: (name, None) for name in names}
+    fields: dict[str, tuple[str, ConvertFunction | None]] = {name: (name, None) for name in names}
     for name, source in renamed.items():
-        members[name] = (source, None) if isinstance(source, str) else source
+        fields[name] = (source, None) if isinstance(source, str) else source
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
-        made = {}
-        for name, (member, convert) in members.items():
-            if value.get(member) is not None:
-                item = convert(value[member]) if convert else value[member]
+        result = {}
+        for name, (field, convert) in fields.items():
+            if value.get(field) is not None:
+                item = convert(value[field]) if convert else value[field]
                 if item is not ABSENT:
-                    made[name] = item
-        return made
+                    result[name] = item
+        return result
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
-        stated = {name: value[name] for name in members if value.get(name) is not None}
-        return {members[name][0]: back(members[name][1], item) for name, item in stated.items()}
+        present = {name: value[name] for name in fields if value.get(name) is not None}
+        return {fields[name][0]: to_request_value(fields[name][1], item) for name, item in present.items()}
 
-    return _both(read, write, *(convert for _, convert in members.values()))
+    return _build_converter(read, write, *(convert for _, convert in fields.values()))
 
 
-def pick_camel(*names: str, **renamed: str | tuple[str, Convert]) -> Convert:
+def pick_camel(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFunction:
     """Build a `pick` converter for an API whose fields are the camelCase forms of `names`."""
     return pick(**{name: f"{name[0].lower()}{name[1:]}" for name in names}, **renamed)
 
 
-def each(convert: Convert) -> Convert:
+def map_items(convert: ConvertFunction) -> ConvertFunction:
     """Build a converter that applies `convert` to every list element."""
-    return _both(
+    return _build_converter(
         lambda values: [convert(v) for v in values],
-        lambda values: [back(convert, v) for v in values],
+        lambda values: [to_request_value(convert, v) for v in values],
         convert,
     )
 
 
-def every(member: str) -> Convert:
+def pluck(field: str) -> ConvertFunction:
     """Build a converter that extracts a field from each element: `[{"Id": "a"}]` -> `["a"]`."""
-    return lambda values: [v[member] for v in values if v.get(member) is not None]
+    return lambda values: [v[field] for v in values if v.get(field) is not None]
 
 
-def holding(member: str) -> Convert:
+def wrap_in(field: str) -> ConvertFunction:
     """Build a converter that wraps a value in an object: `"Active"` -> `{"Mode": "Active"}`."""
-    return Converter(read=lambda value: {member: value}, write=lambda value: value[member])
+    return Converter(read=lambda value: {field: value}, write=lambda value: value[field])
 
 
-def completed(defaults: Mapping[str, Any], *names: str) -> Convert:
+def pick_with_defaults(defaults: Mapping[str, Any], *names: str) -> ConvertFunction:
     """Build a `pick` converter for `names` and the keys of `defaults`, filling in missing defaults."""
     picked = pick(*defaults, *names)
     return Converter(
-        read=lambda value: {**defaults, **picked(value)}, write=lambda value: back(picked, value)
+        read=lambda value: {**defaults, **picked(value)}, write=lambda value: to_request_value(picked, value)
     )
 
 
-def inside(**converts: Convert) -> Convert:
+def convert_fields(**converters: ConvertFunction) -> ConvertFunction:
     """Build a converter that converts the named fields and copies the rest."""
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
-        return {k: converts[k](v) if k in converts else v for k, v in value.items()}
+        return {k: converters[k](v) if k in converters else v for k, v in value.items()}
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
-        return {k: back(converts.get(k), v) for k, v in value.items()}
+        return {k: to_request_value(converters.get(k), v) for k, v in value.items()}
 
-    return _both(read, write, *converts.values())
+    return _build_converter(read, write, *converters.values())
 
 
-def renamed(names: Mapping[str, str]) -> Converter:
+def rename_fields(names: Mapping[str, str]) -> Converter:
     """Build a converter that renames fields (API name -> property name) and copies the rest."""
-    theirs_of = {ours: theirs for theirs, ours in names.items()}
+    api_names = {property_name: api_name for api_name, property_name in names.items()}
     return Converter(
         read=lambda value: {names.get(k, k): v for k, v in value.items()},
-        write=lambda value: {theirs_of.get(k, k): v for k, v in value.items()},
+        write=lambda value: {api_names.get(k, k): v for k, v in value.items()},
     )
 
 
-def recased(upper: bool, verbatim: frozenset[str] = frozenset()) -> Convert:
+def recase_keys(upper: bool, verbatim: frozenset[str] = frozenset()) -> ConvertFunction:
     """Build a converter that recursively changes the case of each key's first letter.
 
     Args:
@@ -215,24 +221,24 @@ def recased(upper: bool, verbatim: frozenset[str] = frozenset()) -> Convert:
     return walk
 
 
-def capitalised(*verbatim: str) -> Converter:
+def capitalize_keys(*verbatim: str) -> Converter:
     """Build a recursive camelCase to PascalCase converter that skips the values of `verbatim` keys."""
     kept = frozenset(verbatim) | {v[:1].upper() + v[1:] for v in verbatim}
-    return Converter(read=recased(True, kept), write=recased(False, kept))
+    return Converter(read=recase_keys(True, kept), write=recase_keys(False, kept))
 
 
-def _iso(value: Any) -> Any:
+def _format_timestamp(value: Any) -> Any:
     if not isinstance(value, datetime):
         return value
     utc = value.astimezone(UTC)
     return f"{utc:%Y-%m-%dT%H:%M:%S}.{utc.microsecond // 1000:03d}Z"
 
 
-iso_time = Converter(read=_iso, write=lambda value: value)
+iso_time = Converter(read=_format_timestamp, write=lambda value: value)
 """Converts a datetime to ISO 8601 in UTC with milliseconds, which requests also accept."""
 
 
-def dictionary_key(text: str) -> tuple[str, str]:
+def build_collation_key(text: str) -> tuple[str, str]:
     """Return a case-insensitive sort key that orders punctuation, then digits, then letters."""
     folded = "".join(("2" if c.isalpha() else "1" if c.isdigit() else "0") + c for c in text.lower())
     return folded, text.swapcase()
@@ -241,7 +247,7 @@ def dictionary_key(text: str) -> tuple[str, str]:
 _IP_PROTOCOLS = {"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
 
 
-def ip_protocol(text: str) -> str:
+def normalize_ip_protocol(text: str) -> str:
     """Return an IP protocol as EC2 stores it: `6` and `TCP` become `tcp`.
 
     EC2 names only ICMP, TCP, UDP and ICMPv6; other numbers are unchanged (EC2 API, IpPermission).
@@ -249,10 +255,10 @@ def ip_protocol(text: str) -> str:
     return _IP_PROTOCOLS.get(text, text.lower())
 
 
-def sorted_by(*members: str) -> Convert:
+def sort_by(*fields: str) -> ConvertFunction:
     """Build a converter that sorts objects by the given fields, ignoring case."""
 
     def read(values: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-        return sorted(values, key=lambda v: dictionary_key(" ".join(str(v.get(m, "")) for m in members)))
+        return sorted(values, key=lambda v: build_collation_key(" ".join(str(v.get(m, "")) for m in fields)))
 
     return read

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.spec import Prop, ResourceType
 
 SEGMENT_DEFINITION = ResourceType(
     name="AWS::CustomerProfiles::SegmentDefinition",
     properties={
-        "SegmentSort.Attributes": Prop(kind=Kind.ORDERED, evidence="SegmentSort reference"),
+        "SegmentSort.Attributes": Prop(kind=ComparisonKind.ORDERED, evidence="SegmentSort reference"),
     },
 )
 

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 JOB = ResourceType(
     name="AWS::DataBrew::Job",
     properties={
         "ProfileConfiguration.ColumnStatisticsConfigurations.*.Selectors": Prop(
-            kind=Kind.SET, evidence=EXPERIENCE
+            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
         ),
     },
 )

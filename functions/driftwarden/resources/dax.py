@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.sources import RECORDED, UNANSWERED
+from driftwarden.resources.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
 CLUSTER = ResourceType(
     name="AWS::DAX::Cluster",
     properties={
-        "AvailabilityZones": Prop(unread="it is only returned per node", evidence=UNANSWERED),
-        "ReplicationFactor": Prop(unread="it is returned under another name", evidence=UNANSWERED),
+        "AvailabilityZones": Prop(unreadable_reason="it is only returned per node", evidence=NOT_IN_RESPONSE),
+        "ReplicationFactor": Prop(
+            unreadable_reason="it is returned under another name", evidence=NOT_IN_RESPONSE
+        ),
     },
 )
 
 
 PARAMETER_GROUP = ResourceType(
     name="AWS::DAX::ParameterGroup",
-    properties={"ParameterNameValues": Prop(filled=UNKNOWN, evidence=RECORDED)},
+    properties={"ParameterNameValues": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
 )
 
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import if_any, tag_list
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import drop_empty_result, tag_list
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Call, Prop, ResourceType, as_is
 
 
-def _kind(reading: Reading) -> Any:
+def _read_default_policy_type(reading: ResourceRead) -> Any:
     return (
         reading.get("main.PolicyDetails.ResourceType")
         if reading.get("main.DefaultPolicy") is True
@@ -24,36 +24,36 @@ def _kind(reading: Reading) -> Any:
 LIFECYCLE_POLICY = ResourceType(
     name="AWS::DLM::LifecyclePolicy",
     service="dlm",
-    gone=("ResourceNotFoundException",),
-    calls=(Call("GetLifecyclePolicy", {"PolicyId": "{id}"}, at="Policy"),),
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(Call("GetLifecyclePolicy", {"PolicyId": "{id}"}, result_path="Policy"),),
     properties={
-        "CopyTags": Prop(at="PolicyDetails.CopyTags"),
-        "CreateInterval": Prop(at="PolicyDetails.CreateInterval"),
+        "CopyTags": Prop(response_path="PolicyDetails.CopyTags"),
+        "CreateInterval": Prop(response_path="PolicyDetails.CreateInterval"),
         "CrossRegionCopyTargets": Prop(
-            at="PolicyDetails.CrossRegionCopyTargets",
-            kind=Kind.SET,
+            response_path="PolicyDetails.CrossRegionCopyTargets",
+            kind=ComparisonKind.SET,
             evidence="CreateLifecyclePolicy reference: each is a Region to copy to",
         ),
         "DefaultPolicy": Prop(
-            read=_kind,
-            unread="Cloud Control never returns it, and DLM returns it only for default policies",
-            held=True,
+            read=_read_default_policy_type,
+            unreadable_reason="Cloud Control never returns it, and DLM returns it only for default policies",
+            partly_compared=True,
             evidence=RECORDED,
         ),
         "Description": Prop(),
-        "Exclusions": Prop(at="PolicyDetails.Exclusions"),
+        "Exclusions": Prop(response_path="PolicyDetails.Exclusions"),
         "ExecutionRoleArn": Prop(),
-        "ExtendDeletion": Prop(at="PolicyDetails.ExtendDeletion"),
-        "PolicyDetails": Prop(if_any(as_is)),
+        "ExtendDeletion": Prop(response_path="PolicyDetails.ExtendDeletion"),
+        "PolicyDetails": Prop(drop_empty_result(as_is)),
         "PolicyDetails.CrossRegionCopyTargets": Prop(
-            kind=Kind.SET, evidence="CreateLifecyclePolicy reference: each is a Region to copy to"
+            kind=ComparisonKind.SET, evidence="CreateLifecyclePolicy reference: each is a Region to copy to"
         ),
-        "RetainInterval": Prop(at="PolicyDetails.RetainInterval"),
+        "RetainInterval": Prop(response_path="PolicyDetails.RetainInterval"),
         "State": Prop(),
         "Tags": Prop(tag_list, empty=[]),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (LIFECYCLE_POLICY,)

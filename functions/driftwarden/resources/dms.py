@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import RECORDED, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
 ENDPOINT = ResourceType(
     name="AWS::DMS::Endpoint",
     properties={
-        "EndpointType": Prop(kind=Kind.CASELESS, evidence=RECORDED),
+        "EndpointType": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
         "ExtraConnectionAttributes": Prop(
-            kind=Kind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
+            kind=ComparisonKind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
         ),
     },
 )
@@ -20,7 +20,7 @@ REPLICATION_INSTANCE = ResourceType(
     name="AWS::DMS::ReplicationInstance",
     properties={
         "AllowMajorVersionUpgrade": Prop(
-            unread="it applies to one update and is not stored", evidence=UNANSWERED
+            unreadable_reason="it applies to one update and is not stored", evidence=NOT_IN_RESPONSE
         ),
         "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
     },

@@ -2,70 +2,72 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.convert import if_any, pick
+from driftwarden.resources.convert import drop_empty_result, pick
 from driftwarden.resources.rds.cluster_only import (
-    CLUSTER_SOON,
-    INSTANCE_AT_ONCE,
-    INSTANCE_SOON,
-    cluster_type,
-    instance_type,
+    MODIFY_CLUSTER,
+    MODIFY_INSTANCE,
+    MODIFY_INSTANCE_IMMEDIATELY,
+    build_cluster_type,
+    build_instance_type,
 )
 from driftwarden.resources.rds.family import (
-    FROM_BACKUP,
+    DEPLOY_OPTION,
     MANAGED_PASSWORD,
-    ORDER,
-    subnet_group,
+    RESTORE_OPTION,
+    build_subnet_group_type,
 )
 from driftwarden.resources.rds.modify import (
-    NO_UNSET,
-    OTHER_CERTIFICATE,
-    OTHER_STORAGE,
+    CERTIFICATE_WARNING,
+    STORAGE_WARNING,
+    UNSET_REFUSAL,
 )
 from driftwarden.resources.spec import Prop
 
-DB_INSTANCE = instance_type(
+DB_INSTANCE = build_instance_type(
     "AWS::DocDB::DBInstance",
     "docdb",
     {
-        "CACertificateIdentifier": Prop(write=INSTANCE_AT_ONCE, refuse=NO_UNSET, warn=OTHER_CERTIFICATE),
-        "CertificateRotationRestart": ORDER,
+        "CACertificateIdentifier": Prop(
+            write=MODIFY_INSTANCE_IMMEDIATELY, refuse=UNSET_REFUSAL, warn=CERTIFICATE_WARNING
+        ),
+        "CertificateRotationRestart": DEPLOY_OPTION,
         "EnablePerformanceInsights": Prop(
-            at="PerformanceInsightsEnabled",
-            write=INSTANCE_SOON,
+            response_path="PerformanceInsightsEnabled",
+            write=MODIFY_INSTANCE,
             default=False,
             evidence="Terraform's aws_docdb_cluster_instance: enable_performance_insights",
         ),
     },
 )
 
-DB_CLUSTER = cluster_type(
+DB_CLUSTER = build_cluster_type(
     "AWS::DocDB::DBCluster",
     "docdb",
     {
         "GlobalClusterIdentifier": Prop(
-            unread="DocumentDB's DescribeDBClusters does not return it",
-            held=True,
+            unreadable_reason="DocumentDB's DescribeDBClusters does not return it",
+            partly_compared=True,
             evidence="DBCluster reference",
         ),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserPassword": Prop(unread="passwords are never returned"),
-        "MasterUserSecretKmsKeyId": Prop(at="MasterUserSecret.KmsKeyId"),
+        "MasterUserPassword": Prop(unreadable_reason="passwords are never returned"),
+        "MasterUserSecretKmsKeyId": Prop(response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
-        "RestoreToTime": FROM_BACKUP,
-        "RestoreType": FROM_BACKUP,
-        "RotateMasterUserPassword": ORDER,
+        "RestoreToTime": RESTORE_OPTION,
+        "RestoreType": RESTORE_OPTION,
+        "RotateMasterUserPassword": DEPLOY_OPTION,
         "ServerlessV2ScalingConfiguration": Prop(
-            if_any(pick("MinCapacity", "MaxCapacity")), write=CLUSTER_SOON, refuse=NO_UNSET
+            drop_empty_result(pick("MinCapacity", "MaxCapacity")), write=MODIFY_CLUSTER, refuse=UNSET_REFUSAL
         ),
-        "SnapshotIdentifier": FROM_BACKUP,
-        "SourceDBClusterIdentifier": FROM_BACKUP,
+        "SnapshotIdentifier": RESTORE_OPTION,
+        "SourceDBClusterIdentifier": RESTORE_OPTION,
         "StorageType": Prop(
-            write=CLUSTER_SOON,
+            write=MODIFY_CLUSTER,
             default="standard",
-            warn=OTHER_STORAGE,
+            warn=STORAGE_WARNING,
             evidence="CreateDBCluster reference",
         ),
-        "UseLatestRestorableTime": FROM_BACKUP,
+        "UseLatestRestorableTime": RESTORE_OPTION,
     },
 )
 
@@ -73,5 +75,5 @@ DB_CLUSTER = cluster_type(
 TYPES = (
     DB_INSTANCE,
     DB_CLUSTER,
-    subnet_group("AWS::DocDB::DBSubnetGroup", "docdb"),
+    build_subnet_group_type("AWS::DocDB::DBSubnetGroup", "docdb"),
 )

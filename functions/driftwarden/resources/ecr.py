@@ -5,23 +5,23 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.resources.caution import Caution, emptied
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import each, json_document, non_empty, pick, tag_list
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.caution import RevertWarning, becomes_empty
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
-_GONE = ("RepositoryNotFoundException",)
+_NOT_FOUND_CODES = ("RepositoryNotFoundException",)
 
 
-def _encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
     kind = configuration.get("encryptionType", "AES256")
     key = {"KmsKey": configuration["kmsKey"]} if kind == "KMS" and "kmsKey" in configuration else {}
     return {"EncryptionType": kind} | key
 
 
-def _with_filters(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
+def _drop_unused_filters(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Send exclusion filters only with a `*_EXCLUSION` mutability, as ECR requires."""
     if not request["imageTagMutability"].endswith("_EXCLUSION"):
         request.pop("imageTagMutabilityExclusionFilters", None)
@@ -30,72 +30,72 @@ def _with_filters(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
 
 _IMAGE_SCANNING_CONFIGURATION = Write("PutImageScanningConfiguration", {"repositoryName": "{id}"})
 _MUTABILITY = Write(
-    "PutImageTagMutability", {"repositoryName": "{id}"}, style="whole", complete=_with_filters
+    "PutImageTagMutability", {"repositoryName": "{id}"}, style="whole", finalize_request=_drop_unused_filters
 )
 _LIFECYCLE_POLICY = Write("PutLifecyclePolicy", {"repositoryName": "{id}"})
 _DELETE_LIFECYCLE_POLICY = Write("DeleteLifecyclePolicy", {"repositoryName": "{id}"})
 _REPOSITORY_POLICY = Write("SetRepositoryPolicy", {"repositoryName": "{id}"})
 _DELETE_REPOSITORY_POLICY = Write("DeleteRepositoryPolicy", {"repositoryName": "{id}"})
-_TAGS = Tags(
-    "TagResource", "UntagResource", {"resourceArn": "{repositoryArn}"}, pairs_at="tags", keys_at="tagKeys"
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"resourceArn": "{repositoryArn}"}, tags_path="tags", keys_path="tagKeys"
 )
 
 REPOSITORY = ResourceType(
     name="AWS::ECR::Repository",
     service="ecr",
-    lowercase=True,
-    gone=_GONE,
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("DescribeRepositories", {"repositoryNames": ["{id}"]}, at="repositories.0"),
+        Call("DescribeRepositories", {"repositoryNames": ["{id}"]}, result_path="repositories.0"),
         Call(
             "GetLifecyclePolicy",
             {"repositoryName": "{id}"},
-            at="lifecyclePolicyText",
-            into="lifecycle",
-            absent=("LifecyclePolicyNotFoundException",),
-            gone=False,
+            result_path="lifecyclePolicyText",
+            result_key="lifecycle",
+            not_configured_codes=("LifecyclePolicyNotFoundException",),
+            detects_deletion=False,
         ),
         Call(
             "GetRepositoryPolicy",
             {"repositoryName": "{id}"},
-            at="policyText",
-            into="policy",
-            absent=("RepositoryPolicyNotFoundException",),
-            gone=False,
+            result_path="policyText",
+            result_key="policy",
+            not_configured_codes=("RepositoryPolicyNotFoundException",),
+            detects_deletion=False,
         ),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{repositoryArn}"},
-            at="tags",
-            into="tags",
-            lacking=[],
-            absent=_GONE,
+            result_path="tags",
+            result_key="tags",
+            default=[],
+            not_configured_codes=_NOT_FOUND_CODES,
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "DescribeRepositories",
-            {"repositoryNames": NAMES},
+            {"repositoryNames": RESOURCE_NAMES},
             "repositories",
             "repositoryName",
-            most=100,
+            max_names=100,
         ),
-        tags_by("ListTagsForResource", arn_of("ecr", "repository/{id}"), "tags"),
+        build_tag_batch("ListTagsForResource", build_arn_template("ecr", "repository/{id}"), "tags"),
     ),
     properties={
-        "EncryptionConfiguration": Prop(_encryption, empty={"EncryptionType": "AES256"}),
+        "EncryptionConfiguration": Prop(_convert_encryption, empty={"EncryptionType": "AES256"}),
         "ImageScanningConfiguration": Prop(
             lambda scan: {"ScanOnPush": scan},
-            at="imageScanningConfiguration.scanOnPush",
+            response_path="imageScanningConfiguration.scanOnPush",
             empty={"ScanOnPush": False},
             write=_IMAGE_SCANNING_CONFIGURATION,
-            to="imageScanningConfiguration.scanOnPush",
-            send=lambda scan: scan.get("ScanOnPush", False),
+            request_path="imageScanningConfiguration.scanOnPush",
+            serialize=lambda scan: scan.get("ScanOnPush", False),
         ),
         "ImageTagMutability": Prop(write=_MUTABILITY, unset="MUTABLE"),
         "ImageTagMutabilityExclusionFilters": Prop(
             non_empty(
-                each(
+                map_items(
                     pick(
                         ImageTagMutabilityExclusionFilterType="filterType",
                         ImageTagMutabilityExclusionFilterValue="filter",
@@ -107,31 +107,32 @@ REPOSITORY = ResourceType(
         ),
         "LifecyclePolicy": Prop(
             non_empty(lambda text: {"LifecyclePolicyText": text}),
-            at="lifecycle",
+            response_path="lifecycle",
             write=_LIFECYCLE_POLICY,
             remove=_DELETE_LIFECYCLE_POLICY,
-            to="lifecyclePolicyText",
-            send=lambda policy: policy["LifecyclePolicyText"],
-            warn=Caution(
+            request_path="lifecyclePolicyText",
+            serialize=lambda policy: policy["LifecyclePolicyText"],
+            warn=RevertWarning(
                 "images that the recorded policy expires are deleted within a day",
-                lambda desired, live: desired != live and not emptied(desired, live),
+                lambda desired, live: desired != live and not becomes_empty(desired, live),
             ),
         ),
         "LifecyclePolicy.RegistryId": Prop(
-            unread="the registry is always the account's own", evidence="PutLifecyclePolicy reference"
+            unreadable_reason="the registry is always the account's own",
+            evidence="PutLifecyclePolicy reference",
         ),
         "RepositoryName": Prop(),
         "RepositoryPolicyText": Prop(
             non_empty(json_document),
-            at="policy",
-            users_own=True,
+            response_path="policy",
+            never_defaulted=True,
             write=_REPOSITORY_POLICY,
             remove=_DELETE_REPOSITORY_POLICY,
-            to="policyText",
+            request_path="policyText",
             warn="the principals that can pull or push images change",
             evidence="RepositoryPolicyNotFoundException reference",
         ),
-        "Tags": Prop(tag_list, at="tags", write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
     },
     writes=(
         _IMAGE_SCANNING_CONFIGURATION,

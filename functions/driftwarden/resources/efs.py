@@ -6,133 +6,139 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, becomes, emptied
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Update, declares
-from driftwarden.resources.convert import each, json_document, non_empty, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceUpdate, template_declares
+from driftwarden.resources.convert import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.sources import RECORDED
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
 
-_FILE_SYSTEM_GONE = ("FileSystemNotFound",)
-_MOUNT_TARGET_GONE = ("MountTargetNotFound",)
+_FILE_SYSTEM_NOT_FOUND = ("FileSystemNotFound",)
+_MOUNT_TARGET_NOT_FOUND = ("MountTargetNotFound",)
 
 
-def _amount(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
+def _drop_unused_throughput(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Drop the throughput value outside provisioned mode, where EFS rejects it."""
     if request["ThroughputMode"] != "provisioned":
         request.pop("ProvisionedThroughputInMibps", None)
     return request
 
 
-def _available(update: Update) -> bool:
+def _is_available(update: ResourceUpdate) -> bool:
     return bool(update.get("main.LifeCycleState", "available") == "available")
 
 
-def _single_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _split_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Put each transition in its own entry, as PutLifecycleConfiguration requires."""
     return [{name: value} for policy in policies for name, value in policy.items()]
 
 
 _THROUGHPUT = Write(
-    "UpdateFileSystem", {"FileSystemId": "{id}"}, style="whole", complete=_amount, ready=_available
+    "UpdateFileSystem",
+    {"FileSystemId": "{id}"},
+    style="whole",
+    finalize_request=_drop_unused_throughput,
+    wait_until=_is_available,
 )
-_LIFECYCLE_CONFIGURATION = Write("PutLifecycleConfiguration", {"FileSystemId": "{id}"}, ready=_available)
+_LIFECYCLE_CONFIGURATION = Write(
+    "PutLifecycleConfiguration", {"FileSystemId": "{id}"}, wait_until=_is_available
+)
 _BACKUP_POLICY = Write("PutBackupPolicy", {"FileSystemId": "{id}"})
 _FILE_SYSTEM_POLICY = Write("PutFileSystemPolicy", {"FileSystemId": "{id}"})
 _DELETE_FILE_SYSTEM_POLICY = Write("DeleteFileSystemPolicy", {"FileSystemId": "{id}"})
 _FILE_SYSTEM_PROTECTION = Write("UpdateFileSystemProtection", {"FileSystemId": "{id}"})
-_TAGS = Tags("TagResource", "UntagResource", {"ResourceId": "{id}"})
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceId": "{id}"})
 
 
 FILE_SYSTEM = ResourceType(
     name="AWS::EFS::FileSystem",
     service="efs",
-    gone=_FILE_SYSTEM_GONE,
+    not_found_codes=_FILE_SYSTEM_NOT_FOUND,
     calls=(
-        Call("DescribeFileSystems", {"FileSystemId": "{id}"}, at="FileSystems.0"),
+        Call("DescribeFileSystems", {"FileSystemId": "{id}"}, result_path="FileSystems.0"),
         Call(
             "DescribeLifecycleConfiguration",
             {"FileSystemId": "{id}"},
-            at="LifecyclePolicies",
-            into="lifecycle",
+            result_path="LifecyclePolicies",
+            result_key="lifecycle",
         ),
         Call(
             "DescribeBackupPolicy",
             {"FileSystemId": "{id}"},
-            at="BackupPolicy.Status",
-            into="backup",
-            absent=("PolicyNotFound",),
+            result_path="BackupPolicy.Status",
+            result_key="backup",
+            not_configured_codes=("PolicyNotFound",),
         ),
         Call(
             "DescribeFileSystemPolicy",
             {"FileSystemId": "{id}"},
-            at="Policy",
-            into="policy",
-            absent=("PolicyNotFound",),
+            result_path="Policy",
+            result_key="policy",
+            not_configured_codes=("PolicyNotFound",),
         ),
         Call(
             "DescribeReplicationConfigurations",
             {"FileSystemId": "{id}"},
-            at="Replications.0.Destinations",
-            into="replication",
-            absent=("ReplicationNotFound",),
-            gone=False,
-            when=declares("ReplicationConfiguration"),
+            result_path="Replications.0.Destinations",
+            result_key="replication",
+            not_configured_codes=("ReplicationNotFound",),
+            detects_deletion=False,
+            when=template_declares("ReplicationConfiguration"),
         ),
     ),
-    busy=("IncorrectFileSystemLifeCycleState",),
+    retryable_codes=("IncorrectFileSystemLifeCycleState",),
     properties={
         "AvailabilityZoneName": Prop(),
         "BackupPolicy": Prop(
             lambda status: {"Status": status},
-            at="backup",
+            response_path="backup",
             write=_BACKUP_POLICY,
-            send=as_is,
+            serialize=as_is,
             unset={"Status": "DISABLED"},
         ),
         "Encrypted": Prop(),
         "FileSystemPolicy": Prop(
             non_empty(json_document),
-            at="policy",
-            users_own=True,
+            response_path="policy",
+            never_defaulted=True,
             write=_FILE_SYSTEM_POLICY,
             remove=_DELETE_FILE_SYSTEM_POLICY,
-            to="Policy",
-            warn=Caution("any client that reaches a mount target has access", emptied),
+            request_path="Policy",
+            warn=RevertWarning("any client that reaches a mount target has access", becomes_empty),
             evidence=RECORDED,
         ),
         "FileSystemProtection": Prop(
             lambda protection: {"ReplicationOverwriteProtection": protection},
-            at="FileSystemProtection.ReplicationOverwriteProtection",
+            response_path="FileSystemProtection.ReplicationOverwriteProtection",
             write=_FILE_SYSTEM_PROTECTION,
-            to="ReplicationOverwriteProtection",
-            send=lambda protection: protection.get("ReplicationOverwriteProtection", "ENABLED"),
+            request_path="ReplicationOverwriteProtection",
+            serialize=lambda protection: protection.get("ReplicationOverwriteProtection", "ENABLED"),
             unset={"ReplicationOverwriteProtection": "ENABLED"},
         ),
         "FileSystemProtection.ReplicationOverwriteProtection": Prop(
-            warn=Caution("a replication may overwrite its files", becomes("DISABLED")),
-            refuse=Caution("only replication can set this value", becomes("REPLICATING")),
+            warn=RevertWarning("a replication may overwrite its files", becomes("DISABLED")),
+            refuse=RevertWarning("only replication can set this value", becomes("REPLICATING")),
         ),
-        "FileSystemTags": Prop(tag_list, at="Tags", empty=[], write=_TAGS),
+        "FileSystemTags": Prop(tag_list, response_path="Tags", empty=[], write=_TAGS),
         "KmsKeyId": Prop(),
         "LifecyclePolicies": Prop(
             non_empty(),
-            at="lifecycle",
-            users_own=True,
+            response_path="lifecycle",
+            never_defaulted=True,
             write=_LIFECYCLE_CONFIGURATION,
-            send=_single_transitions,
+            serialize=_split_transitions,
             unset=[],
             warn="files move to another storage class, which incurs charges",
-            kind=Kind.SET,
+            kind=ComparisonKind.SET,
             evidence=RECORDED,
         ),
         "PerformanceMode": Prop(),
         "ProvisionedThroughputInMibps": Prop(write=_THROUGHPUT),
         "ReplicationConfiguration": Prop(
             lambda destinations: {
-                "Destinations": each(pick("FileSystemId", "Region", "RoleArn"))(destinations)
+                "Destinations": map_items(pick("FileSystemId", "Region", "RoleArn"))(destinations)
             },
-            at="replication",
+            response_path="replication",
         ),
         "ThroughputMode": Prop(
             write=_THROUGHPUT, unset="bursting", warn="the mode cannot change again for 24 hours"
@@ -152,10 +158,10 @@ FILE_SYSTEM = ResourceType(
 ACCESS_POINT = ResourceType(
     name="AWS::EFS::AccessPoint",
     service="efs",
-    gone=("AccessPointNotFound",),
-    calls=(Call("DescribeAccessPoints", {"AccessPointId": "{id}"}, at="AccessPoints.0"),),
+    not_found_codes=("AccessPointNotFound",),
+    calls=(Call("DescribeAccessPoints", {"AccessPointId": "{id}"}, result_path="AccessPoints.0"),),
     properties={
-        "AccessPointTags": Prop(non_empty(tag_list), at="Tags", write=_TAGS),
+        "AccessPointTags": Prop(non_empty(tag_list), response_path="Tags", write=_TAGS),
         "ClientToken": Prop(),
         "FileSystemId": Prop(),
         "PosixUser": Prop(
@@ -171,15 +177,15 @@ _MOUNT_TARGET_SECURITY_GROUPS = Write("ModifyMountTargetSecurityGroups", {"Mount
 MOUNT_TARGET = ResourceType(
     name="AWS::EFS::MountTarget",
     service="efs",
-    gone=_MOUNT_TARGET_GONE,
+    not_found_codes=_MOUNT_TARGET_NOT_FOUND,
     calls=(
-        Call("DescribeMountTargets", {"MountTargetId": "{id}"}, at="MountTargets.0"),
+        Call("DescribeMountTargets", {"MountTargetId": "{id}"}, result_path="MountTargets.0"),
         Call(
             "DescribeMountTargetSecurityGroups",
             {"MountTargetId": "{id}"},
-            at="SecurityGroups",
-            into="groups",
-            absent=_MOUNT_TARGET_GONE,
+            result_path="SecurityGroups",
+            result_key="groups",
+            not_configured_codes=_MOUNT_TARGET_NOT_FOUND,
         ),
     ),
     properties={
@@ -187,7 +193,7 @@ MOUNT_TARGET = ResourceType(
         "IpAddress": Prop(),
         "Ipv6Address": Prop(),
         "SecurityGroups": Prop(
-            at="groups",
+            response_path="groups",
             empty=[],
             write=_MOUNT_TARGET_SECURITY_GROUPS,
             unset=ABSENT,

@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.siblings import between
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.siblings import scaled_between
 from driftwarden.resources.sources import RECORDED, TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 ACCESS_ENTRY = ResourceType(
-    name="AWS::EKS::AccessEntry", properties={"Username": Prop(filled=UNKNOWN, evidence=RECORDED)}
+    name="AWS::EKS::AccessEntry", properties={"Username": Prop(initial_value=UNKNOWN, evidence=RECORDED)}
 )
 
 
 CLUSTER = ResourceType(
     name="AWS::EKS::Cluster",
-    properties={"ResourcesVpcConfig.PublicAccessCidrs": Prop(filled=["0.0.0.0/0"], evidence=RECORDED)},
+    properties={"ResourcesVpcConfig.PublicAccessCidrs": Prop(initial_value=["0.0.0.0/0"], evidence=RECORDED)},
 )
 
 
 FARGATE_PROFILE = ResourceType(
     name="AWS::EKS::FargateProfile",
     properties={
-        "Selectors": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Selectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -31,7 +31,7 @@ NODEGROUP = ResourceType(
     name="AWS::EKS::Nodegroup",
     properties={
         "ScalingConfig.DesiredSize": Prop(
-            moved_by=between("ScalingConfig", "MinSize", "MaxSize"),
+            autoscaled_by=scaled_between("ScalingConfig", "MinSize", "MaxSize"),
             evidence="NodegroupScalingConfig reference: the Cluster Autoscaler of Kubernetes sets it",
         ),
     },

@@ -7,45 +7,50 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.applicationautoscaling import is_named, scaled_by
-from driftwarden.resources.caution import Caution, becomes, lower, older
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import each, every, if_any, pick, tag_list
+from driftwarden.resources.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.caution import RevertWarning, becomes, decreases, downgrades
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
 
-_CLUSTER_GONE = ("CacheClusterNotFound",)
-_SUBNET_GROUP_GONE = ("CacheSubnetGroupNotFoundFault",)
+_CLUSTER_NOT_FOUND = ("CacheClusterNotFound",)
+_SUBNET_GROUP_NOT_FOUND = ("CacheSubnetGroupNotFoundFault",)
 
 
-def _tags(gone: tuple[str, ...]) -> Call:
+def _build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
     return Call(
-        "ListTagsForResource", {"ResourceName": "{ARN}"}, at="TagList", into="tags", lacking=[], absent=gone
+        "ListTagsForResource",
+        {"ResourceName": "{ARN}"},
+        result_path="TagList",
+        result_key="tags",
+        default=[],
+        not_configured_codes=not_found_codes,
     )
 
 
-def _topic(configuration: dict[str, Any]) -> Any:
+def _get_active_topic(configuration: dict[str, Any]) -> Any:
     inactive = configuration.get("TopicStatus") == "inactive"
     return ABSENT if inactive else configuration.get("TopicArn", ABSENT)
 
 
-def _transit_encryption(reading: Reading) -> Any:
-    return reading.get("main.TransitEncryptionEnabled") if reading.get("main.Engine") == "redis" else ABSENT
+def _read_transit_encryption(context: ResourceRead) -> Any:
+    return context.get("main.TransitEncryptionEnabled") if context.get("main.Engine") == "redis" else ABSENT
 
 
-_TAG_WRITES: Final = Tags("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": "{ARN}"})
+_TAG_WRITES: Final = TagWrite("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": "{ARN}"})
 
 
-def _nothing_waits(update: Update) -> None:
+def _check_no_pending_changes(update: ResourceUpdate) -> None:
     """Fail if changes are pending, because ApplyImmediately would apply them too."""
     pending = {k: v for k, v in update.get("main.PendingModifiedValues", {}).items() if v}
     if pending:
-        waiting = ", ".join(sorted(pending))
-        raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {waiting}")
+        pending_names = ", ".join(sorted(pending))
+        raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {pending_names}")
 
 
-def _notify(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
+def _set_topic_status(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Add NotificationTopicStatus, which enables or disables the topic."""
     if "NotificationTopicArn" not in request:
         return request
@@ -58,71 +63,81 @@ def _notify(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
 _MODIFY = Write(
     "ModifyCacheCluster",
     {"CacheClusterId": "{id}", "ApplyImmediately": True},
-    check=_nothing_waits,
-    complete=_notify,
-    ready=lambda update: bool(update.get("main.CacheClusterStatus", "") == "available"),
+    check=_check_no_pending_changes,
+    finalize_request=_set_topic_status,
+    wait_until=lambda update: bool(update.get("main.CacheClusterStatus", "") == "available"),
 )
 
 CACHE_CLUSTER = ResourceType(
     name="AWS::ElastiCache::CacheCluster",
     service="elasticache",
-    gone=_CLUSTER_GONE,
+    not_found_codes=_CLUSTER_NOT_FOUND,
     calls=(
         Call(
             "DescribeCacheClusters",
             {"CacheClusterId": "{id}", "ShowCacheNodeInfo": True},
-            at="CacheClusters.0",
+            result_path="CacheClusters.0",
         ),
-        _tags(_CLUSTER_GONE),
+        _build_tags_call(_CLUSTER_NOT_FOUND),
     ),
     properties={
-        "AZMode": Prop(unread="the API returns the zones, but not how they were chosen"),
+        "AZMode": Prop(unreadable_reason="the API returns the zones, but not how they were chosen"),
         "AutoMinorVersionUpgrade": Prop(
-            write=_MODIFY, warn=Caution("automatic engine patching is disabled", becomes(False))
+            write=_MODIFY, warn=RevertWarning("automatic engine patching is disabled", becomes(False))
         ),
         "CacheNodeType": Prop(),
-        "CacheParameterGroupName": Prop(at="CacheParameterGroup.CacheParameterGroupName", write=_MODIFY),
+        "CacheParameterGroupName": Prop(
+            response_path="CacheParameterGroup.CacheParameterGroupName", write=_MODIFY
+        ),
         "CacheSubnetGroupName": Prop(),
-        "ClusterName": Prop(at="CacheClusterId"),
+        "ClusterName": Prop(response_path="CacheClusterId"),
         "Engine": Prop(),
         "EngineVersion": Prop(
             write=_MODIFY,
             warn="cached data is lost while the engine is replaced",
-            refuse=Caution("the engine cannot be downgraded to an older version", older),
+            refuse=RevertWarning("the engine cannot be downgraded to an older version", downgrades),
         ),
         "IpDiscovery": Prop(write=_MODIFY),
         "LogDeliveryConfigurations": Prop(
-            if_any(each(pick("DestinationDetails", "DestinationType", "LogFormat", "LogType"))),
-            kind=Keyed(("LogType",)),
+            drop_empty_result(
+                map_items(pick("DestinationDetails", "DestinationType", "LogFormat", "LogType"))
+            ),
+            kind=KeyedList(("LogType",)),
             evidence=RECORDED,
         ),
         "NetworkType": Prop(),
         "NotificationTopicArn": Prop(
-            _topic, at="NotificationConfiguration", write=_MODIFY, send=as_is, unset=""
+            _get_active_topic,
+            response_path="NotificationConfiguration",
+            write=_MODIFY,
+            serialize=as_is,
+            unset="",
         ),
         "NumCacheNodes": Prop(
-            write=_MODIFY, refuse=Caution("removing nodes deletes their cached data", lower)
+            write=_MODIFY, refuse=RevertWarning("removing nodes deletes their cached data", decreases)
         ),
-        "Port": Prop(at="CacheNodes.0.Endpoint.Port"),
+        "Port": Prop(response_path="CacheNodes.0.Endpoint.Port"),
         "PreferredAvailabilityZone": Prop(),
-        "PreferredAvailabilityZones": Prop(if_any(every("CustomerAvailabilityZone")), at="CacheNodes"),
+        "PreferredAvailabilityZones": Prop(
+            drop_empty_result(pluck("CustomerAvailabilityZone")), response_path="CacheNodes"
+        ),
         "PreferredMaintenanceWindow": Prop(write=_MODIFY),
         "SnapshotRetentionLimit": Prop(
             default=0,
             write=_MODIFY,
-            warn=Caution("older automatic snapshots are deleted", lower, loses=True),
+            warn=RevertWarning("older automatic snapshots are deleted", decreases, loses_data=True),
             evidence="CreateCacheCluster reference",
         ),
         "SnapshotWindow": Prop(write=_MODIFY),
-        "Tags": Prop(tag_list, at="tags", write=_TAG_WRITES),
-        "TransitEncryptionEnabled": Prop(read=_transit_encryption),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
+        "TransitEncryptionEnabled": Prop(read=_read_transit_encryption),
         "VpcSecurityGroupIds": Prop(
-            every("SecurityGroupId"),
-            at="SecurityGroups",
+            pluck("SecurityGroupId"),
+            response_path="SecurityGroups",
             empty=[],
             write=_MODIFY,
-            to="SecurityGroupIds",
-            send=as_is,
+            request_path="SecurityGroupIds",
+            serialize=as_is,
             unset=ABSENT,
             warn="the set of clients that can connect changes",
         ),
@@ -135,56 +150,64 @@ _CACHE_SUBNET_GROUP = Write("ModifyCacheSubnetGroup", {"CacheSubnetGroupName": "
 SUBNET_GROUP = ResourceType(
     name="AWS::ElastiCache::SubnetGroup",
     service="elasticache",
-    gone=_SUBNET_GROUP_GONE,
+    not_found_codes=_SUBNET_GROUP_NOT_FOUND,
     calls=(
-        Call("DescribeCacheSubnetGroups", {"CacheSubnetGroupName": "{id}"}, at="CacheSubnetGroups.0"),
-        _tags(_SUBNET_GROUP_GONE),
+        Call(
+            "DescribeCacheSubnetGroups", {"CacheSubnetGroupName": "{id}"}, result_path="CacheSubnetGroups.0"
+        ),
+        _build_tags_call(_SUBNET_GROUP_NOT_FOUND),
     ),
     properties={
         "CacheSubnetGroupDescription": Prop(write=_CACHE_SUBNET_GROUP),
         "CacheSubnetGroupName": Prop(),
         "Description": Prop(
-            at="CacheSubnetGroupDescription", write=_CACHE_SUBNET_GROUP, to="CacheSubnetGroupDescription"
+            response_path="CacheSubnetGroupDescription",
+            write=_CACHE_SUBNET_GROUP,
+            request_path="CacheSubnetGroupDescription",
         ),
         "SubnetIds": Prop(
-            every("SubnetIdentifier"),
-            at="Subnets",
+            pluck("SubnetIdentifier"),
+            response_path="Subnets",
             empty=[],
             write=_CACHE_SUBNET_GROUP,
-            send=as_is,
+            serialize=as_is,
             unset=ABSENT,
         ),
-        "Tags": Prop(tag_list, at="tags", write=_TAG_WRITES),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
     },
     writes=(_CACHE_SUBNET_GROUP, _TAG_WRITES),
 )
 
 
-def stored_access(around: Mapping[str, Any]) -> str:
+def normalize_access_string(properties: Mapping[str, Any]) -> str:
     """Return a user's `AccessString` as the service stores it.
 
     Users start with no commands, so `on ~app:* +@read` becomes `on ~app:* -@all +@read` (ElastiCache User
     Guide, "Access strings").
     """
-    words = str(around.get("AccessString", "")).split()
+    words = str(properties.get("AccessString", "")).split()
     first = next((number for number, word in enumerate(words) if word[0] in "+-"), len(words))
-    every = words[first : first + 1] in (["-@all"], ["+@all"]) or {"allcommands", "nocommands"} & set(words)
-    return " ".join(words if every else [*words[:first], "-@all", *words[first:]])
+    has_base_rule = words[first : first + 1] in (["-@all"], ["+@all"]) or {"allcommands", "nocommands"} & set(
+        words
+    )
+    return " ".join(words if has_base_rule else [*words[:first], "-@all", *words[first:]])
 
 
 USER = ResourceType(
     name="AWS::ElastiCache::User",
-    properties={"AccessString": Prop(stores=stored_access, evidence=RECORDED)},
+    properties={"AccessString": Prop(normalize=normalize_access_string, evidence=RECORDED)},
 )
 
-_is_group: Final = is_named("replication-group", "ReplicationGroupId")
+_is_group: Final = match_resource_id("replication-group", "ReplicationGroupId")
 
 REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::ReplicationGroup",
     properties={
-        "LogDeliveryConfigurations": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "NumNodeGroups": Prop(moved_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
-        "ReplicasPerNodeGroup": Prop(moved_by=scaled_by("elasticache:replication-group:Replicas", _is_group)),
+        "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
+        "ReplicasPerNodeGroup": Prop(
+            autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
+        ),
     },
 )
 

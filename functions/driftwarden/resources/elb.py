@@ -5,26 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.model import Record
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.siblings import EVERYTHING, Stack, listed, refers
-from driftwarden.resources.sources import DESCRIBED
+from driftwarden.model import ResourceState
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
+from driftwarden.resources.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec import Prop, ResourceType
 
 
-def _attached(record: Record, stack: Stack) -> Iterator[Any]:
+def _find_autoscaled_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Treat all instances as managed when an Auto Scaling group uses the load balancer."""
     for group in stack.of_type("AWS::AutoScaling::AutoScalingGroup"):
-        if any(refers(name, record) for name in listed(group.properties.get("LoadBalancerNames"))):
-            yield EVERYTHING
+        if any(refers_to(name, record) for name in list_or_empty(group.properties.get("LoadBalancerNames"))):
+            yield ALL_ELEMENTS
 
 
 LOAD_BALANCER = ResourceType(
     name="AWS::ElasticLoadBalancing::LoadBalancer",
     properties={
-        "Instances": Prop(owned_by=_attached),
-        "Listeners": Prop(kind=Keyed(("LoadBalancerPort",)), evidence=DESCRIBED),
-        "Policies": Prop(kind=Keyed(("PolicyName",)), evidence="CreateLoadBalancerPolicy reference"),
+        "Instances": Prop(owned_by=_find_autoscaled_instances),
+        "Listeners": Prop(kind=KeyedList(("LoadBalancerPort",)), evidence=SCHEMA_DESCRIPTION),
+        "Policies": Prop(kind=KeyedList(("PolicyName",)), evidence="CreateLoadBalancerPolicy reference"),
     },
 )
 

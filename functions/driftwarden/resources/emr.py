@@ -7,15 +7,22 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 from driftwarden.resources.applicationautoscaling import scaled_by
-from driftwarden.resources.caution import Caution, becomes, beyond, lower
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, Update, declares
-from driftwarden.resources.convert import Convert, each, if_any, non_empty, pick, tag_list
-from driftwarden.resources.siblings import Stack
-from driftwarden.resources.sources import EXPERIENCE, TERRAFORM, UNANSWERED
-from driftwarden.resources.spec import By, Call, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.caution import RevertWarning, becomes, decreases, differs_outside
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.convert import (
+    ConvertFunction,
+    drop_empty_result,
+    map_items,
+    non_empty,
+    pick,
+    tag_list,
+)
+from driftwarden.resources.siblings import SiblingLookup
+from driftwarden.resources.sources import NOT_IN_RESPONSE, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 
 _PLACEMENT: Final = pick(
     "Ec2KeyName",
@@ -33,40 +40,40 @@ _GROUP: Final = pick(
 _FLEET: Final = pick("Name", "TargetOnDemandCapacity", "TargetSpotCapacity")
 
 
-def _group(group: Mapping[str, Any]) -> dict[str, Any]:
-    stated: dict[str, Any] = _GROUP(group)
-    return {"InstanceCount": 0, "InstanceType": ""} | stated
+def _convert_group(group: Mapping[str, Any]) -> dict[str, Any]:
+    fields: dict[str, Any] = _GROUP(group)
+    return {"InstanceCount": 0, "InstanceType": ""} | fields
 
 
-def _in_fleets(reading: Reading) -> bool:
-    return bool(reading.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
+def _uses_fleets(context: ResourceRead) -> bool:
+    return bool(context.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
 
 
-def _configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
     """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
-    inner = [_configuration(one) for one in configuration.get("Configurations") or ()]
-    made: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
+    inner = [_convert_configuration(item) for item in configuration.get("Configurations") or ()]
+    result: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
         configuration
     )
-    return made | ({"Configurations": inner} if inner else {})
+    return result | ({"Configurations": inner} if inner else {})
 
 
-def _part(member: str, convert: Convert) -> Callable[[Mapping[str, Any], Any], Any]:
+def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mapping[str, Any], Any], Any]:
     """Build a reader that returns the converted field, or None if it is empty."""
-    return lambda answer, _: convert(answer[member]) if answer.get(member) else None
+    return lambda response, _: convert(response[field]) if response.get(field) else None
 
 
-def _disks(answer: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
+def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
     """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
-    volumes = [volume.get("VolumeSpecification") for volume in answer.get("EbsBlockDevices") or ()]
+    volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
     kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
-    found = {
+    fields = {
         "EbsBlockDeviceConfigs": [
             {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
         ],
-        "EbsOptimized": answer.get("EbsOptimized", False),
+        "EbsOptimized": response.get("EbsOptimized", False),
     }
-    return {name: value for name, value in found.items() if name in declared}
+    return {name: value for name, value in fields.items() if name in declared}
 
 
 _TYPE: Final = pick(
@@ -76,134 +83,166 @@ _TYPE: Final = pick(
     "BidPriceAsPercentageOfOnDemandPrice",
     "CustomAmiId",
     "Priority",
-    Configurations=("Configurations", non_empty(each(_configuration))),
+    Configurations=("Configurations", non_empty(map_items(_convert_configuration))),
 )
 
 
-def _types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
+def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
     """Convert a fleet's instance types, including EBS settings where declared."""
-    disks = {one.get("InstanceType"): one.get("EbsConfiguration") for one in declared}
+    disks = {item.get("InstanceType"): item.get("EbsConfiguration") for item in declared}
     return [
-        _TYPE(kind) | ({"EbsConfiguration": _disks(kind, wanted)} if wanted else {})
+        _TYPE(kind) | ({"EbsConfiguration": _convert_ebs_configuration(kind, desired)} if desired else {})
         for kind in fleet.get("InstanceTypeSpecifications") or ()
-        for wanted in (disks.get(kind.get("InstanceType")),)
+        for desired in (disks.get(kind.get("InstanceType")),)
     ] or None
 
 
-_BESIDES: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
+_UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
     "InstanceGroup": {
-        "AutoScalingPolicy": _part("AutoScalingPolicy", pick("Constraints", "Rules")),
-        "Configurations": _part("Configurations", each(_configuration)),
-        "EbsConfiguration": _disks,
+        "AutoScalingPolicy": _build_field_reader("AutoScalingPolicy", pick("Constraints", "Rules")),
+        "Configurations": _build_field_reader("Configurations", map_items(_convert_configuration)),
+        "EbsConfiguration": _convert_ebs_configuration,
     },
     "InstanceFleet": {
-        "InstanceTypeConfigs": _types,
-        "LaunchSpecifications": _part("LaunchSpecifications", as_is),
-        "ResizeSpecifications": _part("ResizeSpecifications", as_is),
+        "InstanceTypeConfigs": _convert_instance_types,
+        "LaunchSpecifications": _build_field_reader("LaunchSpecifications", as_is),
+        "ResizeSpecifications": _build_field_reader("ResizeSpecifications", as_is),
     },
 }
 """Readers for fields that cdkd does not capture. They run only if the template declares the field."""
 
 
-def _by_role(
-    found: list[dict[str, Any]], kind: str, convert: Convert, declared: Mapping[str, Any]
+def _group_by_role(
+    entries: list[dict[str, Any]], kind: str, convert: ConvertFunction, declared: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
-    made: dict[str, Any] = {}
-    for entry in found:
+    result: dict[str, Any] = {}
+    for entry in entries:
         role = entry.get(f"{kind}Type")
         if role in ("MASTER", "CORE"):
             name = f"{role.capitalize()}{kind}"
-            made[name] = convert(entry) | _besides(entry, kind, declared.get(name, {}))
+            result[name] = convert(entry) | _read_uncaptured_fields(entry, kind, declared.get(name, {}))
         elif role == "TASK":
             name = f"Task{kind}s"
-            same = (one for one in declared.get(name, ()) if one.get("Name") == entry.get("Name"))
-            made.setdefault(name, []).append(convert(entry) | _besides(entry, kind, next(same, {})))
-    return made
+            same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
+            result.setdefault(name, []).append(
+                convert(entry) | _read_uncaptured_fields(entry, kind, next(same, {}))
+            )
+    return result
 
 
-def _nameless(answer: Any, cluster: str) -> Any:
+def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
     """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
-    if isinstance(answer, Mapping):
-        return {name: _nameless(value, cluster) for name, value in answer.items()}
-    if isinstance(answer, list):
-        return [_nameless(value, cluster) for value in answer]
-    return "${emr.clusterId}" if answer == cluster else answer
+    if isinstance(response, Mapping):
+        return {name: _restore_cluster_placeholder(value, cluster) for name, value in response.items()}
+    if isinstance(response, list):
+        return [_restore_cluster_placeholder(value, cluster) for value in response]
+    return "${emr.clusterId}" if response == cluster else response
 
 
-def _besides(entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: read(entry, declared[name]) for name, read in _BESIDES[kind].items() if name in declared}
-
-
-def _instances(reading: Reading) -> dict[str, Any]:
-    declared = reading.get("props.Instances", {})
+def _read_uncaptured_fields(
+    entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]
+) -> dict[str, Any]:
     return {
-        **_by_role(_nameless(reading.get("groups", []), reading.id), "InstanceGroup", _group, declared),
-        **_by_role(reading.get("fleets", []), "InstanceFleet", _FLEET, declared),
-        **_PLACEMENT(reading.get("main.Ec2InstanceAttributes", {})),
-        **pick("TerminationProtected", "UnhealthyNodeReplacement")(reading.get("main")),
-        "KeepJobFlowAliveWhenNoSteps": not reading.get("main.AutoTerminate", False),
+        name: read(entry, declared[name])
+        for name, read in _UNCAPTURED_READERS[kind].items()
+        if name in declared
+    }
+
+
+def _read_instances(context: ResourceRead) -> dict[str, Any]:
+    declared = context.get("props.Instances", {})
+    return {
+        **_group_by_role(
+            _restore_cluster_placeholder(context.get("groups", []), context.id),
+            "InstanceGroup",
+            _convert_group,
+            declared,
+        ),
+        **_group_by_role(context.get("fleets", []), "InstanceFleet", _FLEET, declared),
+        **_PLACEMENT(context.get("main.Ec2InstanceAttributes", {})),
+        **pick("TerminationProtected", "UnhealthyNodeReplacement")(context.get("main")),
+        "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
         "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(
-            reading.get("main.Ec2InstanceAttributes", {})
+            context.get("main.Ec2InstanceAttributes", {})
         ),
     }
 
 
-def _members(kind: str, into: str, when: Callable[[Reading], bool]) -> Call:
-    return Call(f"List{kind}", {"ClusterId": "{id}"}, at=kind, into=into, pages=True, when=when, gone=False)
+def _build_list_call(kind: str, result_key: str, when: Callable[[ResourceRead], bool]) -> Call:
+    return Call(
+        f"List{kind}",
+        {"ClusterId": "{id}"},
+        result_path=kind,
+        result_key=result_key,
+        paginate=True,
+        when=when,
+        detects_deletion=False,
+    )
 
 
-def _policy(name: str, into: str) -> Call:
-    return Call(f"Get{name}", {"ClusterId": "{id}"}, at=name, into=into, gone=False, when=declares(name))
+def _build_policy_call(name: str, result_key: str) -> Call:
+    return Call(
+        f"Get{name}",
+        {"ClusterId": "{id}"},
+        result_path=name,
+        result_key=result_key,
+        detects_deletion=False,
+        when=template_declares(name),
+    )
 
 
-def _bootstrap_action(action: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_bootstrap_action(action: Mapping[str, Any]) -> dict[str, Any]:
     script = pick(Path="ScriptPath", Args=("Args", non_empty()))(action)
     return {**pick("Name")(action), "ScriptBootstrapAction": script}
 
 
-def _steps(steps: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _convert_steps(steps: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Convert steps in creation order. EMR lists the newest first."""
-    return [_step(step) for step in reversed(steps)]
+    return [_convert_step(step) for step in reversed(steps)]
 
 
-def _step(step: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_step(step: Mapping[str, Any]) -> dict[str, Any]:
     jar: dict[str, Any] = pick(
         "Jar",
         "MainClass",
         Args=("Args", non_empty()),
-        StepProperties=("Properties", non_empty(_properties)),
+        StepProperties=("Properties", non_empty(_convert_step_properties)),
     )(step.get("Config", {}))
     return {**pick("ActionOnFailure", "Name")(step), "HadoopJarStep": jar}
 
 
-def _properties(found: Mapping[str, str]) -> list[dict[str, str]]:
-    return [{"Key": key, "Value": value} for key, value in sorted(found.items())]
+def _convert_step_properties(fields: Mapping[str, str]) -> list[dict[str, str]]:
+    return [{"Key": key, "Value": value} for key, value in sorted(fields.items())]
 
 
-def _on_instances(*places: str) -> dict[str, Prop]:
+def _build_instance_props(*paths: str) -> dict[str, Prop]:
     """Declare the properties shared by instance groups and fleet instance types."""
-    facts = {
-        "Configurations": Prop(kind=Keyed(("Classification",)), evidence="Configuration reference"),
-        "EbsConfiguration.EbsBlockDeviceConfigs": Prop(kind=Kind.SET, evidence=TERRAFORM),
+    props = {
+        "Configurations": Prop(kind=KeyedList(("Classification",)), evidence="Configuration reference"),
+        "EbsConfiguration.EbsBlockDeviceConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "EbsConfiguration.EbsBlockDeviceConfigs.*.VolumesPerInstance": Prop(
             default=1, evidence="Terraform's aws_emr_cluster: volumes_per_instance"
         ),
     }
-    return {f"Instances.{place}.{name}": fact for place in places for name, fact in facts.items()}
+    return {f"Instances.{path}.{name}": prop for path in paths for name, prop in props.items()}
 
 
 _CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
 
 
-def _resize(update: Update) -> None:
+def _resize(update: ResourceUpdate) -> None:
     """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
-    groups = _sizes(update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount")
-    fleets = _sizes(update, "InstanceFleet", update.get("fleets", []), **{c: c for c in _CAPACITIES})
+    groups = _find_changed_sizes(
+        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
+    )
+    fleets = _find_changed_sizes(
+        update, "InstanceFleet", update.get("fleets", []), **{c: c for c in _CAPACITIES}
+    )
     if not groups and not fleets:
         return
     cluster = update.fill({"ClusterId": "{id}"})
-    managed = update.ask("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
+    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
     if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
         raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
     if groups:
@@ -212,22 +251,28 @@ def _resize(update: Update) -> None:
         update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
 
 
-def _sizes(update: Update, kind: str, found: list[dict[str, Any]], **members: str) -> list[dict[str, Any]]:
+def _find_changed_sizes(
+    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
+) -> list[dict[str, Any]]:
     """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
-    wanted = update.desired["Instances"]
-    recorded = {("TASK", one.get("Name")): one for one in wanted.get(f"Task{kind}s", ())}
-    recorded["CORE", None] = wanted.get(f"Core{kind}", {})
+    desired = update.desired["Instances"]
+    recorded = {("TASK", item.get("Name")): item for item in desired.get(f"Task{kind}s", ())}
+    recorded["CORE", None] = desired.get(f"Core{kind}", {})
     changed = []
-    for entry in found:
+    for entry in entries:
         role = entry[f"{kind}Type"]
-        ours = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
-        size = {n: ours[n] for n, theirs in members.items() if n in ours and ours[n] != entry.get(theirs, 0)}
+        baseline = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
+        size = {
+            n: baseline[n]
+            for n, response_field in fields.items()
+            if n in baseline and baseline[n] != entry.get(response_field, 0)
+        }
         if size:
             changed.append({f"{kind}Id": entry["Id"], **size})
     return changed
 
 
-def _managed(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
+def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
     """Yield the range within which managed scaling may resize any group or fleet."""
     policy = record.properties.get("ManagedScalingPolicy")
     limits = policy.get("ComputeLimits") if isinstance(policy, Mapping) else None
@@ -235,68 +280,74 @@ def _managed(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
         yield 0, limits.get("MaximumCapacityUnits")
 
 
-_SCALED: Final = Prop(moved_by=_managed, evidence="PutManagedScalingPolicy reference")
+_SCALED: Final = Prop(autoscaled_by=_get_managed_scaling_range, evidence="PutManagedScalingPolicy reference")
 
 
-def _sooner(desired: Any, live: Any) -> bool:
+def _shortens_idle_timeout(desired: Any, live: Any) -> bool:
     idle = [side.get("IdleTimeout") if isinstance(side, Mapping) else None for side in (desired, live)]
-    return idle[0] is not None and lower(*idle)
+    return idle[0] is not None and decreases(*idle)
 
 
 _BY_ID: Final = {"ClusterId": "{id}"}
-_AMONG: Final = {"JobFlowIds": ["{id}"]}
-_PROTECTION = Write("SetTerminationProtection", _AMONG)
-_LIFETIME = Write("SetKeepJobFlowAliveWhenNoSteps", _AMONG)
-_REPLACEMENT = Write("SetUnhealthyNodeReplacement", _AMONG)
-_VISIBILITY = Write("SetVisibleToAllUsers", _AMONG)
-_SIZES = By(_resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
-_STEPS_AT_ONCE = Write("ModifyCluster", _BY_ID)
-_IDLE = Write("PutAutoTerminationPolicy", _BY_ID)
-_NOT_IDLE = Write("RemoveAutoTerminationPolicy", _BY_ID)
+_BY_JOB_FLOW_ID: Final = {"JobFlowIds": ["{id}"]}
+_PROTECTION = Write("SetTerminationProtection", _BY_JOB_FLOW_ID)
+_LIFETIME = Write("SetKeepJobFlowAliveWhenNoSteps", _BY_JOB_FLOW_ID)
+_REPLACEMENT = Write("SetUnhealthyNodeReplacement", _BY_JOB_FLOW_ID)
+_VISIBILITY = Write("SetVisibleToAllUsers", _BY_JOB_FLOW_ID)
+_SIZES = CustomWrite(_resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
+_STEP_CONCURRENCY = Write("ModifyCluster", _BY_ID)
+_AUTO_TERMINATION = Write("PutAutoTerminationPolicy", _BY_ID)
+_REMOVE_AUTO_TERMINATION = Write("RemoveAutoTerminationPolicy", _BY_ID)
 _SCALING = Write("PutManagedScalingPolicy", _BY_ID)
-_NO_SCALING = Write("RemoveManagedScalingPolicy", _BY_ID)
-_TAGS = Tags("AddTags", "RemoveTags", {"ResourceId": "{id}"})
+_REMOVE_SCALING = Write("RemoveManagedScalingPolicy", _BY_ID)
+_TAGS = TagWrite("AddTags", "RemoveTags", {"ResourceId": "{id}"})
 
 
 CLUSTER = ResourceType(
     name="AWS::EMR::Cluster",
     service="emr",
     # EMR has no not-found code; it rejects an unknown cluster id as an invalid request.
-    gone=("InvalidRequestException",),
+    not_found_codes=("InvalidRequestException",),
     calls=(
-        Call("DescribeCluster", {"ClusterId": "{id}"}, at="Cluster"),
-        _members("InstanceGroups", "groups", lambda reading: not _in_fleets(reading)),
-        _members("InstanceFleets", "fleets", _in_fleets),
-        _members("BootstrapActions", "bootstrap", declares("BootstrapActions")),
-        _members("Steps", "steps", declares("Steps")),
-        _policy("AutoTerminationPolicy", "idle"),
-        _policy("ManagedScalingPolicy", "scaling"),
+        Call("DescribeCluster", {"ClusterId": "{id}"}, result_path="Cluster"),
+        _build_list_call("InstanceGroups", "groups", lambda context: not _uses_fleets(context)),
+        _build_list_call("InstanceFleets", "fleets", _uses_fleets),
+        _build_list_call("BootstrapActions", "bootstrap", template_declares("BootstrapActions")),
+        _build_list_call("Steps", "steps", template_declares("Steps")),
+        _build_policy_call("AutoTerminationPolicy", "idle"),
+        _build_policy_call("ManagedScalingPolicy", "scaling"),
     ),
     properties={
-        "AdditionalInfo": Prop(unread="no API returns it", held=True, evidence="Cluster reference"),
-        "Applications": Prop(empty=[], kind=Kind.SET, evidence=TERRAFORM),
+        "AdditionalInfo": Prop(
+            unreadable_reason="no API returns it", partly_compared=True, evidence="Cluster reference"
+        ),
+        "Applications": Prop(empty=[], kind=ComparisonKind.SET, evidence=TERRAFORM),
         "AutoScalingRole": Prop(empty=""),
         "AutoTerminationPolicy": Prop(
-            if_any(pick("IdleTimeout")),
-            at="idle",
-            write=_IDLE,
-            remove=_NOT_IDLE,
-            warn=Caution("the cluster terminates, with its data, after a shorter idle time", _sooner),
+            drop_empty_result(pick("IdleTimeout")),
+            response_path="idle",
+            write=_AUTO_TERMINATION,
+            remove=_REMOVE_AUTO_TERMINATION,
+            warn=RevertWarning(
+                "the cluster terminates, with its data, after a shorter idle time", _shortens_idle_timeout
+            ),
         ),
-        "BootstrapActions": Prop(each(_bootstrap_action), at="bootstrap"),
+        "BootstrapActions": Prop(map_items(_convert_bootstrap_action), response_path="bootstrap"),
         "Configurations": Prop(
-            if_any(each(_configuration)), kind=Keyed(("Classification",)), evidence="Configuration reference"
+            drop_empty_result(map_items(_convert_configuration)),
+            kind=KeyedList(("Classification",)),
+            evidence="Configuration reference",
         ),
         "CustomAmiId": Prop(empty=""),
         "EbsRootVolumeIops": Prop(),
         "EbsRootVolumeSize": Prop(),
         "EbsRootVolumeThroughput": Prop(),
         "Instances": Prop(
-            read=_instances,
+            read=_read_instances,
             write=_SIZES,
-            refuse=Caution(
+            refuse=RevertWarning(
                 "the instances of a running cluster can change only in number",
-                beyond(
+                differs_outside(
                     *_CAPACITIES,
                     "HadoopVersion",
                     "InstanceCount",
@@ -306,60 +357,78 @@ CLUSTER = ResourceType(
                 ),
             ),
         ),
-        **_on_instances("CoreInstanceFleet.InstanceTypeConfigs.*"),
+        **_build_instance_props("CoreInstanceFleet.InstanceTypeConfigs.*"),
         **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
-        **_on_instances("CoreInstanceGroup"),
+        **_build_instance_props("CoreInstanceGroup"),
         "Instances.CoreInstanceGroup.InstanceCount": replace(
             _SCALED,
-            warn=Caution("core nodes are removed after HDFS decommissioning, which can take hours", lower),
+            warn=RevertWarning(
+                "core nodes are removed after HDFS decommissioning, which can take hours", decreases
+            ),
         ),
-        "Instances.HadoopVersion": Prop(unread="determined by the EMR release", evidence=UNANSWERED),
+        "Instances.HadoopVersion": Prop(
+            unreadable_reason="determined by the EMR release", evidence=NOT_IN_RESPONSE
+        ),
         "Instances.KeepJobFlowAliveWhenNoSteps": Prop(
             if_declared=True,
             write=_LIFETIME,
-            to="KeepJobFlowAliveWhenNoSteps",
-            warn=Caution("the cluster terminates, with its data, after its last step", becomes(False)),
+            request_path="KeepJobFlowAliveWhenNoSteps",
+            warn=RevertWarning("the cluster terminates, with its data, after its last step", becomes(False)),
         ),
-        **_on_instances("MasterInstanceFleet.InstanceTypeConfigs.*", "MasterInstanceGroup"),
+        **_build_instance_props("MasterInstanceFleet.InstanceTypeConfigs.*", "MasterInstanceGroup"),
         "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
         "Instances.Placement": Prop(if_declared=True),
-        **_on_instances("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
+        **_build_instance_props("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
         **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
-        **_on_instances("TaskInstanceGroups.*"),
+        **_build_instance_props("TaskInstanceGroups.*"),
         "Instances.TaskInstanceGroups.*.InstanceCount": _SCALED,
         "Instances.TerminationProtected": Prop(
             write=_PROTECTION,
-            to="TerminationProtected",
-            warn=Caution("termination protection is disabled", becomes(False)),
+            request_path="TerminationProtected",
+            warn=RevertWarning("termination protection is disabled", becomes(False)),
         ),
-        "Instances.UnhealthyNodeReplacement": Prop(write=_REPLACEMENT, to="UnhealthyNodeReplacement"),
-        "JobFlowRole": Prop(at="Ec2InstanceAttributes.IamInstanceProfile", empty=""),
-        "KerberosAttributes": Prop(if_any(pick("ADDomainJoinUser", "Realm"))),
+        "Instances.UnhealthyNodeReplacement": Prop(
+            write=_REPLACEMENT, request_path="UnhealthyNodeReplacement"
+        ),
+        "JobFlowRole": Prop(response_path="Ec2InstanceAttributes.IamInstanceProfile", empty=""),
+        "KerberosAttributes": Prop(drop_empty_result(pick("ADDomainJoinUser", "Realm"))),
         **{
-            f"KerberosAttributes.{name}": Prop(unread="passwords cannot be read", evidence=EXPERIENCE)
+            f"KerberosAttributes.{name}": Prop(
+                unreadable_reason="passwords cannot be read", evidence=UNDOCUMENTED
+            )
             for name in ("ADDomainJoinPassword", "CrossRealmTrustPrincipalPassword", "KdcAdminPassword")
         },
         "LogEncryptionKmsKeyId": Prop(empty=""),
         "LogUri": Prop(empty=""),
         "ManagedScalingPolicy": Prop(
-            if_any(as_is), at="scaling", write=_SCALING, send=as_is, remove=_NO_SCALING
+            drop_empty_result(as_is),
+            response_path="scaling",
+            write=_SCALING,
+            serialize=as_is,
+            remove=_REMOVE_SCALING,
         ),
         "Name": Prop(empty=""),
         "OSReleaseLabel": Prop(empty=""),
         "PlacementGroupConfigs": Prop(
-            if_any(each(pick("InstanceRole", "PlacementStrategy"))), at="PlacementGroups"
+            drop_empty_result(map_items(pick("InstanceRole", "PlacementStrategy"))),
+            response_path="PlacementGroups",
         ),
         "ReleaseLabel": Prop(empty=""),
         "ScaleDownBehavior": Prop(empty=""),
         "SecurityConfiguration": Prop(empty=""),
         "ServiceRole": Prop(empty=""),
-        "StepConcurrencyLevel": Prop(write=_STEPS_AT_ONCE, unset=1),
-        "Steps": Prop(_steps, at="steps", kind=Kind.AT_LEAST, evidence="AddJobFlowSteps reference"),
+        "StepConcurrencyLevel": Prop(write=_STEP_CONCURRENCY, unset=1),
+        "Steps": Prop(
+            _convert_steps,
+            response_path="steps",
+            kind=ComparisonKind.AT_LEAST,
+            evidence="AddJobFlowSteps reference",
+        ),
         "Tags": Prop(tag_list, empty=[], write=_TAGS),
         "VisibleToAllUsers": Prop(
             empty=False,
             write=_VISIBILITY,
-            warn=Caution("only the cluster's creator can manage it", becomes(False)),
+            warn=RevertWarning("only the cluster's creator can manage it", becomes(False)),
         ),
     },
     writes=(
@@ -367,18 +436,18 @@ CLUSTER = ResourceType(
         _LIFETIME,
         _REPLACEMENT,
         _VISIBILITY,
-        _STEPS_AT_ONCE,
-        _IDLE,
-        _NOT_IDLE,
+        _STEP_CONCURRENCY,
+        _AUTO_TERMINATION,
+        _REMOVE_AUTO_TERMINATION,
         _SCALING,
-        _NO_SCALING,
+        _REMOVE_SCALING,
         _TAGS,
         _SIZES,
     ),
 )
 
 
-def _is_group(record: Record, resource: str) -> bool:
+def _is_group(record: ResourceState, resource: str) -> bool:
     """Match a scalable target id of the form `instancegroup/{cluster}/{group}`."""
     return resource.rpartition("/")[2] == record.physical_id
 
@@ -386,7 +455,9 @@ def _is_group(record: Record, resource: str) -> bool:
 INSTANCE_GROUP_CONFIG = ResourceType(
     name="AWS::EMR::InstanceGroupConfig",
     properties={
-        "InstanceCount": Prop(moved_by=scaled_by("elasticmapreduce:instancegroup:InstanceCount", _is_group)),
+        "InstanceCount": Prop(
+            autoscaled_by=scaled_by("elasticmapreduce:instancegroup:InstanceCount", _is_group)
+        ),
     },
 )
 

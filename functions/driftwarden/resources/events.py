@@ -7,80 +7,84 @@ from typing import Any
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, Update
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
 from driftwarden.resources.convert import (
     Converter,
-    back,
-    capitalised,
-    each,
-    inside,
+    capitalize_keys,
+    convert_fields,
     json_document,
+    map_items,
     non_empty,
     pick,
-    renamed,
+    rename_fields,
     tag_list,
+    to_request_value,
 )
-from driftwarden.resources.sources import DEPLOY_TOOL, RECORDED, TERRAFORM
-from driftwarden.resources.spec import Call, Items, Prop, ResourceType, Tags, Write
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import Batch
+from driftwarden.resources.sources import CDKD_READER, RECORDED, TERRAFORM
+from driftwarden.resources.spec import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import BatchRead
 
-_GONE = ("ResourceNotFoundException",)
+_NOT_FOUND = ("ResourceNotFoundException",)
 _DEFAULT_BUS = "default"
 
-_ecs_names = renamed({"Tags": "TagList", "PlacementStrategy": "PlacementStrategies"})
-_ecs_members = inside(
-    NetworkConfiguration=renamed({"awsvpcConfiguration": "AwsVpcConfiguration"}),
-    PlacementStrategy=capitalised(),
-    PlacementConstraints=capitalised(),
-    CapacityProviderStrategy=capitalised(),
+_ecs_names = rename_fields({"Tags": "TagList", "PlacementStrategy": "PlacementStrategies"})
+_ecs_fields = convert_fields(
+    NetworkConfiguration=rename_fields({"awsvpcConfiguration": "AwsVpcConfiguration"}),
+    PlacementStrategy=capitalize_keys(),
+    PlacementConstraints=capitalize_keys(),
+    CapacityProviderStrategy=capitalize_keys(),
 )
 
 
-def _rule_name(reading: Reading) -> str:
-    return reading.id.rsplit("/", 1)[-1]
+def _get_rule_name(context: ResourceRead) -> str:
+    return context.id.rsplit("/", 1)[-1]
 
 
-def _bus_name(reading: Reading) -> str:
+def _get_bus_name(context: ResourceRead) -> str:
     """Extract the bus from `...:rule/BUS/NAME`. Partner bus names contain slashes."""
-    _, _, path = reading.id.partition(":rule/")
+    _, _, path = context.id.partition(":rule/")
     return path.rpartition("/")[0] or _DEFAULT_BUS
 
 
-def _rule_arn(reading: Reading) -> Any:
+def _get_rule_arn(context: ResourceRead) -> Any:
     """Return the ARN for tag calls. The physical id may be only the rule name."""
-    arn = reading.get("main.Arn", reading.id)
-    return reading.id if reading.id.startswith("arn:") else arn
+    arn = context.get("main.Arn", context.id)
+    return context.id if context.id.startswith("arn:") else arn
 
 
-def _own_arn(reading: Reading) -> Any:
-    return reading.id if reading.id.startswith("arn:") else reading.fill(arn_of("events", "rule/{id}"))
+def _build_rule_arn(context: ResourceRead) -> Any:
+    return (
+        context.id
+        if context.id.startswith("arn:")
+        else context.fill(build_arn_template("events", "rule/{id}"))
+    )
 
 
-def _other_bus(name: str) -> Any:
+def _omit_default_bus(name: str) -> Any:
     return ABSENT if name == _DEFAULT_BUS else name
 
 
 _ecs_parameters = Converter(
-    read=lambda answer: _ecs_names(_ecs_members(answer)),
-    write=lambda value: back(_ecs_members, _ecs_names.write(value)),
+    read=lambda response: _ecs_names(_ecs_fields(response)),
+    write=lambda value: to_request_value(_ecs_fields, _ecs_names.write(value)),
 )
 """Converts an ECS target between EventBridge's ECS-style field names and CloudFormation's."""
 
-_target = inside(EcsParameters=_ecs_parameters)
+_target = convert_fields(EcsParameters=_ecs_parameters)
 
 
-def _dead_letters(arn: str) -> dict[str, str]:
+def _build_dead_letter_config(arn: str) -> dict[str, str]:
     return {"Arn": arn}
 
 
-def _named(queue: Mapping[str, Any]) -> Any:
+def _omit_empty_queue(queue: Mapping[str, Any]) -> Any:
     return queue if queue.get("Arn") else ABSENT
 
 
-def _leave_to_its_service(update: Update) -> None:
+def _check_not_service_managed(update: ResourceUpdate) -> None:
     """Fail for rules managed by an AWS service, which only a forced request can change."""
     owner = update.get("main.ManagedBy")
     if owner is not ABSENT:
@@ -88,70 +92,78 @@ def _leave_to_its_service(update: Update) -> None:
 
 
 def _loses_targets(desired: Any, live: Any) -> bool:
-    recorded, now = (_ids(side) for side in (desired, live))
-    return bool(now - recorded)
+    desired_ids, live_ids = (_get_target_ids(side) for side in (desired, live))
+    return bool(live_ids - desired_ids)
 
 
-def _ids(targets: Any) -> set[Any]:
+def _get_target_ids(targets: Any) -> set[Any]:
     listed: Iterable[Mapping[str, Any]] = targets if isinstance(targets, list) else ()
     return {target.get("Id") for target in listed}
 
 
-def _lacks_trigger(update: Update) -> bool:
-    return update.unset("EventPattern") and update.unset("ScheduleExpression")
+def _lacks_trigger(update: ResourceUpdate) -> bool:
+    return update.is_unset("EventPattern") and update.is_unset("ScheduleExpression")
 
 
-def _is_a_rule(update: Update) -> None:
+def _validate_rule(update: ResourceUpdate) -> None:
     """Require an event pattern or a schedule, because PutRule replaces the whole rule."""
-    _leave_to_its_service(update)
+    _check_not_service_managed(update)
     if _lacks_trigger(update):
         raise UpdateFailed("a rule needs an event pattern or a schedule")
 
 
-_RULE = Write("PutRule", {"Name": _rule_name, "EventBusName": _bus_name}, style="whole", check=_is_a_rule)
-_TARGETS = Items(
+_RULE = Write(
+    "PutRule", {"Name": _get_rule_name, "EventBusName": _get_bus_name}, style="whole", check=_validate_rule
+)
+_TARGETS = ListWrite(
     "PutTargets",
     "RemoveTargets",
-    {"Rule": _rule_name, "EventBusName": _bus_name},
+    {"Rule": _get_rule_name, "EventBusName": _get_bus_name},
     key="Id",
-    at="Targets",
-    remove_at="Ids",
-    many=10,
-    check=_leave_to_its_service,
+    add_path="Targets",
+    remove_path="Ids",
+    batched=10,
+    check=_check_not_service_managed,
 )
-_RULE_TAGS = Tags("TagResource", "UntagResource", {"ResourceARN": _rule_arn})
+_RULE_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": _get_rule_arn})
 
 RULE = ResourceType(
     name="AWS::Events::Rule",
     service="events",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeRule", {"Name": _rule_name, "EventBusName": _bus_name}),
+        Call("DescribeRule", {"Name": _get_rule_name, "EventBusName": _get_bus_name}),
         Call(
             "ListTargetsByRule",
-            {"Rule": _rule_name, "EventBusName": _bus_name},
-            at="Targets",
-            into="targets",
-            pages=True,
-            absent=_GONE,
+            {"Rule": _get_rule_name, "EventBusName": _get_bus_name},
+            result_path="Targets",
+            result_key="targets",
+            paginate=True,
+            not_configured_codes=_NOT_FOUND,
         ),
-        Call("ListTagsForResource", {"ResourceARN": _rule_arn}, at="Tags", into="tags", absent=_GONE),
+        Call(
+            "ListTagsForResource",
+            {"ResourceARN": _get_rule_arn},
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=_NOT_FOUND,
+        ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "ListRules",
-            {"EventBusName": _bus_name},
+            {"EventBusName": _get_bus_name},
             "Rules",
             "Name",
-            name=_rule_name,
-            answers={"DescribeRule": lambda item, _: item},
-            pages=True,
+            name=_get_rule_name,
+            response_builders={"DescribeRule": lambda item, _: item},
+            paginate=True,
         ),
-        tags_by("ListTagsForResource", _own_arn),
+        build_tag_batch("ListTagsForResource", _build_rule_arn),
     ),
     properties={
         "Description": Prop(empty="", write=_RULE, unset=ABSENT),
-        "EventBusName": Prop(_other_bus, default="default", evidence="PutRule reference"),
+        "EventBusName": Prop(_omit_default_bus, default="default", evidence="PutRule reference"),
         "EventPattern": Prop(json_document, write=_RULE),
         "Name": Prop(),
         "RoleArn": Prop(write=_RULE),
@@ -160,22 +172,24 @@ RULE = ResourceType(
             default="ENABLED",
             write=_RULE,
             unset=ABSENT,
-            warn=Caution("a rule that was paused fires again", lambda desired, _: desired != "DISABLED"),
+            warn=RevertWarning(
+                "a rule that was paused fires again", lambda desired, _: desired != "DISABLED"
+            ),
             evidence="PutRule reference",
         ),
-        "Tags": Prop(tag_list, at="tags", write=_RULE_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=_RULE_TAGS),
         "Targets": Prop(
-            each(_target),
-            at="targets",
-            kind=Keyed(("Id",)),
+            map_items(_target),
+            response_path="targets",
+            kind=KeyedList(("Id",)),
             write=_TARGETS,
-            send=each(_target),
-            warn=Caution("targets that are not in the baseline stop receiving events", _loses_targets),
+            serialize=map_items(_target),
+            warn=RevertWarning("targets that are not in the baseline stop receiving events", _loses_targets),
             evidence="PutTargets reference",
         ),
-        "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "Targets.*.EcsParameters.PlatformVersion": Prop(
-            kind=Kind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
         ),
     },
     writes=(_RULE, _TARGETS, _RULE_TAGS),
@@ -188,27 +202,27 @@ _PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
 _REMOVE_PERMISSION = Write(
     "RemovePermission",
     {"EventBusName": "{id}", "RemoveAllPermissions": True},
-    done=("ResourceNotFoundException",),
+    already_applied_codes=("ResourceNotFoundException",),
 )
-_EVENT_BUS_TAGS = Tags("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
+_EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
 
 EVENT_BUS = ResourceType(
     name="AWS::Events::EventBus",
     service="events",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
         Call("DescribeEventBus", {"Name": "{id}"}),
-        Call("ListTagsForResource", {"ResourceARN": "{main.Arn}"}, at="Tags", into="tags"),
+        Call("ListTagsForResource", {"ResourceARN": "{main.Arn}"}, result_path="Tags", result_key="tags"),
     ),
     properties={
         "DeadLetterConfig": Prop(
-            _dead_letters,
-            at="DeadLetterConfig.Arn",
+            _build_dead_letter_config,
+            response_path="DeadLetterConfig.Arn",
             empty={"Arn": ""},
             write=_BUS,
-            send=_named,
+            serialize=_omit_empty_queue,
             unset=ABSENT,
-            evidence=DEPLOY_TOOL,
+            evidence=CDKD_READER,
         ),
         "Description": Prop(empty="", write=_BUS, unset=ABSENT),
         "KmsKeyIdentifier": Prop(
@@ -218,13 +232,13 @@ EVENT_BUS = ResourceType(
         "Name": Prop(),
         "Policy": Prop(
             non_empty(json_document),
-            users_own=True,
+            never_defaulted=True,
             write=_PERMISSION,
             remove=_REMOVE_PERMISSION,
             warn="the set of accounts that can send events changes",
             evidence=RECORDED,
         ),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_EVENT_BUS_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_EVENT_BUS_TAGS),
     },
     writes=(_BUS, _PERMISSION, _REMOVE_PERMISSION, _EVENT_BUS_TAGS),
 )

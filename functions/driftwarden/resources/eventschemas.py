@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 SCHEMA = ResourceType(
     name="AWS::EventSchemas::Schema",
-    properties={"Content": Prop(kind=Kind.JSON, evidence=TERRAFORM)},
+    properties={"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)},
 )
 
 

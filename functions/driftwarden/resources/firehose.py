@@ -6,42 +6,46 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import Convert, pick, tag_list
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import ConvertFunction, pick, tag_list
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
 
-def _without_empty(value: Any) -> Any:
+def _drop_empty_objects(value: Any) -> Any:
     """Remove empty objects recursively, preserving list lengths."""
     if isinstance(value, list):
-        return [_without_empty(element) for element in value]
+        return [_drop_empty_objects(element) for element in value]
     if not isinstance(value, Mapping):
         return value
-    kept = {name: _without_empty(member) for name, member in value.items()}
-    return {name: member for name, member in kept.items() if member != {}}
+    kept = {name: _drop_empty_objects(field_value) for name, field_value in value.items()}
+    return {name: field_value for name, field_value in kept.items() if field_value != {}}
 
 
-def _s3(description: Mapping[str, Any]) -> dict[str, Any]:
-    cleaned: dict[str, Any] = _without_empty(pick(*_S3)(description))
+def _convert_s3(description: Mapping[str, Any]) -> dict[str, Any]:
+    cleaned: dict[str, Any] = _drop_empty_objects(pick(*_S3)(description))
     return {"EncryptionConfiguration": {}, "CloudWatchLoggingOptions": {}} | cleaned
 
 
-def _extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
-    own: dict[str, Any] = _without_empty(pick(*_EXTENDED, S3BackupMode="S3BackupMode")(description))
+def _convert_extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
+    extended: dict[str, Any] = _drop_empty_objects(pick(*_EXTENDED, S3BackupMode="S3BackupMode")(description))
     backup = description.get("S3BackupDescription")
-    made = _s3(description) | {name: {} for name in _EXTENDED} | own
-    return made | {"S3BackupConfiguration": _s3(backup) if backup else {}}
+    result = _convert_s3(description) | {name: {} for name in _EXTENDED} | extended
+    return result | {"S3BackupConfiguration": _convert_s3(backup) if backup else {}}
 
 
-def _indexed(description: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_search_destination(description: Mapping[str, Any]) -> dict[str, Any]:
     """Convert an OpenSearch or Splunk destination, dropping the VpcId that Firehose adds."""
-    made = {name: member for name, member in description.items() if name != "VpcConfigurationDescription"}
+    result = {
+        name: field_value
+        for name, field_value in description.items()
+        if name != "VpcConfigurationDescription"
+    }
     vpc = description.get("VpcConfigurationDescription", {})
-    made["VpcConfiguration"] = {name: member for name, member in vpc.items() if name != "VpcId"}
-    cleaned: dict[str, Any] = _without_empty(made)
+    result["VpcConfiguration"] = {name: field_value for name, field_value in vpc.items() if name != "VpcId"}
+    cleaned: dict[str, Any] = _drop_empty_objects(result)
     return cleaned
 
 
@@ -61,9 +65,9 @@ _EXTENDED: Final = (
     "DynamicPartitioningConfiguration",
 )
 
-_DESTINATIONS: Final[Mapping[str, Convert]] = {
-    "ExtendedS3": _extended_s3,
-    "S3": _s3,
+_DESTINATIONS: Final[Mapping[str, ConvertFunction]] = {
+    "ExtendedS3": _convert_extended_s3,
+    "S3": _convert_s3,
     "Redshift": pick(
         "RoleARN",
         "ClusterJDBCURL",
@@ -74,13 +78,13 @@ _DESTINATIONS: Final[Mapping[str, Convert]] = {
         "S3BackupMode",
         "CloudWatchLoggingOptions",
         "SecretsManagerConfiguration",
-        S3Configuration=("S3DestinationDescription", _s3),
-        S3BackupConfiguration=("S3BackupDescription", _s3),
+        S3Configuration=("S3DestinationDescription", _convert_s3),
+        S3BackupConfiguration=("S3BackupDescription", _convert_s3),
     ),
-    "Elasticsearch": _indexed,
-    "Amazonopensearchservice": _indexed,
-    "AmazonOpenSearchServerless": _indexed,
-    "Splunk": _indexed,
+    "Elasticsearch": _convert_search_destination,
+    "Amazonopensearchservice": _convert_search_destination,
+    "AmazonOpenSearchServerless": _convert_search_destination,
+    "Splunk": _convert_search_destination,
     "HttpEndpoint": pick(
         "EndpointConfiguration",
         "BufferingHints",
@@ -95,81 +99,89 @@ _DESTINATIONS: Final[Mapping[str, Convert]] = {
 """Converters in lookup order. Firehose also returns an extended S3 destination as a plain one."""
 
 
-def _backup(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_backup(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
     """Return the declared S3 backup settings under their CloudFormation names.
 
     cdkd captures them under Firehose's names, or not at all.
     """
-    found: dict[str, Any] = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _s3))(
+    found: dict[str, Any] = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _convert_s3))(
         description
     )
     return {name: value for name, value in found.items() if name in declared}
 
 
-def _destination(kind: str) -> Callable[[Reading], Any]:
-    def read(reading: Reading) -> Any:
-        described = reading.get("main.Destinations.0", {})
+def _build_destination_reader(kind: str) -> Callable[[ResourceRead], Any]:
+    def read(context: ResourceRead) -> Any:
+        described = context.get("main.Destinations.0", {})
         found = next((k for k in _DESTINATIONS if f"{k}DestinationDescription" in described), None)
         if found != kind:
             return ABSENT
         description = described[f"{kind}DestinationDescription"]
-        declared = reading.get(f"props.{kind}DestinationConfiguration", {})
-        return {**_backup(description, declared), **_DESTINATIONS[kind](description)}
+        declared = context.get(f"props.{kind}DestinationConfiguration", {})
+        return {**_convert_backup(description, declared), **_DESTINATIONS[kind](description)}
 
     return read
 
 
 _PARAMETERS: Final = "DestinationConfiguration.ProcessingConfiguration.Processors.*.Parameters"
-_COMPLETED: Final = Prop(
-    kind=Kind.AT_LEAST,
+_PROCESSOR_PARAMETERS: Final = Prop(
+    kind=ComparisonKind.AT_LEAST,
     evidence="reports: Firehose adds the parameters that a processor's declaration leaves out",
 )
 
 DELIVERY_STREAM = ResourceType(
     name="AWS::KinesisFirehose::DeliveryStream",
     service="firehose",
-    gone=("ResourceNotFoundException",),
+    not_found_codes=("ResourceNotFoundException",),
     calls=(
-        Call("DescribeDeliveryStream", {"DeliveryStreamName": "{id}"}, at="DeliveryStreamDescription"),
-        Call("ListTagsForDeliveryStream", {"DeliveryStreamName": "{id}"}, at="Tags", into="tags"),
+        Call(
+            "DescribeDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="DeliveryStreamDescription"
+        ),
+        Call(
+            "ListTagsForDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="Tags", result_key="tags"
+        ),
     ),
     properties={
         "AmazonOpenSearchServerlessDestinationConfiguration": Prop(
-            read=_destination("AmazonOpenSearchServerless")
+            read=_build_destination_reader("AmazonOpenSearchServerless")
         ),
-        f"AmazonOpenSearchServerless{_PARAMETERS}": _COMPLETED,
-        "AmazonopensearchserviceDestinationConfiguration": Prop(read=_destination("Amazonopensearchservice")),
-        f"Amazonopensearchservice{_PARAMETERS}": _COMPLETED,
+        f"AmazonOpenSearchServerless{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "AmazonopensearchserviceDestinationConfiguration": Prop(
+            read=_build_destination_reader("Amazonopensearchservice")
+        ),
+        f"Amazonopensearchservice{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "DeliveryStreamEncryptionConfigurationInput": Prop(
-            pick("KeyARN", "KeyType"), at="DeliveryStreamEncryptionConfiguration", empty={}
+            pick("KeyARN", "KeyType"), response_path="DeliveryStreamEncryptionConfiguration", empty={}
         ),
         "DeliveryStreamName": Prop(),
         "DeliveryStreamType": Prop(),
         "DirectPutSourceConfiguration": Prop(
-            pick("ThroughputHintInMBs"), at="Source.DirectPutSourceDescription"
+            pick("ThroughputHintInMBs"), response_path="Source.DirectPutSourceDescription"
         ),
-        "ElasticsearchDestinationConfiguration": Prop(read=_destination("Elasticsearch")),
-        f"Elasticsearch{_PARAMETERS}": _COMPLETED,
-        "ExtendedS3DestinationConfiguration": Prop(read=_destination("ExtendedS3")),
-        f"ExtendedS3{_PARAMETERS}": _COMPLETED,
-        "HttpEndpointDestinationConfiguration": Prop(read=_destination("HttpEndpoint")),
-        f"HttpEndpoint{_PARAMETERS}": _COMPLETED,
-        f"Iceberg{_PARAMETERS}": _COMPLETED,
+        "ElasticsearchDestinationConfiguration": Prop(read=_build_destination_reader("Elasticsearch")),
+        f"Elasticsearch{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "ExtendedS3DestinationConfiguration": Prop(read=_build_destination_reader("ExtendedS3")),
+        f"ExtendedS3{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "HttpEndpointDestinationConfiguration": Prop(read=_build_destination_reader("HttpEndpoint")),
+        f"HttpEndpoint{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        f"Iceberg{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "KinesisStreamSourceConfiguration": Prop(
-            pick("KinesisStreamARN", "RoleARN"), at="Source.KinesisStreamSourceDescription"
+            pick("KinesisStreamARN", "RoleARN"), response_path="Source.KinesisStreamSourceDescription"
         ),
-        "RedshiftDestinationConfiguration": Prop(read=_destination("Redshift")),
-        f"Redshift{_PARAMETERS}": _COMPLETED,
+        "RedshiftDestinationConfiguration": Prop(read=_build_destination_reader("Redshift")),
+        f"Redshift{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "S3DestinationConfiguration": Prop(
-            read=_destination("S3"), alternate="ExtendedS3DestinationConfiguration", evidence=RECORDED
+            read=_build_destination_reader("S3"),
+            alternate="ExtendedS3DestinationConfiguration",
+            evidence=RECORDED,
         ),
-        f"Snowflake{_PARAMETERS}": _COMPLETED,
-        "SplunkDestinationConfiguration": Prop(read=_destination("Splunk")),
-        f"Splunk{_PARAMETERS}": _COMPLETED,
-        "Tags": Prop(tag_list, at="tags", empty=[]),
+        f"Snowflake{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "SplunkDestinationConfiguration": Prop(read=_build_destination_reader("Splunk")),
+        f"Splunk{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (DELIVERY_STREAM,)

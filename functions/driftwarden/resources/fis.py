@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 EXPERIMENT_TEMPLATE = ResourceType(
     name="AWS::FIS::ExperimentTemplate",
     properties={
-        "StopConditions": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "StopConditions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

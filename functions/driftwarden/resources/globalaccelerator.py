@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 ENDPOINT_GROUP = ResourceType(
     name="AWS::GlobalAccelerator::EndpointGroup",
     properties={
-        "EndpointConfigurations": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "PortOverrides": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "EndpointConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "PortOverrides": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -18,7 +18,7 @@ ENDPOINT_GROUP = ResourceType(
 LISTENER = ResourceType(
     name="AWS::GlobalAccelerator::Listener",
     properties={
-        "PortRanges": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "PortRanges": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 DETECTOR = ResourceType(
     name="AWS::GuardDuty::Detector",
     properties={
         "Features": Prop(
-            kind=Kind.AT_LEAST,
+            kind=ComparisonKind.AT_LEAST,
             evidence="CreateDetector reference: features that are not named are enabled too",
         ),
-        "Features.*.AdditionalConfiguration": Prop(kind=Kind.AT_LEAST, evidence=EXPERIENCE),
+        "Features.*.AdditionalConfiguration": Prop(kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED),
     },
 )
 

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 DISTRIBUTION = ResourceType(
     name="AWS::ImageBuilder::DistributionConfiguration",
     properties={
-        "Distributions.*.FastLaunchConfigurations": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "Distributions.*.LaunchTemplateConfigurations": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Distributions.*.FastLaunchConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Distributions.*.LaunchTemplateConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
 INFRASTRUCTURE = ResourceType(
     name="AWS::ImageBuilder::InfrastructureConfiguration",
-    properties={"InstanceTypes": Prop(kind=Kind.SET, evidence=TERRAFORM)},
+    properties={"InstanceTypes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )
 
 

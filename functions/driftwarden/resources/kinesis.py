@@ -5,126 +5,161 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.model import ABSENT, Record
-from driftwarden.resources.caution import Caution, lower
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import holding, tag_list, tag_map
-from driftwarden.resources.siblings import Stack
-from driftwarden.resources.spec import By, Call, Items, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.model import ABSENT, ResourceState
+from driftwarden.resources.caution import RevertWarning, decreases
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import tag_list, tag_map, wrap_in
+from driftwarden.resources.siblings import SiblingLookup
+from driftwarden.resources.spec import (
+    Call,
+    CustomWrite,
+    ListWrite,
+    Prop,
+    ResourceType,
+    TagWrite,
+    Write,
+    as_is,
+)
 
-_GONE = ("ResourceNotFoundException",)
+_NOT_FOUND = ("ResourceNotFoundException",)
 
 
-def _listed_shards(reading: Reading) -> object:
+def _read_shard_count(context: ResourceRead) -> object:
     """Return the shard count, or ABSENT for on-demand streams, which scale with traffic."""
-    if reading.get("main.StreamModeDetails.StreamMode") != "PROVISIONED":
+    if context.get("main.StreamModeDetails.StreamMode") != "PROVISIONED":
         return ABSENT
-    return len(reading.get("main.Shards", []))
+    return len(context.get("main.Shards", []))
 
 
-def _by_traffic(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
+def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
     """Allow any shard count in on-demand mode, where Cloud Control still returns one."""
     if record.baseline.get("StreamModeDetails") == {"StreamMode": "ON_DEMAND"}:
         yield 1, float("inf")
 
 
-def _encryption(reading: Reading) -> dict[str, Any]:
-    key = reading.get("main.KeyId")
-    kind = {"EncryptionType": reading.get("main.EncryptionType", "NONE")}
+def _read_encryption(context: ResourceRead) -> dict[str, Any]:
+    key = context.get("main.KeyId")
+    kind = {"EncryptionType": context.get("main.EncryptionType", "NONE")}
     return kind if key is ABSENT else kind | {"KeyId": key}
 
 
-def _encrypt(update: Update) -> None:
+def _set_encryption(update: ResourceUpdate) -> None:
     """Start or stop encryption. Starting it again changes the key."""
-    wanted, live = (bag.get("StreamEncryption") or {} for bag in (update.desired, update.live))
-    held = wanted if wanted.get("EncryptionType", "NONE") != "NONE" else live
-    request = {**update.fill(_NAMED), "EncryptionType": "KMS", "KeyId": held.get("KeyId", _OWN_KEY)}
-    update.call("StartStreamEncryption" if held is wanted else "StopStreamEncryption", request)
-    update.wait(_active)
+    desired, live = (properties.get("StreamEncryption") or {} for properties in (update.desired, update.live))
+    encryption = desired if desired.get("EncryptionType", "NONE") != "NONE" else live
+    request = {
+        **update.fill(_BY_NAME),
+        "EncryptionType": "KMS",
+        "KeyId": encryption.get("KeyId", _AWS_MANAGED_KEY),
+    }
+    update.call("StartStreamEncryption" if encryption is desired else "StopStreamEncryption", request)
+    update.wait(_is_active)
 
 
-def _active(update: Update) -> bool:
+def _is_active(update: ResourceUpdate) -> bool:
     return bool(update.get("main.StreamStatus") == "ACTIVE")
 
 
-def _grows(update: Update) -> bool:
-    return not lower(update.desired.get("RetentionPeriodHours", 24), update.live.get("RetentionPeriodHours"))
+def _increases_retention(update: ResourceUpdate) -> bool:
+    return not decreases(
+        update.desired.get("RetentionPeriodHours", 24), update.live.get("RetentionPeriodHours")
+    )
 
 
-_NAMED: Final = {"StreamName": "{id}"}
-_OWN_KEY: Final = "alias/aws/kinesis"
+_BY_NAME: Final = {"StreamName": "{id}"}
+_AWS_MANAGED_KEY: Final = "alias/aws/kinesis"
 _BY_ARN: Final = {"StreamARN": "{main.StreamARN}"}
-_LONGER = Write("IncreaseStreamRetentionPeriod", _NAMED, when=_grows, ready=_active)
-_SHORTER = Write(
-    "DecreaseStreamRetentionPeriod", _NAMED, when=lambda update: not _grows(update), ready=_active
+_INCREASE_RETENTION = Write(
+    "IncreaseStreamRetentionPeriod", _BY_NAME, when=_increases_retention, wait_until=_is_active
 )
-_MODE = Write("UpdateStreamMode", _BY_ARN, ready=_active)
-_SHARDS = Write("UpdateShardCount", {**_NAMED, "ScalingType": "UNIFORM_SCALING"}, ready=_active)
-_SIZE = Write("UpdateMaxRecordSize", _BY_ARN, ready=_active)
-_ENCRYPTION = By(_encrypt, ("StartStreamEncryption", "StopStreamEncryption"))
-_MONITORING = Items(
-    "EnableEnhancedMonitoring", "DisableEnhancedMonitoring", _NAMED, at="ShardLevelMetrics", many=True
+_DECREASE_RETENTION = Write(
+    "DecreaseStreamRetentionPeriod",
+    _BY_NAME,
+    when=lambda update: not _increases_retention(update),
+    wait_until=_is_active,
 )
-_TAGS = Tags("AddTagsToStream", "RemoveTagsFromStream", _NAMED, pairs=tag_map)
+_MODE = Write("UpdateStreamMode", _BY_ARN, wait_until=_is_active)
+_SHARDS = Write("UpdateShardCount", {**_BY_NAME, "ScalingType": "UNIFORM_SCALING"}, wait_until=_is_active)
+_SIZE = Write("UpdateMaxRecordSize", _BY_ARN, wait_until=_is_active)
+_ENCRYPTION = CustomWrite(_set_encryption, ("StartStreamEncryption", "StopStreamEncryption"))
+_MONITORING = ListWrite(
+    "EnableEnhancedMonitoring",
+    "DisableEnhancedMonitoring",
+    _BY_NAME,
+    add_path="ShardLevelMetrics",
+    batched=True,
+)
+_TAGS = TagWrite("AddTagsToStream", "RemoveTagsFromStream", _BY_NAME, serialize_tags=tag_map)
 
 
-def _metrics(monitoring: list[dict[str, Any]]) -> list[str]:
+def _flatten_metrics(monitoring: list[dict[str, Any]]) -> list[str]:
     return [metric for entry in monitoring for metric in entry.get("ShardLevelMetrics", [])]
 
 
 STREAM = ResourceType(
     name="AWS::Kinesis::Stream",
     service="kinesis",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeStream", {"StreamName": "{id}"}, at="StreamDescription"),
-        Call("DescribeStreamSummary", {"StreamName": "{id}"}, at="StreamDescriptionSummary", into="summary"),
-        Call("ListTagsForStream", {"StreamName": "{id}"}, at="Tags", into="tags"),
+        Call("DescribeStream", {"StreamName": "{id}"}, result_path="StreamDescription"),
+        Call(
+            "DescribeStreamSummary",
+            {"StreamName": "{id}"},
+            result_path="StreamDescriptionSummary",
+            result_key="summary",
+        ),
+        Call("ListTagsForStream", {"StreamName": "{id}"}, result_path="Tags", result_key="tags"),
     ),
     properties={
         "DesiredShardLevelMetrics": Prop(
-            _metrics, at="EnhancedMonitoring", empty=[], write=_MONITORING, send=as_is
+            _flatten_metrics, response_path="EnhancedMonitoring", empty=[], write=_MONITORING, serialize=as_is
         ),
-        "MaxRecordSizeInKiB": Prop(at="summary.MaxRecordSizeInKiB", write=_SIZE),
-        "Name": Prop(at="StreamName"),
-        "RecordDistributionStrategy": Prop(at="summary.RecordDistributionStrategy"),
+        "MaxRecordSizeInKiB": Prop(response_path="summary.MaxRecordSizeInKiB", write=_SIZE),
+        "Name": Prop(response_path="StreamName"),
+        "RecordDistributionStrategy": Prop(response_path="summary.RecordDistributionStrategy"),
         "RetentionPeriodHours": Prop(
-            write=(_LONGER, _SHORTER),
+            write=(_INCREASE_RETENTION, _DECREASE_RETENTION),
             default=24,
-            warn=Caution("records older than the retention period are deleted", lower, loses=True),
+            warn=RevertWarning(
+                "records older than the retention period are deleted", decreases, loses_data=True
+            ),
             evidence="PutRecord reference",
         ),
         "ShardCount": Prop(
-            read=_listed_shards,
+            read=_read_shard_count,
             write=_SHARDS,
-            to="TargetShardCount",
-            send=as_is,
+            request_path="TargetShardCount",
+            serialize=as_is,
             warn="shards are split or merged, which may override automatic scaling",
-            moved_by=_by_traffic,
+            autoscaled_by=_get_on_demand_range,
             evidence="StreamModeDetails reference",
         ),
         "StreamEncryption": Prop(
-            read=_encryption,
+            read=_read_encryption,
             write=_ENCRYPTION,
             warn="record encryption changes, and consumers need access to the key",
         ),
         "StreamModeDetails": Prop(
-            holding("StreamMode"), at="StreamModeDetails.StreamMode", write=_MODE, send=as_is
+            wrap_in("StreamMode"), response_path="StreamModeDetails.StreamMode", write=_MODE, serialize=as_is
         ),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
     },
-    writes=(_LONGER, _SHORTER, _MODE, _SHARDS, _SIZE, _ENCRYPTION, _MONITORING, _TAGS),
+    writes=(_INCREASE_RETENTION, _DECREASE_RETENTION, _MODE, _SHARDS, _SIZE, _ENCRYPTION, _MONITORING, _TAGS),
 )
 
 STREAM_CONSUMER = ResourceType(
     name="AWS::Kinesis::StreamConsumer",
     service="kinesis",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeStreamConsumer", {"ConsumerARN": "{id}"}, at="ConsumerDescription"),
-        Call("ListTagsForResource", {"ResourceARN": "{id}"}, at="Tags", into="tags"),
+        Call("DescribeStreamConsumer", {"ConsumerARN": "{id}"}, result_path="ConsumerDescription"),
+        Call("ListTagsForResource", {"ResourceARN": "{id}"}, result_path="Tags", result_key="tags"),
     ),
-    properties={"ConsumerName": Prop(), "StreamARN": Prop(), "Tags": Prop(tag_list, at="tags", empty=[])},
+    properties={
+        "ConsumerName": Prop(),
+        "StreamARN": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+    },
 )
 
 TYPES = (STREAM, STREAM_CONSUMER)

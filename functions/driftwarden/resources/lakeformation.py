@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import TERRAFORM, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 DATA_LAKE_SETTINGS = ResourceType(
     name="AWS::LakeFormation::DataLakeSettings",
     properties={
-        "Admins": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "MutationType": Prop(unread="only controls how a deploy updates the admins", evidence=UNANSWERED),
-        "ReadOnlyAdmins": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Admins": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "MutationType": Prop(
+            unreadable_reason="only controls how a deploy updates the admins", evidence=NOT_IN_RESPONSE
+        ),
+        "ReadOnlyAdmins": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.sources import DESCRIBED
+from driftwarden.resources.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec import Prop, ResourceType
 
 GEOFENCE_COLLECTION = ResourceType(
     name="AWS::Location::GeofenceCollection",
     properties={
-        "PricingPlanDataSource": Prop(unread="Amazon Location does not use it any more", evidence=DESCRIBED)
+        "PricingPlanDataSource": Prop(
+            unreadable_reason="Amazon Location does not use it any more", evidence=SCHEMA_DESCRIPTION
+        )
     },
 )
 
@@ -16,7 +18,9 @@ GEOFENCE_COLLECTION = ResourceType(
 TRACKER = ResourceType(
     name="AWS::Location::Tracker",
     properties={
-        "PricingPlanDataSource": Prop(unread="Amazon Location does not use it any more", evidence=DESCRIBED)
+        "PricingPlanDataSource": Prop(
+            unreadable_reason="Amazon Location does not use it any more", evidence=SCHEMA_DESCRIPTION
+        )
     },
 )
 

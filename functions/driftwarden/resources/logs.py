@@ -5,29 +5,29 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.model import ABSENT, UNKNOWN
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.contexts import Reading, Update, declares
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate, template_declares
 from driftwarden.resources.convert import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.sources import RECORDED
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
 _NOT_CONFIGURED = ("ResourceNotFoundException", "InvalidParameterException", "InvalidOperationException")
 """Only the STANDARD log class supports data protection and indexes; others reject the calls as invalid."""
 
 
-def _arn_without_streams(reading: Reading) -> Any:
+def _get_log_group_arn(context: ResourceRead) -> Any:
     """Return the ARN without the `:*` suffix, as tagging operations require."""
-    return reading.get("main.arn", "").removesuffix(":*") or reading.get("main.logGroupArn")
+    return context.get("main.arn", "").removesuffix(":*") or context.get("main.logGroupArn")
 
 
-def _was_never_protected(reading: Reading) -> bool:
+def _was_never_protected(context: ResourceRead) -> bool:
     """A log group shows the status of its data protection if it has, or ever had, a policy."""
-    return reading.get("main.dataProtectionStatus") is ABSENT
+    return context.get("main.dataProtectionStatus") is ABSENT
 
 
-def _own_documents(policies: list[dict[str, Any]]) -> list[Any]:
+def _extract_group_policies(policies: list[dict[str, Any]]) -> list[Any]:
     return [
         json_document(policy["policyDocument"])
         for policy in policies
@@ -35,27 +35,32 @@ def _own_documents(policies: list[dict[str, Any]]) -> list[Any]:
     ]
 
 
-def _only_document(documents: list[Any]) -> str:
+def _serialize_index_policy(documents: list[Any]) -> str:
     """Serialize the first document. A log group has at most one index policy."""
     return str(json_document.write(documents[0]))
 
 
-def _expires(update: Update) -> bool:
+def _has_retention(update: ResourceUpdate) -> bool:
     """Check for a desired retention period. Unlimited retention requires deleting the policy."""
     return bool(update.desired.get("RetentionInDays"))
 
 
 def _expires_sooner(desired: Any, live: Any) -> bool:
     forever = float("inf")
-    kept, now = (forever if days is ABSENT else float(days or forever) for days in (desired, live))
-    return kept < now
+    desired_days, live_days = (
+        forever if days is ABSENT else float(days or forever) for days in (desired, live)
+    )
+    return desired_days < live_days
 
 
 _ASSOCIATE_KMS_KEY = Write("AssociateKmsKey", {"logGroupName": "{id}"})
 _DISASSOCIATE_KMS_KEY = Write("DisassociateKmsKey", {"logGroupName": "{id}"})
-_RETENTION = Write("PutRetentionPolicy", {"logGroupName": "{id}"}, when=_expires)
+_RETENTION = Write("PutRetentionPolicy", {"logGroupName": "{id}"}, when=_has_retention)
 _DELETE_RETENTION = Write(
-    "DeleteRetentionPolicy", {"logGroupName": "{id}"}, style="bare", when=lambda update: not _expires(update)
+    "DeleteRetentionPolicy",
+    {"logGroupName": "{id}"},
+    style="bare",
+    when=lambda update: not _has_retention(update),
 )
 _LOG_GROUP_DELETION_PROTECTION = Write("PutLogGroupDeletionProtection", {"logGroupIdentifier": "{id}"})
 _BEARER_TOKEN_AUTHENTICATION = Write("PutBearerTokenAuthentication", {"logGroupIdentifier": "{id}"})
@@ -63,95 +68,97 @@ _DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"logGroupIdentifier"
 _DELETE_DATA_PROTECTION_POLICY = Write("DeleteDataProtectionPolicy", {"logGroupIdentifier": "{id}"})
 _INDEX_POLICY = Write("PutIndexPolicy", {"logGroupIdentifier": "{id}"})
 _DELETE_INDEX_POLICY = Write("DeleteIndexPolicy", {"logGroupIdentifier": "{id}"})
-_TAGS = Tags(
+_TAGS = TagWrite(
     "TagResource",
     "UntagResource",
-    {"resourceArn": _arn_without_streams},
-    pairs_at="tags",
-    keys_at="tagKeys",
-    pairs=tag_map,
+    {"resourceArn": _get_log_group_arn},
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=tag_map,
 )
 
 LOG_GROUP = ResourceType(
     name="AWS::Logs::LogGroup",
     service="logs",
-    lowercase=True,
-    gone=("ResourceNotFoundException",),
+    camel_case_api=True,
+    not_found_codes=("ResourceNotFoundException",),
     calls=(
         Call(
             "DescribeLogGroups",
             {"logGroupNamePrefix": "{id}"},
-            at="logGroups",
-            one=lambda group, reading: group.get("logGroupName") == reading.id,
-            pages=True,
+            result_path="logGroups",
+            match=lambda group, context: group.get("logGroupName") == context.id,
+            paginate=True,
         ),
-        Call("ListTagsForResource", {"resourceArn": _arn_without_streams}, at="tags", into="tags"),
+        Call(
+            "ListTagsForResource", {"resourceArn": _get_log_group_arn}, result_path="tags", result_key="tags"
+        ),
         Call(
             "GetDataProtectionPolicy",
             {"logGroupIdentifier": "{id}"},
-            at="policyDocument",
-            into="protection",
-            absent=_NOT_CONFIGURED,
-            unless=_was_never_protected,
+            result_path="policyDocument",
+            result_key="protection",
+            not_configured_codes=_NOT_CONFIGURED,
+            skip_if=_was_never_protected,
         ),
         Call(
             "DescribeIndexPolicies",
             {"logGroupIdentifiers": ["{id}"]},
-            at="indexPolicies",
-            into="indexes",
-            pages=("nextToken", "nextToken"),
-            absent=_NOT_CONFIGURED,
+            result_path="indexPolicies",
+            result_key="indexes",
+            paginate=("nextToken", "nextToken"),
+            not_configured_codes=_NOT_CONFIGURED,
         ),
         Call(
             "DescribeResourcePolicies",
-            {"resourceArn": _arn_without_streams, "policyScope": "RESOURCE"},
-            at="resourcePolicies.0.policyDocument",
-            into="policy",
-            absent=_NOT_CONFIGURED,
-            when=declares("ResourcePolicyDocument"),
+            {"resourceArn": _get_log_group_arn, "policyScope": "RESOURCE"},
+            result_path="resourcePolicies.0.policyDocument",
+            result_key="policy",
+            not_configured_codes=_NOT_CONFIGURED,
+            when=template_declares("ResourcePolicyDocument"),
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "DescribeLogGroups",
-            {"logGroupIdentifiers": NAMES},
+            {"logGroupIdentifiers": RESOURCE_NAMES},
             "logGroups",
             "logGroupName",
-            most=50,
-            pages=True,
+            max_names=50,
+            paginate=True,
         ),
-        tags_by("ListTagsForResource", arn_of("logs", "log-group:{id}"), "tags"),
+        build_tag_batch("ListTagsForResource", build_arn_template("logs", "log-group:{id}"), "tags"),
     ),
     properties={
         "BearerTokenAuthenticationEnabled": Prop(
             empty=False,
             write=_BEARER_TOKEN_AUTHENTICATION,
-            warn=Caution("events can be sent with a bearer token", becomes(True)),
+            warn=RevertWarning("events can be sent with a bearer token", becomes(True)),
         ),
         "DataProtectionPolicy": Prop(
             non_empty(json_document),
-            at="protection",
+            response_path="protection",
             empty="",
-            users_own=True,
+            never_defaulted=True,
             write=_DATA_PROTECTION_POLICY,
             remove=_DELETE_DATA_PROTECTION_POLICY,
-            to="policyDocument",
+            request_path="policyDocument",
             warn="data masking of log events changes",
             evidence="PutDataProtectionPolicy reference",
         ),
         "DeletionProtectionEnabled": Prop(
             empty=False,
             write=_LOG_GROUP_DELETION_PROTECTION,
-            warn=Caution("deletion protection is disabled", becomes(False)),
+            warn=RevertWarning("deletion protection is disabled", becomes(False)),
         ),
         "FieldIndexPolicies": Prop(
-            _own_documents,
-            at="indexes",
+            _extract_group_policies,
+            response_path="indexes",
             empty=[],
             write=_INDEX_POLICY,
             remove=_DELETE_INDEX_POLICY,
-            to="policyDocument",
-            send=_only_document,
+            request_path="policyDocument",
+            serialize=_serialize_index_policy,
         ),
         "KmsKeyId": Prop(
             empty="",
@@ -162,14 +169,14 @@ LOG_GROUP = ResourceType(
         "LogGroupClass": Prop(refuse="the log class cannot be changed after creation"),
         "LogGroupName": Prop(),
         "ResourcePolicyDocument": Prop(
-            non_empty(json_document), at="policy", filled=UNKNOWN, evidence=RECORDED
+            non_empty(json_document), response_path="policy", initial_value=UNKNOWN, evidence=RECORDED
         ),
         "RetentionInDays": Prop(
             empty=0,
             write=(_RETENTION, _DELETE_RETENTION),
-            warn=Caution("log events older than the retention period are deleted", _expires_sooner),
+            warn=RevertWarning("log events older than the retention period are deleted", _expires_sooner),
         ),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
     },
     writes=(
         _ASSOCIATE_KMS_KEY,
@@ -187,7 +194,7 @@ LOG_GROUP = ResourceType(
 )
 
 DELIVERY = ResourceType(
-    name="AWS::Logs::Delivery", properties={"RecordFields": Prop(filled=UNKNOWN, evidence=RECORDED)}
+    name="AWS::Logs::Delivery", properties={"RecordFields": Prop(initial_value=UNKNOWN, evidence=RECORDED)}
 )
 
 TYPES = (

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.elasticache import stored_access
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.elasticache import normalize_access_string
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 USER = ResourceType(
     name="AWS::MemoryDB::User",
-    properties={"AccessString": Prop(stores=stored_access, evidence=EXPERIENCE)},
+    properties={"AccessString": Prop(normalize=normalize_access_string, evidence=UNDOCUMENTED)},
 )
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 from driftwarden.resources.applicationautoscaling import scaled_by
 from driftwarden.resources.spec import Prop, ResourceType
 
 
-def _is_cluster(record: Record, resource: str) -> bool:
+def _is_cluster(record: ResourceState, resource: str) -> bool:
     """Match a scalable target id, which is the cluster ARN."""
     return resource == record.physical_id
 
@@ -16,7 +16,7 @@ CLUSTER = ResourceType(
     name="AWS::MSK::Cluster",
     properties={
         "BrokerNodeGroupInfo.StorageInfo.EBSStorageInfo.VolumeSize": Prop(
-            moved_by=scaled_by("kafka:broker-storage:VolumeSize", _is_cluster)
+            autoscaled_by=scaled_by("kafka:broker-storage:VolumeSize", _is_cluster)
         )
     },
 )

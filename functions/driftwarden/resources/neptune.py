@@ -2,55 +2,60 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.convert import if_any, pick
-from driftwarden.resources.rds.cluster_only import CLUSTER_SOON, INSTANCE_SOON, cluster_type, instance_type
+from driftwarden.resources.convert import drop_empty_result, pick
+from driftwarden.resources.rds.cluster_only import (
+    MODIFY_CLUSTER,
+    MODIFY_INSTANCE,
+    build_cluster_type,
+    build_instance_type,
+)
 from driftwarden.resources.rds.family import (
     ROLES,
-    subnet_group,
+    build_subnet_group_type,
 )
 from driftwarden.resources.rds.modify import (
-    NO_UNSET,
-    OTHER_PARAMETERS,
+    PARAMETER_GROUP_WARNING,
+    UNSET_REFUSAL,
 )
 from driftwarden.resources.spec import Prop
 
-DB_INSTANCE = instance_type(
+DB_INSTANCE = build_instance_type(
     "AWS::Neptune::DBInstance",
     "neptune",
     {
         "DBParameterGroupName": Prop(
-            at="DBParameterGroups.0.DBParameterGroupName",
-            write=INSTANCE_SOON,
-            refuse=NO_UNSET,
-            warn=OTHER_PARAMETERS,
+            response_path="DBParameterGroups.0.DBParameterGroupName",
+            write=MODIFY_INSTANCE,
+            refuse=UNSET_REFUSAL,
+            warn=PARAMETER_GROUP_WARNING,
         ),
-        "DBSubnetGroupName": Prop(at="DBSubnetGroup.DBSubnetGroupName"),
-        "DeletionProtection": Prop(write=INSTANCE_SOON, unset=False),
+        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
+        "DeletionProtection": Prop(write=MODIFY_INSTANCE, unset=False),
         "PubliclyAccessible": Prop(),
     },
 )
 
-DB_CLUSTER = cluster_type(
+DB_CLUSTER = build_cluster_type(
     "AWS::Neptune::DBCluster",
     "neptune",
     {
         "AssociatedRoles": ROLES,
-        "DBPort": Prop(at="Port"),
+        "DBPort": Prop(response_path="Port"),
         "GlobalClusterIdentifier": Prop(),
         "IamAuthEnabled": Prop(
-            at="IAMDatabaseAuthenticationEnabled",
-            write=CLUSTER_SOON,
-            to="EnableIAMDatabaseAuthentication",
+            response_path="IAMDatabaseAuthenticationEnabled",
+            write=MODIFY_CLUSTER,
+            request_path="EnableIAMDatabaseAuthentication",
             unset=False,
         ),
         "ServerlessScalingConfiguration": Prop(
-            if_any(pick("MinCapacity", "MaxCapacity")),
-            at="ServerlessV2ScalingConfiguration",
-            write=CLUSTER_SOON,
-            to="ServerlessV2ScalingConfiguration",
-            refuse=NO_UNSET,
+            drop_empty_result(pick("MinCapacity", "MaxCapacity")),
+            response_path="ServerlessV2ScalingConfiguration",
+            write=MODIFY_CLUSTER,
+            request_path="ServerlessV2ScalingConfiguration",
+            refuse=UNSET_REFUSAL,
         ),
     },
 )
 
-TYPES = (DB_INSTANCE, DB_CLUSTER, subnet_group("AWS::Neptune::DBSubnetGroup", "neptune"))
+TYPES = (DB_INSTANCE, DB_CLUSTER, build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ipaddress import ip_address, ip_network
 
 
-def network(text: str) -> str:
+def normalize_cidr(text: str) -> str:
     """Normalize an address or CIDR block (`10.20.1.0/16` -> `10.20.0.0/16`); leave other text unchanged."""
     try:
         return str(ip_network(text, strict=False)) if "/" in text else str(ip_address(text))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.sources import EXPERIENCE, TERRAFORM
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 _STATELESS: Final = "RuleGroup.RulesSource.StatelessRulesAndCustomActions"
@@ -14,9 +14,9 @@ _MATCHED: Final = f"{_STATELESS}.StatelessRules.*.RuleDefinition.MatchAttributes
 RULE_GROUP = ResourceType(
     name="AWS::NetworkFirewall::RuleGroup",
     properties={
-        f"{_STATELESS}.CustomActions": Prop(kind=Keyed(("ActionName",)), evidence=TERRAFORM),
-        f"{_MATCHED}.DestinationPorts": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        f"{_MATCHED}.SourcePorts": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        f"{_STATELESS}.CustomActions": Prop(kind=KeyedList(("ActionName",)), evidence=TERRAFORM),
+        f"{_MATCHED}.DestinationPorts": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        f"{_MATCHED}.SourcePorts": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -24,10 +24,10 @@ RULE_GROUP = ResourceType(
 FIREWALL_POLICY = ResourceType(
     name="AWS::NetworkFirewall::FirewallPolicy",
     properties={
-        "FirewallPolicy.StatefulDefaultActions": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "FirewallPolicy.StatelessCustomActions": Prop(kind=Keyed(("ActionName",)), evidence=TERRAFORM),
-        "FirewallPolicy.StatelessDefaultActions": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "FirewallPolicy.StatelessFragmentDefaultActions": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "FirewallPolicy.StatefulDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FirewallPolicy.StatelessCustomActions": Prop(kind=KeyedList(("ActionName",)), evidence=TERRAFORM),
+        "FirewallPolicy.StatelessDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FirewallPolicy.StatelessFragmentDefaultActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -36,7 +36,7 @@ TLS_INSPECTION_CONFIGURATION = ResourceType(
     name="AWS::NetworkFirewall::TLSInspectionConfiguration",
     properties={
         "TLSInspectionConfiguration.ServerCertificateConfigurations": Prop(
-            kind=Kind.SET, evidence=EXPERIENCE
+            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
         ),
     },
 )

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.sources import RECORDED, UNANSWERED
+from driftwarden.resources.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
 DOMAIN = ResourceType(
     name="AWS::OpenSearchService::Domain",
     properties={
-        "AdvancedOptions": Prop(filled=UNKNOWN, evidence=RECORDED),
+        "AdvancedOptions": Prop(initial_value=UNKNOWN, evidence=RECORDED),
         "SkipShardMigrationWait": Prop(
-            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
         ),
     },
 )

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-_BY_REGION: Final = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}
+_PARTITION_BY_PREFIX: Final = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}
 
 
-def partition_of(region: str) -> str:
+def get_partition(region: str) -> str:
     """Return a region's partition: `aws`, `aws-cn` or `aws-us-gov`."""
-    return next((name for start, name in _BY_REGION.items() if region.startswith(start)), "aws")
+    return next((name for prefix, name in _PARTITION_BY_PREFIX.items() if region.startswith(prefix)), "aws")

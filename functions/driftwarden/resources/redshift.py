@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import RECORDED, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
     properties={
         "ClusterType": Prop(
-            unread="derived from the number of nodes", evidence="Cluster reference: no such field"
+            unreadable_reason="derived from the number of nodes", evidence="Cluster reference: no such field"
         ),
-        "Port": Prop(unread="returned only as part of the endpoint", evidence=RECORDED),
-        "ResourceAction": Prop(unread="a deploy-time option that AWS does not store", evidence=UNANSWERED),
+        "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
+        "ResourceAction": Prop(
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
+        ),
         "RevisionTarget": Prop(
-            unread="a deploy-time option that AWS does not store",
+            unreadable_reason="a deploy-time option that AWS does not store",
             evidence="Cluster reference: no such field",
         ),
         "RotateEncryptionKey": Prop(
-            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
         ),
         "SnapshotCopyManual": Prop(
-            unread="a deploy-time option that AWS does not store", evidence=UNANSWERED
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
         ),
     },
 )
@@ -30,7 +32,9 @@ CLUSTER = ResourceType(
 
 CLUSTER_PARAMETER_GROUP = ResourceType(
     name="AWS::Redshift::ClusterParameterGroup",
-    properties={"Parameters": Prop(kind=Kind.AT_LEAST, evidence="DescribeClusterParameters reference")},
+    properties={
+        "Parameters": Prop(kind=ComparisonKind.AT_LEAST, evidence="DescribeClusterParameters reference")
+    },
 )
 
 

@@ -10,8 +10,8 @@ from importlib import import_module
 from typing import Final
 
 from driftwarden import resources
-from driftwarden.model import Record
-from driftwarden.resources.cloud_control import ANY_TYPE
+from driftwarden.model import ResourceState
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec import ResourceType
 
 _MODULES: Final = {
@@ -115,13 +115,13 @@ _MODULES: Final = {
 """CloudFormation service segment -> module. A scan imports only the services its stacks use."""
 
 
-def declared(type_name: str) -> ResourceType | None:
+def get_declaration(type_name: str) -> ResourceType | None:
     """Return the declaration of a type such as `AWS::SQS::Queue`, or None if it has none."""
-    module = _module_of(type_name)
-    return _types_of(module).get(type_name) if module else None
+    module = _get_module_name(type_name)
+    return _load_types(module).get(type_name) if module else None
 
 
-def reader_of(record: Record) -> ResourceType:
+def select_reader(record: ResourceState) -> ResourceType:
     """Select the declaration used to read and update a resource.
 
     Args:
@@ -131,39 +131,43 @@ def reader_of(record: Record) -> ResourceType:
         The type's own declaration, or a Cloud Control declaration if the type has no service reader.
         Resources provisioned through Cloud Control always use it, because their baseline has its format.
     """
-    known = declared(record.resource_type)
-    if known and known.has_reader and record.provisioned_by != "cc-api":
-        return known
-    facts = known.properties if known and not known.has_reader else {}
-    return replace(ANY_TYPE, name=record.resource_type, properties=facts)
+    declaration = get_declaration(record.resource_type)
+    if declaration and declaration.has_reader and record.provisioned_by != "cc-api":
+        return declaration
+    properties = declaration.properties if declaration and not declaration.has_reader else {}
+    return replace(CLOUD_CONTROL_TYPE, name=record.resource_type, properties=properties)
 
 
-def find(type_name: str) -> ResourceType | None:
+def find_service_reader(type_name: str) -> ResourceType | None:
     """Return a type's declaration if it is read through its service API, otherwise None."""
-    found = declared(type_name)
-    return found if found and found.has_reader else None
+    declaration = get_declaration(type_name)
+    return declaration if declaration and declaration.has_reader else None
 
 
-def all_types() -> tuple[ResourceType, ...]:
+def list_types() -> tuple[ResourceType, ...]:
     """Import every service module and return all declarations, sorted by type name."""
     return tuple(
-        sorted((t for module in _MODULES.values() for t in _types_of(module).values()), key=lambda t: t.name)
+        sorted(
+            (t for module in _MODULES.values() for t in _load_types(module).values()), key=lambda t: t.name
+        )
     )
 
 
-def file_of(spec: ResourceType) -> str:
+def find_source_file(spec: ResourceType) -> str:
     """Return the path of the file that declares a type, relative to the `driftwarden` package."""
-    module = f"{resources.__name__}.{_module_of(spec.name)}"
-    holders = [name for name, found in sys.modules.items() if name == module or name.startswith(f"{module}.")]
-    named = [n for n in holders if any(v is spec for v in vars(sys.modules[n]).values())]
+    module = f"{resources.__name__}.{_get_module_name(spec.name)}"
+    candidates = [
+        name for name, found in sys.modules.items() if name == module or name.startswith(f"{module}.")
+    ]
+    declaring_modules = [n for n in candidates if any(v is spec for v in vars(sys.modules[n]).values())]
     # A type built by a shared factory function may not be bound to a module-level name.
-    name = max(named, key=len, default=module)
+    name = max(declaring_modules, key=len, default=module)
     return f"{name.removeprefix('driftwarden.').replace('.', '/')}.py"
 
 
-def modules() -> frozenset[str]:
+def list_service_modules() -> frozenset[str]:
     """Return the names of the service modules on disk. A test compares them with `_MODULES`."""
-    ours = {
+    support_modules = {
         "spec",
         "together",
         "partition",
@@ -182,16 +186,16 @@ def modules() -> frozenset[str]:
         "sources",
         "tagging",
     }
-    return frozenset(m.name for m in pkgutil.iter_modules(resources.__path__)) - ours
+    return frozenset(m.name for m in pkgutil.iter_modules(resources.__path__)) - support_modules
 
 
-def _module_of(type_name: str) -> str | None:
+def _get_module_name(type_name: str) -> str | None:
     segments = type_name.split("::")
     return _MODULES.get(segments[1]) if len(segments) == 3 and segments[0] == "AWS" else None  # noqa: PLR2004
 
 
 @cache
-def _types_of(module: str) -> dict[str, ResourceType]:
+def _load_types(module: str) -> dict[str, ResourceType]:
     types: tuple[ResourceType, ...] = import_module(f"{resources.__name__}.{module}").TYPES
     by_name = {t.name: t for t in types}
     if len(by_name) != len(types):

@@ -9,7 +9,7 @@ PROFILE = ResourceType(
     name="AWS::RolesAnywhere::Profile",
     properties={
         "AttributeMappings": Prop(
-            filled=UNKNOWN, evidence='IAM Roles Anywhere user guide, "Certificate attribute mapping"'
+            initial_value=UNKNOWN, evidence='IAM Roles Anywhere user guide, "Certificate attribute mapping"'
         ),
     },
 )
@@ -17,7 +17,7 @@ PROFILE = ResourceType(
 TRUST_ANCHOR = ResourceType(
     name="AWS::RolesAnywhere::TrustAnchor",
     properties={
-        "NotificationSettings": Prop(filled=UNKNOWN, evidence="Terraform's AWS provider computes them")
+        "NotificationSettings": Prop(initial_value=UNKNOWN, evidence="Terraform's AWS provider computes them")
     },
 )
 

@@ -5,26 +5,26 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, declares
-from driftwarden.resources.convert import Convert, each, tag_list
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, template_declares
+from driftwarden.resources.convert import ConvertFunction, map_items, tag_list
 from driftwarden.resources.s3 import rules
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
 
-def _bucket_arn(reading: Reading) -> Any:
-    caller = reading.get("caller.Arn")
+def _build_bucket_arn(context: ResourceRead) -> Any:
+    caller = context.get("caller.Arn")
     if caller is ABSENT:
         return ABSENT
     partition = caller.split(":")[1]
-    return f"arn:{partition}:s3express:{reading.region}:{reading.get('caller.Account')}:bucket/{reading.id}"
+    return f"arn:{partition}:s3express:{context.region}:{context.get('caller.Account')}:bucket/{context.id}"
 
 
-def _location(reading: Reading) -> Any:
+def _parse_location(context: ResourceRead) -> Any:
     """Extract the zone id from a bucket name such as `name--use1-az4--x-s3`."""
-    parts = reading.id.split("--")
+    parts = context.id.split("--")
     return parts[-2] if len(parts) == _NAME_PARTS and parts[-1] == "x-s3" else ABSENT
 
 
@@ -32,63 +32,65 @@ _NAME_PARTS: Final = 3
 _TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
 
 
-def _configuration(operation: str, name: str, at: str, action: str, *absent: str) -> Call:
+def _build_call_if_declared(
+    operation: str, name: str, result_path: str, action: str, *not_configured_codes: str
+) -> Call:
     return Call(
         operation,
         {"Bucket": "{id}"},
-        at=at,
-        into=name,
-        pages=_TOKENS if operation.startswith("List") else False,
-        absent=absent,
-        gone=False,
-        when=declares(name),
+        result_path=result_path,
+        result_key=name,
+        paginate=_TOKENS if operation.startswith("List") else False,
+        not_configured_codes=not_configured_codes,
+        detects_deletion=False,
+        when=template_declares(name),
         action=action,
     )
 
 
-def _rules_in(member: str, convert: Convert) -> Convert:
-    return lambda values: {member: [convert(value) for value in values]}
+def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
+    return lambda values: {field: [convert(value) for value in values]}
 
 
-_lifecycle: Final = _rules_in("Rules", rules.lifecycle_rule)
+_lifecycle: Final = _wrap_rules("Rules", rules.lifecycle_rule)
 
 DIRECTORY_BUCKET = ResourceType(
     name="AWS::S3Express::DirectoryBucket",
     service="s3",
-    gone=("404", "NoSuchBucket"),
+    not_found_codes=("404", "NoSuchBucket"),
     calls=(
         Call("HeadBucket", {"Bucket": "{id}"}, action="s3express:CreateSession"),
-        Call("GetCallerIdentity", service="sts", into="caller"),
+        Call("GetCallerIdentity", service="sts", result_key="caller"),
         Call(
             "ListTagsForResource",
-            {"AccountId": "{caller.Account}", "ResourceArn": _bucket_arn},
-            at="Tags",
-            into="tags",
-            gone=False,
+            {"AccountId": "{caller.Account}", "ResourceArn": _build_bucket_arn},
+            result_path="Tags",
+            result_key="tags",
+            detects_deletion=False,
             service="s3control",
             action="s3express:ListTagsForResource",
         ),
-        _configuration(
+        _build_call_if_declared(
             "GetBucketEncryption",
             "BucketEncryption",
             "ServerSideEncryptionConfiguration.Rules",
             "s3express:GetEncryptionConfiguration",
             "ServerSideEncryptionConfigurationNotFoundError",
         ),
-        _configuration(
+        _build_call_if_declared(
             "GetBucketLifecycleConfiguration",
             "LifecycleConfiguration",
             "Rules",
             "s3express:GetLifecycleConfiguration",
             "NoSuchLifecycleConfiguration",
         ),
-        _configuration(
+        _build_call_if_declared(
             "ListBucketInventoryConfigurations",
             "InventoryConfigurations",
             "InventoryConfigurationList",
             "s3express:GetInventoryConfiguration",
         ),
-        _configuration(
+        _build_call_if_declared(
             "ListBucketMetricsConfigurations",
             "MetricsConfigurations",
             "MetricsConfigurationList",
@@ -97,35 +99,36 @@ DIRECTORY_BUCKET = ResourceType(
     ),
     properties={
         "BucketEncryption": Prop(
-            _rules_in("ServerSideEncryptionConfiguration", rules.encryption_rule), at="BucketEncryption"
+            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            response_path="BucketEncryption",
         ),
-        "BucketName": Prop(read=lambda reading: reading.id),
+        "BucketName": Prop(read=lambda context: context.id),
         "DataRedundancy": Prop(
-            read=lambda reading: "SingleAvailabilityZone" if reading.id.endswith("--x-s3") else ABSENT
+            read=lambda context: "SingleAvailabilityZone" if context.id.endswith("--x-s3") else ABSENT
         ),
         "InventoryConfigurations": Prop(
-            each(rules.inventory),
-            at="InventoryConfigurations",
-            kind=Keyed(("Id",)),
+            map_items(rules.inventory),
+            response_path="InventoryConfigurations",
+            kind=KeyedList(("Id",)),
             evidence="PutBucketInventoryConfiguration reference",
         ),
         "LifecycleConfiguration": Prop(
             _lifecycle,
-            at="LifecycleConfiguration",
-            uncaptured=lambda answer: rules.flat_conditions(_lifecycle(answer)),
+            response_path="LifecycleConfiguration",
+            convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_lifecycle(response)),
         ),
-        "LifecycleConfiguration.Rules": Prop(kind=Kind.SET, evidence=EXPERIENCE),
-        "LocationName": Prop(read=_location),
+        "LifecycleConfiguration.Rules": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "LocationName": Prop(read=_parse_location),
         "MetricsConfigurations": Prop(
-            each(rules.metrics),
-            at="MetricsConfigurations",
-            kind=Keyed(("Id",)),
+            map_items(rules.metrics),
+            response_path="MetricsConfigurations",
+            kind=KeyedList(("Id",)),
             evidence="PutBucketMetricsConfiguration reference",
         ),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (DIRECTORY_BUCKET,)

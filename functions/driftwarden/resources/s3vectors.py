@@ -5,50 +5,52 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import tag_list
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_GONE: Final = ("NotFoundException", "ResourceNotFoundException", "NoSuchVectorBucket", "NoSuchBucket")
+_NOT_FOUND: Final = ("NotFoundException", "ResourceNotFoundException", "NoSuchVectorBucket", "NoSuchBucket")
 
 
-def _encryption(config: Any) -> Any:
+def _convert_encryption(config: Any) -> Any:
     kind, key = config.get("sseType"), config.get("kmsKeyArn")
     if not kind:
         return ABSENT
     return {"SseType": kind, "KmsKeyArn": key} if kind == "aws:kms" and key else {"SseType": kind}
 
 
-def _tags(reading: Reading) -> Any:
-    if reading.get("main.vectorBucket.vectorBucketArn") is ABSENT:
+def _read_tags(context: ResourceRead) -> Any:
+    if context.get("main.vectorBucket.vectorBucketArn") is ABSENT:
         return ABSENT
-    return tag_list(reading.get("tagged", []))
+    return tag_list(context.get("tagged", []))
 
 
 VECTOR_BUCKET = ResourceType(
     name="AWS::S3Vectors::VectorBucket",
     service="s3vectors",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
         Call("GetVectorBucket", {"vectorBucketName": "{id}"}),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{main.vectorBucket.vectorBucketArn}"},
-            at="tags",
-            into="tagged",
-            absent=_GONE,
+            result_path="tags",
+            result_key="tagged",
+            not_configured_codes=_NOT_FOUND,
         ),
     ),
     properties={
-        "EncryptionConfiguration": Prop(_encryption, at="vectorBucket.encryptionConfiguration"),
-        "Tags": Prop(read=_tags),
+        "EncryptionConfiguration": Prop(
+            _convert_encryption, response_path="vectorBucket.encryptionConfiguration"
+        ),
+        "Tags": Prop(read=_read_tags),
         "VectorBucketName": Prop(
-            read=lambda reading: reading.get("main.vectorBucket.vectorBucketName", reading.id)
+            read=lambda context: context.get("main.vectorBucket.vectorBucketName", context.id)
         ),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (VECTOR_BUCKET,)

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.applicationautoscaling import is_named, scaled_by
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.spec import Prop, ResourceType
 
 MODEL = ResourceType(
     name="AWS::SageMaker::Model",
     properties={
-        "Containers": Prop(kind=Kind.ORDERED, evidence="CreateModel reference: they run one after another"),
+        "Containers": Prop(
+            kind=ComparisonKind.ORDERED, evidence="CreateModel reference: they run one after another"
+        ),
     },
 )
 
@@ -18,9 +20,9 @@ INFERENCE_COMPONENT = ResourceType(
     name="AWS::SageMaker::InferenceComponent",
     properties={
         "RuntimeConfig.CopyCount": Prop(
-            moved_by=scaled_by(
+            autoscaled_by=scaled_by(
                 "sagemaker:inference-component:DesiredCopyCount",
-                is_named("inference-component", "InferenceComponentName"),
+                match_resource_id("inference-component", "InferenceComponentName"),
             )
         ),
     },

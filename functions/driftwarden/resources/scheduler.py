@@ -5,63 +5,63 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import capitalised, inside, iso_time, renamed
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import capitalize_keys, convert_fields, iso_time, rename_fields
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
 _DEFAULT_GROUP = "default"
 
-_target = inside(
-    EcsParameters=inside(
-        NetworkConfiguration=renamed({"awsvpcConfiguration": "AwsvpcConfiguration"}),
-        PlacementStrategy=capitalised(),
-        PlacementConstraints=capitalised(),
-        CapacityProviderStrategy=capitalised(),
+_target = convert_fields(
+    EcsParameters=convert_fields(
+        NetworkConfiguration=rename_fields({"awsvpcConfiguration": "AwsvpcConfiguration"}),
+        PlacementStrategy=capitalize_keys(),
+        PlacementConstraints=capitalize_keys(),
+        CapacityProviderStrategy=capitalize_keys(),
     )
 )
 
 
-def _declared_group(reading: Reading) -> Any:
-    return reading.get("props.GroupName", _DEFAULT_GROUP)
+def _get_declared_group(context: ResourceRead) -> Any:
+    return context.get("props.GroupName", _DEFAULT_GROUP)
 
 
-def _group(reading: Reading) -> Any:
+def _read_group(context: ResourceRead) -> Any:
     """Return the group name, omitting the default group unless the template declares it."""
-    group = reading.get("main.GroupName")
-    return ABSENT if group == _DEFAULT_GROUP and "GroupName" not in reading.properties else group
+    group = context.get("main.GroupName")
+    return ABSENT if group == _DEFAULT_GROUP and "GroupName" not in context.properties else group
 
 
-def _what_is_not_a_property(reading: Reading) -> Any:
+def _build_update_params(context: ResourceRead) -> Any:
     """Identify the schedule and resend ActionAfterCompletion, which UpdateSchedule would reset."""
-    schedule = {"Name": reading.id, "GroupName": reading.get("main.GroupName", _DEFAULT_GROUP)}
-    after = reading.get("main.ActionAfterCompletion")
+    schedule = {"Name": context.id, "GroupName": context.get("main.GroupName", _DEFAULT_GROUP)}
+    after = context.get("main.ActionAfterCompletion")
     return schedule if after is ABSENT else {**schedule, "ActionAfterCompletion": after}
 
 
-def _emptied(desired: Any, live: Any) -> bool:
+def _is_emptied(desired: Any, live: Any) -> bool:
     return desired is ABSENT or not desired
 
 
-_SCHEDULE = Write("UpdateSchedule", _what_is_not_a_property, style="whole")
+_SCHEDULE = Write("UpdateSchedule", _build_update_params, style="whole")
 
 SCHEDULE = ResourceType(
     name="AWS::Scheduler::Schedule",
     service="scheduler",
-    gone=("ResourceNotFoundException",),
-    calls=(Call("GetSchedule", {"Name": "{id}", "GroupName": _declared_group}),),
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(Call("GetSchedule", {"Name": "{id}", "GroupName": _get_declared_group}),),
     properties={
         "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE),
         "FlexibleTimeWindow": Prop(
-            write=_SCHEDULE, refuse=Caution("a schedule requires FlexibleTimeWindow", _emptied)
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", _is_emptied)
         ),
-        "GroupName": Prop(read=_group),
+        "GroupName": Prop(read=_read_group),
         "KmsKeyArn": Prop(write=_SCHEDULE),
         "Name": Prop(),
         "ScheduleExpression": Prop(
-            write=_SCHEDULE, refuse=Caution("a schedule requires an expression", _emptied)
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", _is_emptied)
         ),
         "ScheduleExpressionTimezone": Prop(write=_SCHEDULE),
         "StartDate": Prop(iso_time, write=_SCHEDULE),
@@ -69,12 +69,16 @@ SCHEDULE = ResourceType(
             default="ENABLED",
             write=_SCHEDULE,
             unset=ABSENT,
-            warn=Caution("a schedule that was paused runs again", lambda desired, _: desired != "DISABLED"),
+            warn=RevertWarning(
+                "a schedule that was paused runs again", lambda desired, _: desired != "DISABLED"
+            ),
             evidence="Terraform's aws_scheduler_schedule: state",
         ),
-        "Target": Prop(_target, write=_SCHEDULE, refuse=Caution("a schedule requires a target", _emptied)),
+        "Target": Prop(
+            _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", _is_emptied)
+        ),
         "Target.EcsParameters.PlatformVersion": Prop(
-            kind=Kind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
         ),
     },
     writes=(_SCHEDULE,),

@@ -7,50 +7,52 @@ from typing import Any
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import each, non_empty, pick, tag_list
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import map_items, non_empty, pick, tag_list
 from driftwarden.resources.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec import Call, Items, Prop, ResourceType, Tags, Write
+from driftwarden.resources.spec import Call, ListWrite, Prop, ResourceType, TagWrite, Write
 
 
-def _keep_keys(update: Update) -> None:
-    live, desired = (_keys(bag.get("ReplicaRegions")) for bag in (update.live, update.desired))
+def _check_replica_keys_unchanged(update: ResourceUpdate) -> None:
+    live, desired = (
+        _get_keys_by_region(properties.get("ReplicaRegions")) for properties in (update.live, update.desired)
+    )
     if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
         raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")
 
 
-def _keys(replicas: Iterable[Mapping[str, Any]] | None) -> dict[str, Any]:
+def _get_keys_by_region(replicas: Iterable[Mapping[str, Any]] | None) -> dict[str, Any]:
     return {replica["Region"]: replica.get("KmsKeyId") for replica in replicas or ()}
 
 
-def _lists_more(desired: Any, live: Any) -> bool:
+def _removes_replicas(desired: Any, live: Any) -> bool:
     regions = ({r.get("Region") for r in side} if side is not ABSENT else set() for side in (live, desired))
-    now, recorded = regions
-    return bool(now - recorded)
+    live_regions, desired_regions = regions
+    return bool(live_regions - desired_regions)
 
 
 _SECRET = Write("UpdateSecret", {"SecretId": "{id}"})
-_REPLICAS = Items(
+_REPLICAS = ListWrite(
     "ReplicateSecretToRegions",
     "RemoveRegionsFromReplication",
     {"SecretId": "{id}"},
     key="Region",
-    at="AddReplicaRegions",
-    remove_at="RemoveReplicaRegions",
-    many=True,
-    check=_keep_keys,
+    add_path="AddReplicaRegions",
+    remove_path="RemoveReplicaRegions",
+    batched=True,
+    check=_check_replica_keys_unchanged,
 )
-_TAGS = Tags("TagResource", "UntagResource", {"SecretId": "{id}"})
+_TAGS = TagWrite("TagResource", "UntagResource", {"SecretId": "{id}"})
 
 SECRET = ResourceType(
     name="AWS::SecretsManager::Secret",
     service="secretsmanager",
-    gone=("ResourceNotFoundException",),
+    not_found_codes=("ResourceNotFoundException",),
     calls=(Call("DescribeSecret", {"SecretId": "{id}"}),),
     properties={
-        "Description": Prop(empty="", users_own=True, write=_SECRET, evidence=RECORDED),
+        "Description": Prop(empty="", never_defaulted=True, write=_SECRET, evidence=RECORDED),
         "KmsKeyId": Prop(
             empty="",
             default="alias/aws/secretsmanager",
@@ -61,17 +63,17 @@ SECRET = ResourceType(
         ),
         "Name": Prop(),
         "ReplicaRegions": Prop(
-            each(pick("Region", KmsKeyId=("KmsKeyId", non_empty()))),
-            at="ReplicationStatus",
+            map_items(pick("Region", KmsKeyId=("KmsKeyId", non_empty()))),
+            response_path="ReplicationStatus",
             empty=[],
-            kind=Keyed(("Region",)),
-            users_own=True,
+            kind=KeyedList(("Region",)),
+            never_defaulted=True,
             write=_REPLICAS,
-            send=each(pick("Region", "KmsKeyId")),
-            warn=Caution(
+            serialize=map_items(pick("Region", "KmsKeyId")),
+            warn=RevertWarning(
                 "replicas that are not in the baseline are deleted, even if they are in use",
-                _lists_more,
-                loses=True,
+                _removes_replicas,
+                loses_data=True,
             ),
             evidence=TERRAFORM,
         ),

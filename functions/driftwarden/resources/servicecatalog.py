@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.sources import UNANSWERED
+from driftwarden.resources.sources import NOT_IN_RESPONSE
 from driftwarden.resources.spec import Prop, ResourceType
 
 CLOUD_FORMATION_PROVISIONED_PRODUCT = ResourceType(
     name="AWS::ServiceCatalog::CloudFormationProvisionedProduct",
     properties={
-        "AcceptLanguage": Prop(unread="only sets the language of the request", evidence=UNANSWERED),
+        "AcceptLanguage": Prop(
+            unreadable_reason="only sets the language of the request", evidence=NOT_IN_RESPONSE
+        ),
     },
 )
 

@@ -4,86 +4,94 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.convert import tag_list
 from driftwarden.resources.sources import DOMAIN_NAMES
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_NAMESPACE_GONE = ("NamespaceNotFound",)
-_SERVICE_GONE = ("ServiceNotFound",)
+_NAMESPACE_NOT_FOUND = ("NamespaceNotFound",)
+_SERVICE_NOT_FOUND = ("ServiceNotFound",)
 
 
-def _tags(gone: tuple[str, ...]) -> Call:
+def _build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
     return Call(
         "ListTagsForResource",
         {"ResourceARN": "{Arn}"},
-        at="Tags",
-        into="tags",
-        lacking=[],
-        absent=("ResourceNotFoundException", *gone),
+        result_path="Tags",
+        result_key="tags",
+        default=[],
+        not_configured_codes=("ResourceNotFoundException", *not_found_codes),
     )
 
 
-def _time_to_live(seconds: int) -> dict[str, Any]:
+def _wrap_soa_ttl(seconds: int) -> dict[str, Any]:
     return {"DnsProperties": {"SOA": {"TTL": seconds}}}
 
 
-def _namespace(name: str, **more: Prop) -> ResourceType:
+def _build_namespace_type(name: str, **extra_props: Prop) -> ResourceType:
     return ResourceType(
         name=name,
         service="servicediscovery",
-        gone=_NAMESPACE_GONE,
-        calls=(Call("GetNamespace", {"Id": "{id}"}, at="Namespace"), _tags(_NAMESPACE_GONE)),
-        properties={"Description": Prop(empty=""), "Name": Prop(), "Tags": Prop(tag_list, at="tags"), **more},
-        asks=PATCH_READS,
-        writes=(PATCHED,),
+        not_found_codes=_NAMESPACE_NOT_FOUND,
+        calls=(
+            Call("GetNamespace", {"Id": "{id}"}, result_path="Namespace"),
+            _build_tags_call(_NAMESPACE_NOT_FOUND),
+        ),
+        properties={
+            "Description": Prop(empty=""),
+            "Name": Prop(),
+            "Tags": Prop(tag_list, response_path="tags"),
+            **extra_props,
+        },
+        update_read_calls=CLOUD_CONTROL_READS,
+        writes=(CLOUD_CONTROL_WRITE,),
     )
 
 
 _DNS: Final = {
-    "Name": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
-    "Properties": Prop(_time_to_live, at="Properties.DnsProperties.SOA.TTL", empty={}),
+    "Name": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+    "Properties": Prop(_wrap_soa_ttl, response_path="Properties.DnsProperties.SOA.TTL", empty={}),
 }
 
 SERVICE = ResourceType(
     name="AWS::ServiceDiscovery::Service",
     service="servicediscovery",
-    gone=_SERVICE_GONE,
+    not_found_codes=_SERVICE_NOT_FOUND,
     calls=(
-        Call("GetService", {"Id": "{id}"}, at="Service"),
+        Call("GetService", {"Id": "{id}"}, result_path="Service"),
         Call(
             "GetServiceAttributes",
             {"ServiceId": "{id}"},
-            at="ServiceAttributes.Attributes",
-            into="attributes",
-            lacking={},
-            absent=_SERVICE_GONE,
+            result_path="ServiceAttributes.Attributes",
+            result_key="attributes",
+            default={},
+            not_configured_codes=_SERVICE_NOT_FOUND,
         ),
-        _tags(_SERVICE_GONE),
+        _build_tags_call(_SERVICE_NOT_FOUND),
     ),
     properties={
         "Description": Prop(empty=""),
         "DnsConfig": Prop(),
         "DnsConfig.NamespaceId": Prop(
-            unread="deprecated; returned as the top-level NamespaceId",
+            unreadable_reason="deprecated; returned as the top-level NamespaceId",
             evidence="DnsConfig reference: deprecated",
         ),
         "HealthCheckConfig": Prop(),
         "HealthCheckCustomConfig": Prop(),
         "Name": Prop(),
         "NamespaceId": Prop(),
-        "ServiceAttributes": Prop(at="attributes"),
-        "Tags": Prop(tag_list, at="tags"),
+        "ServiceAttributes": Prop(response_path="attributes"),
+        "Tags": Prop(tag_list, response_path="tags"),
         "Type": Prop(),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TYPES = (
-    _namespace("AWS::ServiceDiscovery::HttpNamespace"),
-    _namespace("AWS::ServiceDiscovery::PrivateDnsNamespace", **_DNS),
-    _namespace("AWS::ServiceDiscovery::PublicDnsNamespace", **_DNS),
+    _build_namespace_type("AWS::ServiceDiscovery::HttpNamespace"),
+    _build_namespace_type("AWS::ServiceDiscovery::PrivateDnsNamespace", **_DNS),
+    _build_namespace_type("AWS::ServiceDiscovery::PublicDnsNamespace", **_DNS),
     SERVICE,
 )

@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import RECORDED, UNANSWERED
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec import Prop, ResourceType
 
 CONFIGURATION_SET_EVENT_DESTINATION = ResourceType(
     name="AWS::SES::ConfigurationSetEventDestination",
-    properties={"EventDestination.MatchingEventTypes.*": Prop(kind=Kind.CASELESS, evidence=RECORDED)},
+    properties={
+        "EventDestination.MatchingEventTypes.*": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED)
+    },
 )
 
 MAIL_MANAGER_INGRESS_POINT = ResourceType(
     name="AWS::SES::MailManagerIngressPoint",
     properties={
-        "StatusToUpdate": Prop(unread="a deploy-time option, returned as Status", evidence=UNANSWERED)
+        "StatusToUpdate": Prop(
+            unreadable_reason="a deploy-time option, returned as Status", evidence=NOT_IN_RESPONSE
+        )
     },
 )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-INVISIBLE: Final = "AWS::CDK::Metadata"
+CDK_METADATA_TYPE: Final = "AWS::CDK::Metadata"
 """CDK's analytics pseudo-resource, which is excluded from all counts."""
 
 
@@ -13,12 +13,12 @@ def is_skipped(resource_type: str) -> bool:
     return resource_type.startswith("Custom::") or resource_type == "AWS::CloudFormation::CustomResource"
 
 
-def is_read(resource_type: str) -> bool:
+def should_read(resource_type: str) -> bool:
     """Return whether a scan makes AWS calls for the type."""
-    return resource_type != INVISIBLE and not is_skipped(resource_type)
+    return resource_type != CDK_METADATA_TYPE and not is_skipped(resource_type)
 
 
-RUN_TIME_STATE: frozenset[str] = frozenset({"AWS::CloudFormation::Stack"})
+RUNTIME_STATE_TYPES: frozenset[str] = frozenset({"AWS::CloudFormation::Stack"})
 """Types whose reads return runtime state, such as a nested stack's template and status.
 
 Types that only omit inputs (a REST API's `Body`) are not listed: the registry schema marks those write-only.

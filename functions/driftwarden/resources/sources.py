@@ -13,15 +13,15 @@ TERRAFORM: Final = "Terraform's AWS provider also treats the list as unordered"
 RECORDED: Final = "a recorded AWS response for an unmodified resource"
 """Without the declaration, that response would be reported as drift."""
 
-REPORTED: Final = "a public bug report about a drift tool"
+BUG_REPORT: Final = "a public bug report about a drift tool"
 
-DESCRIBED: Final = "its description in the registry schema"
+SCHEMA_DESCRIPTION: Final = "its description in the registry schema"
 
-EXPERIENCE: Final = "undocumented; inferred from the property's meaning"
+UNDOCUMENTED: Final = "undocumented; inferred from the property's meaning"
 """The weakest evidence. For example, filters and memberships are assumed to be unordered."""
 
-DEPLOY_TOOL: Final = "cdkd's reader, which captures the baselines"
+CDKD_READER: Final = "cdkd's reader, which captures the baselines"
 
-UNANSWERED: Final = "no response of the service API has this field"
+NOT_IN_RESPONSE: Final = "no response of the service API has this field"
 
 DOMAIN_NAMES: Final = "RFC 1034, section 3.1: names are case-insensitive and end at the root"

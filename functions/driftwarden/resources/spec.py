@@ -23,12 +23,12 @@ from typing import Any, Literal, TypeAlias
 
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Likeness
-from driftwarden.resources.contexts import Reading, Update
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import ComparisonMode
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
 from driftwarden.resources.convert import tag_list
-from driftwarden.resources.siblings import Bands, Owner
-from driftwarden.resources.together import Batch
+from driftwarden.resources.siblings import OwnedElementsFinder, ScalingRangesFinder
+from driftwarden.resources.together import BatchRead
 
 
 def as_is(value: Any) -> Any:
@@ -63,18 +63,18 @@ class Call:
     """
 
     operation: str
-    params: Mapping[str, Any] | Callable[[Reading], Any] = field(default_factory=dict)
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any] = field(default_factory=dict)
     _: KW_ONLY
-    at: str | Callable[[Any, Reading], Any] = ""
-    one: Callable[[Any, Reading], bool] | None = None
-    into: str = ""
-    lacking: Any = ABSENT
-    pages: bool | tuple[str, str] = False
-    absent: tuple[str, ...] = ()
-    gone: bool = True
-    when: Callable[[Reading], bool] | None = None
-    unless: Callable[[Reading], bool] | None = None
-    held: str = ""
+    result_path: str | Callable[[Any, ResourceRead], Any] = ""
+    match: Callable[[Any, ResourceRead], bool] | None = None
+    result_key: str = ""
+    default: Any = ABSENT
+    paginate: bool | tuple[str, str] = False
+    not_configured_codes: tuple[str, ...] = ()
+    detects_deletion: bool = True
+    when: Callable[[ResourceRead], bool] | None = None
+    skip_if: Callable[[ResourceRead], bool] | None = None
+    cached_path: str = ""
     service: str = ""
     action: str = ""
 
@@ -109,21 +109,21 @@ class Write:
     """
 
     operation: str
-    params: Mapping[str, Any] | Callable[[Reading], Any] = field(default_factory=dict)
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any] = field(default_factory=dict)
     _: KW_ONLY
     style: Literal["patch", "whole", "put", "each", "bare", "changes"] = "patch"
-    under: str = ""
-    when: Callable[[Update], bool] | None = None
-    check: Callable[[Update], None] | None = None
-    complete: Callable[[Update, dict[str, Any]], Mapping[str, Any]] | None = None
-    ready: Callable[[Update], bool] | None = None
-    done: tuple[str, ...] = ()
+    request_path: str = ""
+    when: Callable[[ResourceUpdate], bool] | None = None
+    check: Callable[[ResourceUpdate], None] | None = None
+    finalize_request: Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]] | None = None
+    wait_until: Callable[[ResourceUpdate], bool] | None = None
+    already_applied_codes: tuple[str, ...] = ()
     service: str = ""
     action: str = ""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Tags:
+class TagWrite:
     """The tag and untag operations of a resource type.
 
     Only the difference is sent, removals first. AWS-managed keys (`aws:...`) are never changed.
@@ -142,18 +142,18 @@ class Tags:
 
     tag: str
     untag: str
-    params: Mapping[str, Any] | Callable[[Reading], Any]
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
     _: KW_ONLY
-    pairs_at: str = "Tags"
-    keys_at: str = "TagKeys"
-    pairs: Callable[[Any], Any] = tag_list
-    keys: Callable[[list[str]], Any] = as_is
+    tags_path: str = "Tags"
+    keys_path: str = "TagKeys"
+    serialize_tags: Callable[[Any], Any] = tag_list
+    serialize_keys: Callable[[list[str]], Any] = as_is
     service: str = ""
     actions: tuple[str, str] | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Items:
+class ListWrite:
     """The operations that add and remove elements of a list property.
 
     Only the difference is sent, additions first.
@@ -174,20 +174,20 @@ class Items:
 
     add: str
     remove: str
-    params: Mapping[str, Any] | Callable[[Reading], Any]
+    params: Mapping[str, Any] | Callable[[ResourceRead], Any]
     _: KW_ONLY
     key: str = ""
-    at: str = ""
-    remove_at: str = ""
-    many: bool | int = False
-    check: Callable[[Update], None] | None = None
-    gone: tuple[str, ...] = ()
-    full: str = ""
-    ready: Callable[[Update], bool] | None = None
+    add_path: str = ""
+    remove_path: str = ""
+    batched: bool | int = False
+    check: Callable[[ResourceUpdate], None] | None = None
+    already_removed_codes: tuple[str, ...] = ()
+    limit_exceeded_code: str = ""
+    wait_until: Callable[[ResourceUpdate], bool] | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class By:
+class CustomWrite:
     """A function that reverts properties with several dependent requests.
 
     Use `Write` for a single request.
@@ -200,15 +200,15 @@ class By:
         writes_all_properties: Whether it handles every property, including those without a `Prop`.
     """
 
-    run: Callable[[Update], None]
+    run: Callable[[ResourceUpdate], None]
     calls: tuple[Write | str, ...] = ()
     _: KW_ONLY
-    check: Callable[[Update], None] | None = None
-    unsets: bool = True
-    every: bool = False
+    check: Callable[[ResourceUpdate], None] | None = None
+    can_unset: bool = True
+    writes_all_properties: bool = False
 
 
-AnyWrite: TypeAlias = "Write | Tags | Items | By"
+AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"
 
 
 class Unset(Enum):
@@ -266,50 +266,50 @@ class Prop:
 
     convert: Callable[[Any], Any] = as_is
     _: KW_ONLY
-    at: str | None = ""
-    read: Callable[[Reading], Any] | None = None
-    uncaptured: Callable[[Any], Any] | None = None
+    response_path: str | None = ""
+    read: Callable[[ResourceRead], Any] | None = None
+    convert_uncaptured: Callable[[Any], Any] | None = None
     empty: Any = ABSENT
     if_declared: bool = False
-    kind: Likeness | None = None
+    kind: ComparisonMode | None = None
     default: Any = ABSENT
-    stores: Callable[[Mapping[str, Any]], Any] | None = None
-    users_own: bool = False
-    filled: Any = ABSENT
-    unread: str = ""
-    held: bool = False
-    rewritten: str = ""
+    normalize: Callable[[Mapping[str, Any]], Any] | None = None
+    never_defaulted: bool = False
+    initial_value: Any = ABSENT
+    unreadable_reason: str = ""
+    partly_compared: bool = False
+    rewritten_reason: str = ""
     alternate: str = ""
     substitutions: str = ""
     successor: Callable[[Any], Mapping[str, Any]] | None = None
-    owned_by: Owner | None = None
-    moved_by: Bands | None = None
+    owned_by: OwnedElementsFinder | None = None
+    autoscaled_by: ScalingRangesFinder | None = None
     write: AnyWrite | tuple[AnyWrite, ...] = ()
     remove: Write | None = None
-    to: str = ""
-    send: Callable[[Any], Any] | None = None
+    request_path: str = ""
+    serialize: Callable[[Any], Any] | None = None
     unset: Any = Unset.AS_DECLARED
-    warn: str | Caution = ""
-    refuse: str | Caution = ""
+    warn: str | RevertWarning = ""
+    refuse: str | RevertWarning = ""
     evidence: str = ""
 
     @property
-    def compares(self) -> bool:
+    def has_comparison_rules(self) -> bool:
         """Whether any comparison rule is declared."""
-        said = (
+        rules = (
             self.kind,
-            self.stores,
-            self.users_own,
-            self.unread,
-            self.rewritten,
+            self.normalize,
+            self.never_defaulted,
+            self.unreadable_reason,
+            self.rewritten_reason,
             self.successor,
             self.owned_by,
-            self.moved_by,
+            self.autoscaled_by,
         )
         return (
-            any(said)
+            any(rules)
             or bool(self.alternate or self.substitutions)
-            or (self.default is not ABSENT or self.filled is not ABSENT)
+            or (self.default is not ABSENT or self.initial_value is not ABSENT)
         )
 
     @property
@@ -318,13 +318,13 @@ class Prop:
         return self.write if isinstance(self.write, tuple) else (self.write,)
 
     @property
-    def usual(self) -> tuple[Any, ...]:
+    def unconfigured_values(self) -> tuple[Any, ...]:
         """Values that mean "not configured": `empty`, and `unset` if it is explicit."""
-        told = not isinstance(self.unset, Unset) and self.unset is not ABSENT
-        return (self.empty, self.unset) if told else (self.empty,)
+        has_explicit_unset = not isinstance(self.unset, Unset) and self.unset is not ABSENT
+        return (self.empty, self.unset) if has_explicit_unset else (self.empty,)
 
     @property
-    def when_unset(self) -> Any:
+    def reset_value(self) -> Any:
         """The value that resets the property, or ABSENT if no value does."""
         if not isinstance(self.unset, Unset):
             return self.unset
@@ -361,39 +361,41 @@ class ResourceType:
     name: str
     service: str = ""
     id_parts: int = 0
-    gone: tuple[str, ...] = ()
+    not_found_codes: tuple[str, ...] = ()
     evidence: str = ""
     calls: tuple[Call, ...] = ()
-    more: tuple[Call, ...] = ()
-    asks: tuple[Call, ...] = ()
-    batches: tuple[Batch, ...] = ()
-    custom: Callable[[Reading], Mapping[str, Any]] | None = None
-    lowercase: bool = False
+    extra_read_calls: tuple[Call, ...] = ()
+    update_read_calls: tuple[Call, ...] = ()
+    batches: tuple[BatchRead, ...] = ()
+    custom_reader: Callable[[ResourceRead], Mapping[str, Any]] | None = None
+    camel_case_api: bool = False
     properties: Mapping[str, Prop] = field(default_factory=dict)
-    beside: Mapping[str, str] = field(default_factory=dict)
+    non_schema_fields: Mapping[str, str] = field(default_factory=dict)
     writes: tuple[AnyWrite, ...] = ()
-    busy: tuple[str, ...] = ()
+    retryable_codes: tuple[str, ...] = ()
 
     @property
     def has_reader(self) -> bool:
         """Whether the type is read through its service API instead of Cloud Control."""
-        return bool(self.calls or self.custom)
+        return bool(self.calls or self.custom_reader)
 
     @property
-    def sourced(self) -> dict[str, Prop]:
+    def readable_properties(self) -> dict[str, Prop]:
         """The top-level properties that `calls` return."""
         if not self.calls:
             return {}
         return {
             name: prop
             for name, prop in self.properties.items()
-            if "." not in name and prop.at is not None and (prop.at or prop.read or not prop.unread)
+            if "." not in name
+            and prop.response_path is not None
+            and (prop.response_path or prop.read or not prop.unreadable_reason)
         }
 
-    def source(self, name: str) -> str:
+    def get_response_path(self, name: str) -> str:
         """Return the dotted response path of a property."""
-        return self.properties[name].at or f"main.{self.spelled(name)}"
+        return self.properties[name].response_path or f"main.{self.to_api_name(name)}"
 
-    def spelled(self, name: str) -> str:
+    def to_api_name(self, name: str) -> str:
         """Return a field name in the service's casing."""
-        return f"{name[0].lower()}{name[1:]}" if self.lowercase else name
+        return f"{name[0].lower()}{name[1:]}" if self.camel_case_api else name

@@ -6,64 +6,67 @@ from collections.abc import Callable
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, lower
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.caution import RevertWarning, decreases
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.sources import RECORDED
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
-from driftwarden.resources.tagged import arn_of, tags_by
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
 
-_GONE = (
+_NOT_FOUND = (
     "AWS.SimpleQueueService.NonExistentQueue",
     "QueueDoesNotExist",
     "com.amazonaws.sqs#QueueDoesNotExist",
 )
 
 
-def _arn(reading: Reading) -> Any:
-    return reading.fill(arn_of("sqs", reading.id.rpartition("/")[2]))
+def _build_arn(context: ResourceRead) -> Any:
+    return context.fill(build_arn_template("sqs", context.id.rpartition("/")[2]))
 
 
-def _fifo_only(name: str) -> Callable[[Reading], Any]:
+def _build_fifo_attribute_reader(name: str) -> Callable[[ResourceRead], Any]:
     """Build a reader that skips standard queues, which may return but never accept the attribute."""
 
-    def read(reading: Reading) -> Any:
-        return reading.get(f"main.{name}", "") if reading.get("main.FifoQueue") == "true" else ABSENT
+    def read(context: ResourceRead) -> Any:
+        return context.get(f"main.{name}", "") if context.get("main.FifoQueue") == "true" else ABSENT
 
     return read
 
 
-_ATTRIBUTES = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes")
-_OWN_ENCRYPTION = Write(
+_ATTRIBUTES = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
+_SQS_MANAGED_ENCRYPTION = Write(
     "SetQueueAttributes",
     {"QueueUrl": "{id}"},
     when=lambda update: not update.desired.get("KmsMasterKeyId"),
-    under="Attributes",
+    request_path="Attributes",
 )
-_FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whole", under="Attributes")
-_TAGS = Tags("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, pairs=tag_map)
+_FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whole", request_path="Attributes")
+_TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map)
 
 QUEUE = ResourceType(
     name="AWS::SQS::Queue",
     service="sqs",
     evidence="SetQueueAttributes reference; an empty text removes the attribute",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
-        Call("GetQueueAttributes", {"QueueUrl": "{id}", "AttributeNames": ["All"]}, at="Attributes"),
-        Call("ListQueueTags", {"QueueUrl": "{id}"}, at="Tags", into="tags"),
+        Call("GetQueueAttributes", {"QueueUrl": "{id}", "AttributeNames": ["All"]}, result_path="Attributes"),
+        Call("ListQueueTags", {"QueueUrl": "{id}"}, result_path="Tags", result_key="tags"),
     ),
-    batches=(tags_by("ListQueueTags", _arn),),
+    batches=(build_tag_batch("ListQueueTags", _build_arn),),
     properties={
         "ContentBasedDeduplication": Prop(flag, write=_ATTRIBUTES, unset=False),
         "DeduplicationScope": Prop(
-            read=_fifo_only("DeduplicationScope"), write=_FIFO_THROUGHPUT, send=as_is, unset="queue"
+            read=_build_fifo_attribute_reader("DeduplicationScope"),
+            write=_FIFO_THROUGHPUT,
+            serialize=as_is,
+            unset="queue",
         ),
         "DelaySeconds": Prop(number, default=0, write=_ATTRIBUTES),
         "FifoQueue": Prop(flag),
         "FifoThroughputLimit": Prop(
-            read=_fifo_only("FifoThroughputLimit"),
+            read=_build_fifo_attribute_reader("FifoThroughputLimit"),
             write=_FIFO_THROUGHPUT,
-            send=as_is,
+            serialize=as_is,
             unset="perQueue",
         ),
         "KmsDataKeyReusePeriodSeconds": Prop(number, write=_ATTRIBUTES, unset=300),
@@ -75,48 +78,52 @@ QUEUE = ResourceType(
             number,
             default=345600,
             write=_ATTRIBUTES,
-            warn=Caution(
-                "messages older than the retention period are deleted within 15 minutes", lower, loses=True
+            warn=RevertWarning(
+                "messages older than the retention period are deleted within 15 minutes",
+                decreases,
+                loses_data=True,
             ),
         ),
-        "QueueName": Prop(read=lambda reading: reading.id.rsplit("/", 1)[-1]),
+        "QueueName": Prop(read=lambda context: context.id.rsplit("/", 1)[-1]),
         "ReceiveMessageWaitTimeSeconds": Prop(number, default=0, write=_ATTRIBUTES),
         "RedriveAllowPolicy": Prop(
-            non_empty(json_document), users_own=True, write=_ATTRIBUTES, unset="", evidence=RECORDED
+            non_empty(json_document), never_defaulted=True, write=_ATTRIBUTES, unset="", evidence=RECORDED
         ),
         "RedrivePolicy": Prop(
             json_document,
             empty={},
-            users_own=True,
+            never_defaulted=True,
             write=_ATTRIBUTES,
             unset="",
             warn="dead-letter handling of failed messages changes",
             evidence=RECORDED,
         ),
-        "SqsManagedSseEnabled": Prop(flag, write=_OWN_ENCRYPTION, unset=True),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
+        "SqsManagedSseEnabled": Prop(flag, write=_SQS_MANAGED_ENCRYPTION, unset=True),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "VisibilityTimeout": Prop(number, default=30, write=_ATTRIBUTES),
     },
-    writes=(_ATTRIBUTES, _OWN_ENCRYPTION, _FIFO_THROUGHPUT, _TAGS),
+    writes=(_ATTRIBUTES, _SQS_MANAGED_ENCRYPTION, _FIFO_THROUGHPUT, _TAGS),
 )
 
-_POLICY = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes")
+_POLICY = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
 
 QUEUE_POLICY = ResourceType(
     name="AWS::SQS::QueuePolicy",
     service="sqs",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
         Call(
             "GetQueueAttributes",
             {"QueueUrl": "{id}", "AttributeNames": ["Policy"]},
-            at=lambda answer, _: answer.get("Attributes", {}).get("Policy") or ABSENT,
+            result_path=lambda response, _: response.get("Attributes", {}).get("Policy") or ABSENT,
         ),
     ),
     properties={
-        "PolicyDocument": Prop(json_document, at="main", write=_POLICY, to="Attributes.Policy"),
+        "PolicyDocument": Prop(
+            json_document, response_path="main", write=_POLICY, request_path="Attributes.Policy"
+        ),
         "Queues": Prop(
-            read=lambda reading: [reading.id],
+            read=lambda context: [context.id],
             refuse="deploy the stack to change which queues have the policy",
         ),
     },

@@ -6,28 +6,28 @@ import json
 from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
 from driftwarden.resources.convert import json_document, tag_map
-from driftwarden.resources.sources import REPORTED
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.sources import BUG_REPORT
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
 _ENCRYPTED: Final = "SecureString"
 _PARAMETER = {"ResourceType": "Parameter", "ResourceId": "{id}"}
 
 
-def _arn(reading: Reading) -> Any:
-    return reading.fill(arn_of("ssm", f"parameter/{reading.id.lstrip('/')}"))
+def _build_arn(context: ResourceRead) -> Any:
+    return context.fill(build_arn_template("ssm", f"parameter/{context.id.lstrip('/')}"))
 
 
-def _texts(policies: list[dict[str, Any]]) -> list[Any]:
+def _parse_policies(policies: list[dict[str, Any]]) -> list[Any]:
     return [json_document(policy["PolicyText"]) for policy in policies if policy.get("PolicyText")]
 
 
-def _value_known(update: Update) -> None:
+def _check_value_known(update: ResourceUpdate) -> None:
     """Fail unless the plaintext value is known, since PutParameter always overwrites it.
 
     A SecureString is read encrypted, and writing that back would destroy the secret.
@@ -38,90 +38,96 @@ def _value_known(update: Update) -> None:
         raise UpdateFailed("the baseline has no value for the parameter")
 
 
-def _cleared(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _clear_removed_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Send removed fields as empty, since omitted ones are kept. Send Type only if it drifted."""
     if "Type" not in update.drifted:
         request.pop("Type", None)
-    empty = {"Description": "", "AllowedPattern": "", "Policies": _policies([])}
+    empty = {"Description": "", "AllowedPattern": "", "Policies": _serialize_policies([])}
     return {name: value for name, value in empty.items() if name in update.drifted} | request
 
 
-def _policies(value: Any) -> str:
+def _serialize_policies(value: Any) -> str:
     """Serialize policies as JSON. `[{}]` removes all policies."""
-    found = json_document(value) or [{}]
-    return json.dumps([json_document(policy) for policy in found])
+    policies = json_document(value) or [{}]
+    return json.dumps([json_document(policy) for policy in policies])
 
 
-_TAGS = Tags("AddTagsToResource", "RemoveTagsFromResource", _PARAMETER)
+_TAGS = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _PARAMETER)
 _PUT = Write(
     "PutParameter",
     {"Name": "{id}", "Overwrite": True},
     style="put",
-    check=_value_known,
-    complete=_cleared,
+    check=_check_value_known,
+    finalize_request=_clear_removed_fields,
 )
 
 PARAMETER = ResourceType(
     name="AWS::SSM::Parameter",
     service="ssm",
-    gone=("ParameterNotFound",),
+    not_found_codes=("ParameterNotFound",),
     calls=(
-        Call("GetParameter", {"Name": "{id}", "WithDecryption": False}, at="Parameter"),
+        Call("GetParameter", {"Name": "{id}", "WithDecryption": False}, result_path="Parameter"),
         # A filtered DescribeParameters may return empty pages before the matching one.
         Call(
             "DescribeParameters",
             {"ParameterFilters": [{"Key": "Name", "Values": ["{id}"]}]},
-            at="Parameters",
-            into="described",
-            pages=True,
+            result_path="Parameters",
+            result_key="described",
+            paginate=True,
         ),
         Call(
             "ListTagsForResource",
             {"ResourceType": "Parameter", "ResourceId": "{id}"},
-            at="TagList",
-            into="tags",
-            absent=("InvalidResourceId", "ParameterNotFound"),
+            result_path="TagList",
+            result_key="tags",
+            not_configured_codes=("InvalidResourceId", "ParameterNotFound"),
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "GetParameters",
-            {"Names": NAMES, "WithDecryption": False},
+            {"Names": RESOURCE_NAMES, "WithDecryption": False},
             "Parameters",
             "Name",
-            most=10,
-            answers={"GetParameter": lambda item, _: {"Parameter": item}},
+            max_names=10,
+            response_builders={"GetParameter": lambda item, _: {"Parameter": item}},
         ),
-        Batch(
+        BatchRead(
             "DescribeParameters",
-            {"ParameterFilters": [{"Key": "Name", "Values": NAMES}], "MaxResults": 50},
+            {"ParameterFilters": [{"Key": "Name", "Values": RESOURCE_NAMES}], "MaxResults": 50},
             "Parameters",
             "Name",
-            most=50,
-            pages=True,
+            max_names=50,
+            paginate=True,
         ),
-        tags_by("ListTagsForResource", _arn, "TagList"),
+        build_tag_batch("ListTagsForResource", _build_arn, "TagList"),
     ),
     properties={
-        "AllowedPattern": Prop(at="described.0.AllowedPattern", empty="", write=_PUT),
+        "AllowedPattern": Prop(response_path="described.0.AllowedPattern", empty="", write=_PUT),
         "DataType": Prop(write=_PUT),
-        "Description": Prop(at="described.0.Description", empty="", write=_PUT),
-        "Name": Prop(at="id"),
-        "Policies": Prop(_texts, at="described.0.Policies", empty=[], write=_PUT, send=_policies),
-        "Tags": Prop(tag_map, at="tags", write=_TAGS),
-        "Tier": Prop(
-            kind=Kind.CHOSEN,
-            at="described.0.Tier",
+        "Description": Prop(response_path="described.0.Description", empty="", write=_PUT),
+        "Name": Prop(response_path="id"),
+        "Policies": Prop(
+            _parse_policies,
+            response_path="described.0.Policies",
+            empty=[],
             write=_PUT,
-            warn=Caution("advanced parameters incur charges", becomes("Advanced")),
-            refuse=Caution("an advanced parameter cannot become a standard one", becomes("Standard")),
-            evidence=REPORTED,
+            serialize=_serialize_policies,
+        ),
+        "Tags": Prop(tag_map, response_path="tags", write=_TAGS),
+        "Tier": Prop(
+            kind=ComparisonKind.CHOSEN,
+            response_path="described.0.Tier",
+            write=_PUT,
+            warn=RevertWarning("advanced parameters incur charges", becomes("Advanced")),
+            refuse=RevertWarning("an advanced parameter cannot become a standard one", becomes("Standard")),
+            evidence=BUG_REPORT,
         ),
         "Type": Prop(
             write=_PUT,
-            refuse=Caution("the value of a SecureString is not read", lambda *both: _ENCRYPTED in both),
+            refuse=RevertWarning("the value of a SecureString is not read", lambda *both: _ENCRYPTED in both),
         ),
-        "Value": Prop(write=_PUT, send=str),
+        "Value": Prop(write=_PUT, serialize=str),
     },
     writes=(_TAGS, _PUT),
 )
@@ -131,7 +137,7 @@ DOCUMENT = ResourceType(
     name="AWS::SSM::Document",
     properties={
         "DocumentFormat": Prop(
-            stores=lambda _: "JSON",
+            normalize=lambda _: "JSON",
             evidence="GetDocument reference: returns the requested format, JSON by default",
         ),
     },

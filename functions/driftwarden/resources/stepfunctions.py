@@ -5,55 +5,55 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import dig
-from driftwarden.resources.convert import Converter, each, json_document, pick, tag_list
-from driftwarden.resources.sources import EXPERIENCE
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.convert import Converter, json_document, map_items, pick, tag_list
+from driftwarden.resources.sources import UNDOCUMENTED
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
 
 _ALL_STREAMS: Final = ":*"
 
 
-def _destination(value: dict[str, Any]) -> dict[str, Any]:
-    arn = dig(value, "cloudWatchLogsLogGroup.logGroupArn")
+def _convert_destination(value: dict[str, Any]) -> dict[str, Any]:
+    arn = get_path(value, "cloudWatchLogsLogGroup.logGroupArn")
     return {} if arn in (ABSENT, "") else {"CloudWatchLogsLogGroup": {"LogGroupArn": arn}}
 
 
-def _log_group(value: dict[str, Any]) -> dict[str, Any]:
+def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
     """Convert a log destination, adding the `:*` ARN suffix that Step Functions requires."""
-    arn = dig(value, "CloudWatchLogsLogGroup.LogGroupArn")
+    arn = get_path(value, "CloudWatchLogsLogGroup.LogGroupArn")
     if arn in (ABSENT, ""):
         return {}
     return {"cloudWatchLogsLogGroup": {"logGroupArn": f"{str(arn).removesuffix(_ALL_STREAMS)}{_ALL_STREAMS}"}}
 
 
-def _tracing(enabled: Any) -> dict[str, Any]:
+def _convert_tracing(enabled: Any) -> dict[str, Any]:
     return {"Enabled": enabled}
 
 
 # UpdateStateMachine requires a definition or a role.
 _STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "roleArn": "{main.roleArn}"})
-_TAGS = Tags(
+_TAGS = TagWrite(
     "TagResource",
     "UntagResource",
     {"resourceArn": "{id}"},
-    pairs_at="tags",
-    keys_at="tagKeys",
-    pairs=lambda tags: [{"key": tag["Key"], "value": tag["Value"]} for tag in tag_list(tags)],
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=lambda tags: [{"key": tag["Key"], "value": tag["Value"]} for tag in tag_list(tags)],
 )
 
 STATE_MACHINE = ResourceType(
     name="AWS::StepFunctions::StateMachine",
     service="stepfunctions",
-    lowercase=True,
-    gone=("StateMachineDoesNotExist",),
+    camel_case_api=True,
+    not_found_codes=("StateMachineDoesNotExist",),
     calls=(
         Call("DescribeStateMachine", {"stateMachineArn": "{id}"}),
         Call(
             "ListTagsForResource",
             {"resourceArn": "{id}"},
-            at="tags",
-            into="tags",
-            absent=("ResourceNotFound", "StateMachineDoesNotExist"),
+            result_path="tags",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFound", "StateMachineDoesNotExist"),
         ),
     ),
     properties={
@@ -62,18 +62,18 @@ STATE_MACHINE = ResourceType(
             alternate="DefinitionString",
             substitutions="DefinitionSubstitutions",
             write=_STATE_MACHINE,
-            to="definition",
-            send=json_document.write,
+            request_path="definition",
+            serialize=json_document.write,
             warn="the current definition is overwritten; running executions keep using it",
             evidence="DescribeStateMachine reference",
         ),
         "DefinitionString": Prop(
-            at=None,
+            response_path=None,
             alternate="Definition",
             substitutions="DefinitionSubstitutions",
             write=_STATE_MACHINE,
-            to="definition",
-            send=json_document.write,
+            request_path="definition",
+            serialize=json_document.write,
             warn="the current definition is overwritten; running executions keep using it",
             evidence="DescribeStateMachine reference",
         ),
@@ -90,24 +90,29 @@ STATE_MACHINE = ResourceType(
             pick(
                 Level="level",
                 IncludeExecutionData="includeExecutionData",
-                Destinations=("destinations", each(Converter(read=_destination, write=_log_group))),
+                Destinations=(
+                    "destinations",
+                    map_items(Converter(read=_convert_destination, write=_serialize_destination)),
+                ),
             ),
             empty={},
             write=_STATE_MACHINE,
             unset={"Level": "OFF", "IncludeExecutionData": False, "Destinations": []},
         ),
-        "LoggingConfiguration.IncludeExecutionData": Prop(default=False, evidence=EXPERIENCE),
+        "LoggingConfiguration.IncludeExecutionData": Prop(default=False, evidence=UNDOCUMENTED),
         "RoleArn": Prop(write=_STATE_MACHINE),
-        "StateMachineName": Prop(at="name"),
-        "StateMachineType": Prop(at="type", default="STANDARD", evidence="CreateStateMachine reference"),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
+        "StateMachineName": Prop(response_path="name"),
+        "StateMachineType": Prop(
+            response_path="type", default="STANDARD", evidence="CreateStateMachine reference"
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "TracingConfiguration": Prop(
-            _tracing,
-            at="tracingConfiguration.enabled",
+            _convert_tracing,
+            response_path="tracingConfiguration.enabled",
             empty={"Enabled": False},
             write=_STATE_MACHINE,
-            to="tracingConfiguration.enabled",
-            send=lambda value: value["Enabled"],
+            request_path="tracingConfiguration.enabled",
+            serialize=lambda value: value["Enabled"],
         ),
     },
     writes=(_STATE_MACHINE, _TAGS),

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
 
-def tags_by(operation: str, arn: Any, member: str = "Tags") -> Batch:
+def build_tag_batch(operation: str, arn: Any, field: str = "Tags") -> BatchRead:
     """Declare a `tag:GetResources` batch that prefetches a service's list-tags call.
 
     The API omits resources that were never tagged.
@@ -17,19 +17,19 @@ def tags_by(operation: str, arn: Any, member: str = "Tags") -> Batch:
         arn: Template for the resource's ARN, as in `Call.params`.
         field: The field in which `operation` returns tags.
     """
-    return Batch(
+    return BatchRead(
         "GetResources",
-        {"ResourceARNList": NAMES},
+        {"ResourceARNList": RESOURCE_NAMES},
         "ResourceTagMappingList",
         "ResourceARN",
         name=arn,
-        most=100,
-        answers={operation: lambda item, _: {member: item["Tags"]}},
+        max_names=100,
+        response_builders={operation: lambda item, _: {field: item["Tags"]}},
         service="resourcegroupstaggingapi",
         action="tag:GetResources",
     )
 
 
-def arn_of(service: str, resource: str) -> str:
+def build_arn_template(service: str, resource: str) -> str:
     """Return an ARN with placeholders for the stack's partition, region and account."""
     return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"

@@ -16,6 +16,6 @@ def is_tag_property(name: str) -> bool:
     return name.lower().endswith("tags") or name == "TagList"
 
 
-def authored_by_aws(key: str) -> bool:
+def is_aws_managed_tag(key: str) -> bool:
     """Return whether the tag key is set by an AWS service."""
     return key.lower().startswith(SERVICE_PREFIXES) or key in SERVICE_KEYS

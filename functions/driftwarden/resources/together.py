@@ -10,16 +10,16 @@ from typing import Any, Final
 from driftwarden.frozen import dataclass
 
 
-class _Names(Enum):
+class _Placeholder(Enum):
     ALL = "the names of all resources that the request is about"
 
 
-NAMES: Final = _Names.ALL
+RESOURCE_NAMES: Final = _Placeholder.ALL
 """Placeholder in `BatchRead.params` for the list of resource names."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Batch:
+class BatchRead:
     """A request that prefetches the responses of many per-resource calls.
 
     Its result can only confirm that a resource is unchanged. Resources that differ or are missing are read
@@ -44,13 +44,13 @@ class Batch:
 
     operation: str
     params: Mapping[str, Any]
-    at: str
-    named: str | Callable[[Any], Any]
+    items_path: str
+    item_name: str | Callable[[Any], Any]
     _: KW_ONLY
     name: Any = "{id}"
-    most: int = 0
-    answers: Mapping[str, Callable[[Any, Mapping[str, Any]], Any]] = field(default_factory=dict)
-    joined: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    pages: bool = False
+    max_names: int = 0
+    response_builders: Mapping[str, Callable[[Any, Mapping[str, Any]], Any]] = field(default_factory=dict)
+    joined_fields: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    paginate: bool = False
     service: str = ""
     action: str = ""

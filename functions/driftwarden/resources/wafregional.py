@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 BYTE_MATCH_SET = ResourceType(
     name="AWS::WAFRegional::ByteMatchSet",
     properties={
-        "ByteMatchTuples": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "ByteMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -17,7 +17,7 @@ BYTE_MATCH_SET = ResourceType(
 GEO_MATCH_SET = ResourceType(
     name="AWS::WAFRegional::GeoMatchSet",
     properties={
-        "GeoMatchConstraints": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "GeoMatchConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -25,7 +25,7 @@ GEO_MATCH_SET = ResourceType(
 IP_SET = ResourceType(
     name="AWS::WAFRegional::IPSet",
     properties={
-        "IPSetDescriptors": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "IPSetDescriptors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -33,7 +33,7 @@ IP_SET = ResourceType(
 RATE_BASED_RULE = ResourceType(
     name="AWS::WAFRegional::RateBasedRule",
     properties={
-        "MatchPredicates": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "MatchPredicates": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -41,7 +41,7 @@ RATE_BASED_RULE = ResourceType(
 RULE = ResourceType(
     name="AWS::WAFRegional::Rule",
     properties={
-        "Predicates": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Predicates": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -49,7 +49,7 @@ RULE = ResourceType(
 SIZE_CONSTRAINT_SET = ResourceType(
     name="AWS::WAFRegional::SizeConstraintSet",
     properties={
-        "SizeConstraints": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "SizeConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -57,7 +57,7 @@ SIZE_CONSTRAINT_SET = ResourceType(
 SQL_INJECTION_MATCH_SET = ResourceType(
     name="AWS::WAFRegional::SqlInjectionMatchSet",
     properties={
-        "SqlInjectionMatchTuples": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "SqlInjectionMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -65,7 +65,7 @@ SQL_INJECTION_MATCH_SET = ResourceType(
 XSS_MATCH_SET = ResourceType(
     name="AWS::WAFRegional::XssMatchSet",
     properties={
-        "XssMatchTuples": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "XssMatchTuples": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

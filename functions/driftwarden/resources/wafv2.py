@@ -7,139 +7,147 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.model import ABSENT, Record
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import renamed, tag_list
-from driftwarden.resources.siblings import Stack, With
+from driftwarden.model import ABSENT, ResourceState
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import rename_fields, tag_list
+from driftwarden.resources.siblings import MatchByField, SiblingLookup
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_Spelling = Callable[[Mapping[str, Any], Any], Any]
+_StatementConverter = Callable[[Mapping[str, Any], Any], Any]
 
-_CAN_HOLD_STATEMENTS: Final = ("Statement", "ScopeDownStatement")
-_ARN: Final = renamed({"ARN": "Arn"})
+_NESTED_STATEMENT_FIELDS: Final = ("Statement", "ScopeDownStatement")
+_ARN: Final = rename_fields({"ARN": "Arn"})
 
 
-def _address(reading: Reading) -> Any:
+def _parse_web_acl_arn(context: ResourceRead) -> Any:
     """Build GetWebACL parameters from `arn:aws:wafv2:REGION:ACCOUNT:regional/webacl/NAME/ID`."""
-    scope, _, path = reading.id.rpartition(":")[2].partition("/webacl/")
+    scope, _, path = context.id.rpartition(":")[2].partition("/webacl/")
     name, _, identifier = path.partition("/")
     if not (scope and name and identifier):
         return ABSENT
-    return {"Name": name, "Scope": _scope(reading), "Id": identifier}
+    return {"Name": name, "Scope": _get_scope(context), "Id": identifier}
 
 
-def _scope(reading: Reading) -> str:
-    return "CLOUDFRONT" if ":global/webacl/" in reading.id else "REGIONAL"
+def _get_scope(context: ResourceRead) -> str:
+    return "CLOUDFRONT" if ":global/webacl/" in context.id else "REGIONAL"
 
 
-def _rules(reading: Reading) -> list[dict[str, Any]]:
-    ours = reading.get("props.Rules", [])
-    rules = reading.get("main.Rules", [])
+def _read_rules(context: ResourceRead) -> list[dict[str, Any]]:
+    declared = context.get("props.Rules", [])
+    rules = context.get("main.Rules", [])
     return [
-        {**rule, "Statement": _statement(rule["Statement"], _member(_item(ours, place), "Statement"))}
+        {
+            **rule,
+            "Statement": _convert_statement(
+                rule["Statement"], _get_field(_get_item(declared, index), "Statement")
+            ),
+        }
         if "Statement" in rule
         else rule
-        for place, rule in enumerate(rules)
+        for index, rule in enumerate(rules)
     ]
 
 
-def _statement(statement: Mapping[str, Any], ours: Any) -> dict[str, Any]:
+def _convert_statement(statement: Mapping[str, Any], declared: Any) -> dict[str, Any]:
     """Convert a statement to CloudFormation's format. `declared` is its template counterpart."""
-    made = {}
+    result = {}
     for kind, body in statement.items():
-        spell: _Spelling = _BODIES.get(kind, _nested)
-        made[kind] = spell(body, _member(ours, kind)) if isinstance(body, Mapping) else body
-    return made
+        convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
+        result[kind] = convert(body, _get_field(declared, kind)) if isinstance(body, Mapping) else body
+    return result
 
 
-def _nested(body: Mapping[str, Any], ours: Any) -> dict[str, Any]:
-    made = dict(body)
-    for name in _CAN_HOLD_STATEMENTS:
-        if name in made:
-            made[name] = _statement(made[name], _member(ours, name))
-    if "Statements" in made:
-        theirs = _member(ours, "Statements")
-        made["Statements"] = [_statement(s, _item(theirs, i)) for i, s in enumerate(made["Statements"])]
-    return made
+def _convert_nested(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    result = dict(body)
+    for name in _NESTED_STATEMENT_FIELDS:
+        if name in result:
+            result[name] = _convert_statement(result[name], _get_field(declared, name))
+    if "Statements" in result:
+        declared_statements = _get_field(declared, "Statements")
+        result["Statements"] = [
+            _convert_statement(s, _get_item(declared_statements, i))
+            for i, s in enumerate(result["Statements"])
+        ]
+    return result
 
 
-def _reference(body: Mapping[str, Any], _: Any) -> Any:
+def _convert_reference(body: Mapping[str, Any], _: Any) -> Any:
     return _ARN(body)
 
 
-def _byte_match(body: Mapping[str, Any], ours: Any) -> dict[str, Any]:
+def _convert_byte_match(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
     """Convert the search bytes to text or base64, whichever the template uses."""
-    made = {name: member for name, member in body.items() if name != "SearchString"}
-    found = body.get("SearchString")
-    return made if found is None else made | _search_string(found, ours)
+    result = {name: value for name, value in body.items() if name != "SearchString"}
+    data = body.get("SearchString")
+    return result if data is None else result | _convert_search_string(data, declared)
 
 
-def _search_string(found: bytes, ours: Any) -> dict[str, str]:
-    encoded, plain = _member(ours, "SearchStringBase64"), _member(ours, "SearchString")
+def _convert_search_string(data: bytes, declared: Any) -> dict[str, str]:
+    encoded, plain = _get_field(declared, "SearchStringBase64"), _get_field(declared, "SearchString")
     if isinstance(encoded, str):
-        return {"SearchStringBase64": encoded if _decoded(encoded) == found else _encoded(found)}
-    if isinstance(plain, str) and plain.encode() == found:
+        return {"SearchStringBase64": encoded if _decode_base64(encoded) == data else _encode_base64(data)}
+    if isinstance(plain, str) and plain.encode() == data:
         return {"SearchString": plain}
     try:
-        return {"SearchString": found.decode()}
+        return {"SearchString": data.decode()}
     except UnicodeDecodeError:
-        return {"SearchStringBase64": _encoded(found)}
+        return {"SearchStringBase64": _encode_base64(data)}
 
 
-def _encoded(found: bytes) -> str:
-    return b64encode(found).decode("ascii")
+def _encode_base64(data: bytes) -> str:
+    return b64encode(data).decode("ascii")
 
 
-def _decoded(text: str) -> bytes | None:
+def _decode_base64(text: str) -> bytes | None:
     try:
         return b64decode(text)
     except (binascii.Error, ValueError):
         return None
 
 
-def _member(value: Any, name: str) -> Any:
+def _get_field(value: Any, name: str) -> Any:
     return value.get(name) if isinstance(value, Mapping) else None
 
 
-def _item(values: Any, place: int) -> Any:
-    return values[place] if isinstance(values, list) and place < len(values) else None
+def _get_item(values: Any, index: int) -> Any:
+    return values[index] if isinstance(values, list) and index < len(values) else None
 
 
-_BODIES: Final[Mapping[str, _Spelling]] = {
-    "ByteMatchStatement": _byte_match,
-    "IPSetReferenceStatement": _reference,
-    "RegexPatternSetReferenceStatement": _reference,
-    "RuleGroupReferenceStatement": _reference,
+_CONVERTERS: Final[Mapping[str, _StatementConverter]] = {
+    "ByteMatchStatement": _convert_byte_match,
+    "IPSetReferenceStatement": _convert_reference,
+    "RegexPatternSetReferenceStatement": _convert_reference,
+    "RuleGroupReferenceStatement": _convert_reference,
 }
 
 
-def _counted(rules: list[Mapping[str, Any]]) -> dict[str, Any]:
+def _convert_to_count_overrides(rules: list[Mapping[str, Any]]) -> dict[str, Any]:
     return {"RuleActionOverrides": [{**rule, "ActionToUse": {"Count": {}}} for rule in rules]}
 
 
-_EXCLUDED = Prop(successor=_counted, evidence="ManagedRuleGroupStatement reference")
+_EXCLUDED = Prop(successor=_convert_to_count_overrides, evidence="ManagedRuleGroupStatement reference")
 
 
-def _mitigation(_: Record, __: Stack) -> Iterator[With]:
+def _match_shield_rule(_: ResourceState, __: SiblingLookup) -> Iterator[MatchByField]:
     """Match the mitigation rule that Shield Advanced adds to protected web ACLs at a fixed priority."""
-    yield With("Priority", 10_000_000)
+    yield MatchByField("Priority", 10_000_000)
 
 
 WEB_ACL = ResourceType(
     name="AWS::WAFv2::WebACL",
     service="wafv2",
-    gone=("WAFNonexistentItemException",),
+    not_found_codes=("WAFNonexistentItemException",),
     calls=(
-        Call("GetWebACL", _address, at="WebACL"),
+        Call("GetWebACL", _parse_web_acl_arn, result_path="WebACL"),
         Call(
             "ListTagsForResource",
             {"ResourceARN": "{id}"},
-            at="TagInfoForResource.TagList",
-            into="tags",
-            lacking=[],
-            absent=("WAFNonexistentItemException",),
+            result_path="TagInfoForResource.TagList",
+            result_key="tags",
+            default=[],
+            not_configured_codes=("WAFNonexistentItemException",),
         ),
     ),
     properties={
@@ -155,26 +163,26 @@ WEB_ACL = ResourceType(
         "Name": Prop(),
         "OnSourceDDoSProtectionConfig": Prop(),
         "Rules": Prop(
-            read=_rules,
-            kind=Keyed(("Priority",)),
-            owned_by=_mitigation,
+            read=_read_rules,
+            kind=KeyedList(("Priority",)),
+            owned_by=_match_shield_rule,
             evidence="Rule reference; AWS Shield Advanced, automatic application layer DDoS mitigation",
         ),
         "Rules.*.Statement.ManagedRuleGroupStatement.ExcludedRules": _EXCLUDED,
         "Rules.*.Statement.RuleGroupReferenceStatement.ExcludedRules": _EXCLUDED,
-        "Scope": Prop(read=_scope),
-        "Tags": Prop(tag_list, at="tags"),
+        "Scope": Prop(read=_get_scope),
+        "Tags": Prop(tag_list, response_path="tags"),
         "TokenDomains": Prop(empty=[]),
         "VisibilityConfig": Prop(),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 RULE_GROUP = ResourceType(
     name="AWS::WAFv2::RuleGroup",
     properties={
-        "Rules": Prop(kind=Keyed(("Priority",)), evidence="Rule reference"),
+        "Rules": Prop(kind=KeyedList(("Priority",)), evidence="Rule reference"),
     },
 )
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 IP_GROUP = ResourceType(
     name="AWS::WorkSpaces::WorkspaceIpGroup",
-    properties={"UserRules": Prop(kind=Kind.SET, evidence=TERRAFORM)},
+    properties={"UserRules": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )
 
 

@@ -5,7 +5,7 @@ Covers read-only, write-only, create-only and required properties, list ordering
 
 from __future__ import annotations
 
-from driftwarden.schema.store import known_types, schema_of
+from driftwarden.schema.store import get_schema, list_known_types
 from driftwarden.schema.types import SchemaPath, Shape, TypeSchema
 
-__all__ = ["SchemaPath", "Shape", "TypeSchema", "known_types", "schema_of"]
+__all__ = ["SchemaPath", "Shape", "TypeSchema", "get_schema", "list_known_types"]

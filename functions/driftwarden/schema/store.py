@@ -34,18 +34,18 @@ def unpack(data: bytes) -> tuple[str, Index, memoryview]:
     if data[:4] != MAGIC:
         raise ValueError("the schema file types.bin is corrupt: run `make schemas`")
     start = 8 + int.from_bytes(data[4:8], "big")
-    head = orjson.loads(zlib.decompress(data[8:start]))
-    return head["source"], head["types"], memoryview(data)[start:]
+    header = orjson.loads(zlib.decompress(data[8:start]))
+    return header["source"], header["types"], memoryview(data)[start:]
 
 
 @cache
-def _file() -> tuple[Index, memoryview]:
+def _load_file() -> tuple[Index, memoryview]:
     _, index, entries = unpack(resources.files("driftwarden.schema").joinpath("types.bin").read_bytes())
     return index, entries
 
 
 @cache
-def schema_of(type_name: str) -> TypeSchema | None:
+def get_schema(type_name: str) -> TypeSchema | None:
     """Load the bundled registry schema of a resource type.
 
     Args:
@@ -54,14 +54,14 @@ def schema_of(type_name: str) -> TypeSchema | None:
     Returns:
         The schema, or None for an unknown type.
     """
-    index, entries = _file()
-    if (place := index.get(type_name)) is None:
+    index, entries = _load_file()
+    if (location := index.get(type_name)) is None:
         return None
-    offset, length = place
+    offset, length = location
     entry: dict[str, Any] = orjson.loads(zlib.decompress(entries[offset : offset + length]))
     return TypeSchema.from_entry(type_name, entry)
 
 
-def known_types() -> frozenset[str]:
+def list_known_types() -> frozenset[str]:
     """Return the names of all resource types that have a bundled schema."""
-    return frozenset(_file()[0])
+    return frozenset(_load_file()[0])

@@ -11,7 +11,7 @@ from driftwarden.frozen import dataclass
 SchemaPath = tuple[str, ...]
 """Property names; `*` stands for any list position or map key."""
 
-_NOTHING: Mapping[str, Any] = {}
+_EMPTY: Mapping[str, Any] = {}
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,32 +21,32 @@ class Shape:
     node: Mapping[str, Any] = field(default_factory=dict)
     definitions: Mapping[str, Any] = field(default_factory=dict)
 
-    def _resolved(self, node: Mapping[str, Any]) -> Mapping[str, Any]:
+    def _resolve_ref(self, node: Mapping[str, Any]) -> Mapping[str, Any]:
         for _ in range(8):
             name = node.get("ref")
             if name is None:
                 break
             local = {key: value for key, value in node.items() if key != "ref"}
-            node = {**self.definitions.get(name, _NOTHING), **local}
+            node = {**self.definitions.get(name, _EMPTY), **local}
         return node
 
-    def member(self, name: str) -> Shape:
+    def get_field(self, name: str) -> Shape:
         """Return the shape of the property or map value `name`; an empty shape if it is unknown."""
-        named = self.node.get("properties", _NOTHING).get(name)
-        found = self.node.get("map", _NOTHING) if named is None else named
-        return Shape(self._resolved(found), self.definitions)
+        named = self.node.get("properties", _EMPTY).get(name)
+        found = self.node.get("map", _EMPTY) if named is None else named
+        return Shape(self._resolve_ref(found), self.definitions)
 
     @property
     def element(self) -> Shape:
         """The shape of a list's elements."""
-        return Shape(self._resolved(self.node.get("items", _NOTHING)), self.definitions)
+        return Shape(self._resolve_ref(self.node.get("items", _EMPTY)), self.definitions)
 
     @property
     def known(self) -> bool:
         return bool(self.node)
 
     @property
-    def kinds(self) -> tuple[str, ...]:
+    def json_types(self) -> tuple[str, ...]:
         """The allowed JSON types; empty if unspecified."""
         kind = self.node.get("type", ())
         return (kind,) if isinstance(kind, str) else tuple(kind)
@@ -61,7 +61,7 @@ class Shape:
         return bool(self.node.get("unique"))
 
     @property
-    def caseless(self) -> bool:
+    def case_insensitive(self) -> bool:
         """Whether this is an enum whose values remain distinct when case is ignored."""
         return bool(self.node.get("caseless"))
 
@@ -75,22 +75,22 @@ class Shape:
         return str(self.node.get("format", ""))
 
     @property
-    def names_resource(self) -> bool:
+    def is_resource_reference(self) -> bool:
         """Whether the value is the ARN, name or id of an AWS resource."""
         return bool(self.node.get("resource"))
 
     @property
-    def free_map(self) -> bool:
+    def is_map(self) -> bool:
         """Whether this is a map with user-defined keys."""
         return "map" in self.node
 
     @property
     def properties(self) -> Mapping[str, Any]:
-        found: Mapping[str, Any] = self.node.get("properties", _NOTHING)
+        found: Mapping[str, Any] = self.node.get("properties", _EMPTY)
         return found
 
     @property
-    def documented(self) -> Any:
+    def documented_default(self) -> Any:
         """The default stated in the property's description, or None."""
         return self.node.get("documented")
 
@@ -115,27 +115,27 @@ class TypeSchema:
     deprecated: tuple[SchemaPath, ...] = ()
     identifier: tuple[str, ...] = ()
     tag_property: str | None = None
-    reads: tuple[str, ...] = ()
+    read_actions: tuple[str, ...] = ()
     transforms: Mapping[SchemaPath, tuple[str, ...]] = field(default_factory=dict)
 
     @classmethod
     def from_entry(cls, name: str, entry: Mapping[str, Any]) -> TypeSchema:
         """Build from a decoded entry of the data file."""
 
-        def paths(word: str) -> tuple[SchemaPath, ...]:
-            return tuple(tuple(path) for path in entry.get(word, ()))
+        def get_paths(key: str) -> tuple[SchemaPath, ...]:
+            return tuple(tuple(path) for path in entry.get(key, ()))
 
         return cls(
             name=name,
             root=Shape({"properties": entry.get("properties", {})}, entry.get("definitions", {})),
-            read_only=paths("readOnly"),
-            write_only=paths("writeOnly"),
-            create_only=paths("createOnly"),
-            conditional_create_only=paths("conditionalCreateOnly"),
-            deprecated=paths("deprecated"),
+            read_only=get_paths("readOnly"),
+            write_only=get_paths("writeOnly"),
+            create_only=get_paths("createOnly"),
+            conditional_create_only=get_paths("conditionalCreateOnly"),
+            deprecated=get_paths("deprecated"),
             identifier=tuple(entry.get("identifier", ())),
             tag_property=entry.get("tagProperty"),
-            reads=tuple(entry.get("reads", ())),
+            read_actions=tuple(entry.get("reads", ())),
             transforms={
                 tuple(path.split("/")): tuple(expressions)
                 for path, expressions in entry.get("transforms", {}).items()

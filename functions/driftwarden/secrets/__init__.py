@@ -4,27 +4,27 @@
 `Redactor` masks them by value in any text that leaves the process.
 """
 
-from driftwarden.secrets.bind import bind
-from driftwarden.secrets.bound import Bound
-from driftwarden.secrets.conceal import conceal
-from driftwarden.secrets.known import learn_live, without_values
-from driftwarden.secrets.permissions import SecretRead, required_actions, required_reads
+from driftwarden.secrets.bind import resolve_baseline
+from driftwarden.secrets.bound import ResolvedBaseline
+from driftwarden.secrets.conceal import mask_changes
+from driftwarden.secrets.known import redact_request_values, register_live_secrets
+from driftwarden.secrets.permissions import SecretRead, get_required_reads, get_secret_actions
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.resolve import LiveResolver, Offline, Resolver
+from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver
 
 __all__ = [
     "MASK",
-    "Bound",
     "LiveResolver",
-    "Offline",
+    "OfflineResolver",
     "Redactor",
-    "Resolver",
+    "ReferenceResolver",
+    "ResolvedBaseline",
     "SecretRead",
-    "bind",
-    "conceal",
-    "learn_live",
-    "required_actions",
-    "required_reads",
-    "without_values",
+    "get_required_reads",
+    "get_secret_actions",
+    "mask_changes",
+    "redact_request_values",
+    "register_live_secrets",
+    "resolve_baseline",
 ]

@@ -6,68 +6,68 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from driftwarden.compare.rules import Place, root, rules_of
+from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
 from driftwarden.model import ABSENT, Path
-from driftwarden.resources.registry import declared
+from driftwarden.resources.registry import get_declaration
 
 
-def twins(type_name: str, name: str) -> tuple[str, ...]:
+def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
     """Return the other names under which AWS may return a top-level property. The lookup ignores case."""
-    return _twins(type_name).get(name.casefold(), ())
+    return _index_aliases(type_name).get(name.casefold(), ())
 
 
-def made_of(type_name: str, name: str) -> tuple[str, ...]:
+def get_substitution_targets(type_name: str, name: str) -> tuple[str, ...]:
     """Return the document properties that property `name` is substituted into. The lookup ignores case."""
-    substitutions = _substitutions(type_name)
+    substitutions = _index_substitutions(type_name)
     return tuple(document for document, names in substitutions.items() if names.casefold() == name.casefold())
 
 
-def substitutions_of(type_name: str) -> Mapping[str, str]:
+def get_substitution_sources(type_name: str) -> Mapping[str, str]:
     """Map each document property to the property that defines its `${name}` variables."""
-    return _substitutions(type_name)
+    return _index_substitutions(type_name)
 
 
-def spelled(type_name: str, path: Path) -> Path:
+def to_schema_path(type_name: str, path: Path) -> Path:
     """Return the path with each field name replaced by its form in the schema."""
-    place, names = root(type_name), []
+    prop, names = get_root_context(type_name), []
     for part in path:
-        name = place.spelled(part) if isinstance(part, str) else part
-        place = place.member(name) if isinstance(name, str) else place.element
+        name = prop.get_schema_name(part) if isinstance(part, str) else part
+        prop = prop.get_child(name) if isinstance(name, str) else prop.element
         names.append(name)
     return tuple(names)
 
 
-def place_of(type_name: str, path: Path) -> Place:
+def get_property_context(type_name: str, path: Path) -> PropertyContext:
     """Return the schema context of a property path."""
-    place = root(type_name)
-    for part in spelled(type_name, path):
-        place = place.member(part) if isinstance(part, str) else place.element
-    return place
+    prop = get_root_context(type_name)
+    for part in to_schema_path(type_name, path):
+        prop = prop.get_child(part) if isinstance(part, str) else prop.element
+    return prop
 
 
-def folded(path: Path) -> Path:
+def casefold_path(path: Path) -> Path:
     """Return the path with its keys case-folded."""
     return tuple(part.casefold() if isinstance(part, str) else part for part in path)
 
 
-def under_any_case(bag: Mapping[str, Any], name: str) -> Any:
+def get_ignoring_case(properties: Mapping[str, Any], name: str) -> Any:
     """Return the value for a key, falling back to a case-insensitive match and then to ABSENT."""
-    if name in bag:
-        return bag[name]
-    return next((item for key, item in bag.items() if key.casefold() == name.casefold()), ABSENT)
+    if name in properties:
+        return properties[name]
+    return next((item for key, item in properties.items() if key.casefold() == name.casefold()), ABSENT)
 
 
 @cache
-def _substitutions(type_name: str) -> Mapping[str, str]:
-    spec = declared(type_name)
-    facts = spec.properties if spec else {}
-    return {path: prop.substitutions for path, prop in facts.items() if prop.substitutions}
+def _index_substitutions(type_name: str) -> Mapping[str, str]:
+    spec = get_declaration(type_name)
+    declarations = spec.properties if spec else {}
+    return {path: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
 
 
 @cache
-def _twins(type_name: str) -> Mapping[str, tuple[str, ...]]:
-    found: dict[str, dict[str, None]] = {}
-    for one, other in rules_of(type_name).alternates.items():
-        found.setdefault(one.casefold(), {})[other] = None
-        found.setdefault(other.casefold(), {})[one] = None
-    return {name: tuple(others) for name, others in found.items()}
+def _index_aliases(type_name: str) -> Mapping[str, tuple[str, ...]]:
+    aliases: dict[str, dict[str, None]] = {}
+    for primary, alternate in get_type_rules(type_name).alternates.items():
+        aliases.setdefault(primary.casefold(), {})[alternate] = None
+        aliases.setdefault(alternate.casefold(), {})[primary] = None
+    return {name: tuple(others) for name, others in aliases.items()}

@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import Cause, Path, Properties
+from driftwarden.model import NotComparedCause, Path, Properties
 from driftwarden.secrets.redact import Redactor
-from driftwarden.secrets.stencil import Stencil
+from driftwarden.secrets.stencil import SecretMask
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Bound:
+class ResolvedBaseline:
     """A baseline that is ready to compare. It contains secrets, so discard it after use.
 
     Attributes:
@@ -31,13 +31,13 @@ class Bound:
     """
 
     values: Properties = field(repr=False)
-    sent: Properties = field(default_factory=dict, repr=False)
-    cause: Cause | None = None
+    template_values: Properties = field(default_factory=dict, repr=False)
+    cause: NotComparedCause | None = None
     reason: str = ""
     masked: tuple[Path, ...] = ()
-    shown: Properties = field(default_factory=dict, repr=False)
-    stencil: Stencil | None = field(default=None, repr=False)
+    display_values: Properties = field(default_factory=dict, repr=False)
+    mask: SecretMask | None = field(default=None, repr=False)
     originals: Mapping[str, str] = field(default_factory=dict, repr=False)
-    keys: Mapping[str, str] = field(default_factory=dict, repr=False)
+    original_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
     unwritable: Mapping[str, str] = field(default_factory=dict)
     redactor: Redactor = field(default_factory=Redactor, repr=False)

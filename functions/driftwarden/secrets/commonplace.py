@@ -17,18 +17,18 @@ from typing import Final
 
 from driftwarden.regex import regex
 
-LEAST: Final = 8
+MIN_SECRET_LENGTH: Final = 8
 """Minimum number of characters for redaction by value."""
 
-_LEAST_BITS: Final = 25.0
-_ENOUGH: Final = 128
+_MIN_ENTROPY_BITS: Final = 25.0
+_SAMPLE_LENGTH: Final = 128
 """Number of leading characters used to estimate entropy."""
 
-_LETTER, _DIGIT, _SEPARATOR, _SYMBOL = 4.7, 2.5, 2.0, 5.0
-_WORD, _LONG_WORD, _SHORT_WORD = 11.0, 12, 3
+_LETTER_BITS, _DIGIT_BITS, _SEPARATOR_BITS, _SYMBOL_BITS = 4.7, 2.5, 2.0, 5.0
+_WORD_BITS, _MAX_WORD_LENGTH, _MIN_WORD_LENGTH = 11.0, 12, 3
 _RUN: Final = regex(r"[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^A-Za-z0-9]")
-_FEWEST: Final = 4
-_NAMES_A_THING: Final = regex(
+_MIN_DISTINCT_CHARS: Final = 4
+_IDENTIFIER: Final = regex(
     r"arn:aws[a-z-]*:[a-z0-9-]+:\S+|[0-9]{12}|[a-z]{2}(?:-[a-z]+){1,3}-[0-9][a-z]?"
     r"|[0-9]{1,3}(?:\.[0-9]{1,3}){3}(?:/[0-9]{1,2})?"
 )
@@ -42,38 +42,38 @@ _WORDS: Final = regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 def is_distinctive(text: str) -> bool:
     """Return whether a secret should be redacted everywhere, not only at its own path."""
     return (
-        len(text) >= LEAST
-        and bits(text) >= _LEAST_BITS
-        and len(set(text[:_ENOUGH])) >= _FEWEST
-        and not _NAMES_A_THING.fullmatch(text)
+        len(text) >= MIN_SECRET_LENGTH
+        and estimate_entropy(text) >= _MIN_ENTROPY_BITS
+        and len(set(text[:_SAMPLE_LENGTH])) >= _MIN_DISTINCT_CHARS
+        and not _IDENTIFIER.fullmatch(text)
     )
 
 
-def bits(text: str) -> float:
+def estimate_entropy(text: str) -> float:
     """Estimate a string's entropy in bits.
 
     A word of 3 to 12 letters counts 11 bits and any other letter 4.7. A digit counts only 2.5, because years
     and sequences are common. A separator counts 2 and any other character 5.
     """
-    return sum(map(_bits_of_run, _RUN.findall(text[:_ENOUGH])))
+    return sum(map(_estimate_run_entropy, _RUN.findall(text[:_SAMPLE_LENGTH])))
 
 
-def names_plainly(name: str, value: str) -> bool:
+def is_username_or_host(name: str, value: str) -> bool:
     """Return whether a JSON key or parameter name identifies its value as a user name or host name."""
-    last = "".join(_WORDS.findall(name)[-2:]).lower()
+    last_two_words = "".join(_WORDS.findall(name)[-2:]).lower()
     words = _WORDS.findall(name)
-    alone = words[-1].lower() if words else ""
-    if _USER_NAME.fullmatch(last) or _USER_NAME.fullmatch(alone):
+    last_word = words[-1].lower() if words else ""
+    if _USER_NAME.fullmatch(last_two_words) or _USER_NAME.fullmatch(last_word):
         return True
-    return bool(_HOST_NAME.fullmatch(alone) and _HOST.fullmatch(value))
+    return bool(_HOST_NAME.fullmatch(last_word) and _HOST.fullmatch(value))
 
 
-def _bits_of_run(run: str) -> float:
+def _estimate_run_entropy(run: str) -> float:
     size = len(run)
     if run[0].isdigit():
-        return _DIGIT * size
+        return _DIGIT_BITS * size
     if not (run.isascii() and run.isalpha()):
-        return _SEPARATOR if run in "-_./: @" else _SYMBOL
-    if size < _SHORT_WORD:
-        return _LETTER * size
-    return _WORD + _LETTER * max(0, size - _LONG_WORD)
+        return _SEPARATOR_BITS if run in "-_./: @" else _SYMBOL_BITS
+    if size < _MIN_WORD_LENGTH:
+        return _LETTER_BITS * size
+    return _WORD_BITS + _LETTER_BITS * max(0, size - _MAX_WORD_LENGTH)

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.model import ABSENT, UNKNOWN, Change, Path, Record, SecretText
-from driftwarden.secrets.bound import Bound
-from driftwarden.secrets.credentials import in_secret_pair, veil_credentials
+from driftwarden.model import ABSENT, UNKNOWN, Change, Path, ResourceState, SecretText
+from driftwarden.secrets.bound import ResolvedBaseline
+from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.stencil import Stencil, at, located, veiled
+from driftwarden.secrets.stencil import SecretMask, apply_mask, get_mask_at, get_nested_value
 
 
-def conceal(changes: Iterable[Change], bound: Bound, record: Record) -> tuple[Change, ...]:
+def mask_changes(
+    changes: Iterable[Change], baseline: ResolvedBaseline, record: ResourceState
+) -> tuple[Change, ...]:
     """Return copies of the changes that are safe to display.
 
     At a secret path, the state value becomes the recorded reference or mask, and the live value becomes
@@ -24,65 +26,71 @@ def conceal(changes: Iterable[Change], bound: Bound, record: Record) -> tuple[Ch
         baseline: The resolved baseline that was compared.
         record: The resource's entry in the state file.
     """
-    return tuple(_concealed(change, bound, record) for change in changes)
+    return tuple(_mask_change(change, baseline, record) for change in changes)
 
 
-def _concealed(change: Change, bound: Bound, record: Record) -> Change:
-    stencil = located(bound.stencil, change.path)
-    state = _ours(change, bound, stencil)
-    aws = veiled(change.aws, stencil)
+def _mask_change(change: Change, baseline: ResolvedBaseline, record: ResourceState) -> Change:
+    mask = get_mask_at(baseline.mask, change.path)
+    state = _mask_state_value(change, baseline, mask)
+    aws = apply_mask(change.aws, mask)
     return Change(
-        path=tuple(_shown_part(part, bound) for part in change.path),
-        state=_screened(state, change.path, bound, record),
-        aws=_screened(aws, change.path, bound, record),
+        path=tuple(_redact_path_segment(part, baseline) for part in change.path),
+        state=_redact_value(state, change.path, baseline, record),
+        aws=_redact_value(aws, change.path, baseline, record),
     )
 
 
-def _ours(change: Change, bound: Bound, stencil: Stencil | None) -> Any:
-    if bound.stencil is None or change.state is ABSENT:
+def _mask_state_value(change: Change, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
+    if baseline.mask is None or change.state is ABSENT:
         return change.state
-    if at(bound.values, change.path) == change.state:
-        return at(bound.shown, change.path)
-    return veiled(_recorded(change.state, bound), stencil, frozenset(bound.originals.values()))
+    if get_nested_value(baseline.values, change.path) == change.state:
+        return get_nested_value(baseline.display_values, change.path)
+    return apply_mask(
+        _restore_references(change.state, baseline), mask, frozenset(baseline.originals.values())
+    )
 
 
-def _recorded(value: Any, bound: Bound) -> Any:
+def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
     """Replace resolved secrets with their recorded references, and UNKNOWN with the mask."""
     if isinstance(value, SecretText):
-        return bound.originals.get(value, MASK)
+        return baseline.originals.get(value, MASK)
     if value is UNKNOWN:
         return MASK
     if isinstance(value, Mapping):
-        return {key: _recorded(item, bound) for key, item in value.items()}
+        return {key: _restore_references(item, baseline) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_recorded(item, bound) for item in value]
+        return [_restore_references(item, baseline) for item in value]
     return value
 
 
-def _screened(value: Any, path: Path, bound: Bound, record: Record) -> Any:
+def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Any:
     if value is ABSENT:
         return value
 
-    def mark(credential: Any) -> str:
-        return f"{MASK} (#{bound.redactor.fingerprint(credential)})"
+    def format_mask(credential: Any) -> str:
+        return f"{MASK} (#{baseline.redactor.fingerprint(credential)})"
 
-    pair_of = at(bound.shown, path[:-1]) if path else ABSENT
-    siblings = at(bound.shown, path[:-2]) if len(path) > 1 else ABSENT
-    if in_secret_pair(path, pair_of, siblings):
-        value = veil_credentials(value, ("Password",), "", mark)
-    value = veil_credentials(value, path, record.resource_type, mark)
-    return bound.redactor.redact(_with_recorded_keys(value, bound.keys))
+    parent = get_nested_value(baseline.display_values, path[:-1]) if path else ABSENT
+    siblings = get_nested_value(baseline.display_values, path[:-2]) if len(path) > 1 else ABSENT
+    if is_in_secret_pair(path, parent, siblings):
+        value = mask_credentials(value, ("Password",), "", format_mask)
+    value = mask_credentials(value, path, record.resource_type, format_mask)
+    return baseline.redactor.redact(_restore_keys(value, baseline.original_keys))
 
 
-def _with_recorded_keys(value: Any, keys: Mapping[str, str]) -> Any:
+def _restore_keys(value: Any, keys: Mapping[str, str]) -> Any:
     if not keys:
         return value
     if isinstance(value, Mapping):
-        return {keys.get(key, key): _with_recorded_keys(item, keys) for key, item in value.items()}
+        return {keys.get(key, key): _restore_keys(item, keys) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_with_recorded_keys(item, keys) for item in value]
+        return [_restore_keys(item, keys) for item in value]
     return value
 
 
-def _shown_part(part: str | int, bound: Bound) -> str | int:
-    return bound.redactor.redact_text(bound.keys.get(part, part)) if isinstance(part, str) else part
+def _redact_path_segment(part: str | int, baseline: ResolvedBaseline) -> str | int:
+    return (
+        baseline.redactor.redact_text(baseline.original_keys.get(part, part))
+        if isinstance(part, str)
+        else part
+    )

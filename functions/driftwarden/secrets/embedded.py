@@ -13,24 +13,24 @@ from typing import Any, Final
 from driftwarden.regex import regex
 from driftwarden.secrets.needles import Span
 
-LARGEST: Final = 1 << 18
+MAX_DOCUMENT_LENGTH: Final = 1 << 18
 """In characters. Longer documents are searched as plain text. EC2 user data is at most 16 KiB."""
 
-_SHORTEST: Final = 24
+_MIN_BASE64_LENGTH: Final = 24
 """The Base64 length of a short assignment such as `password=hunter2x`."""
 
-_MOST_RUNS: Final = 64
-_GZIP: Final = b"\x1f\x8b"
+_MAX_BASE64_RUNS: Final = 64
+_GZIP_MAGIC: Final = b"\x1f\x8b"
 # Line-wrapped Base64 (MIME, the `base64` command), or one unbroken run.
-_RUN: Final = regex(
+_BASE64_RUN: Final = regex(
     r"(?<![\w+/\-.:=])(?:(?>(?:[A-Za-z0-9+/]{60,80}\r?\n){1,8192})[A-Za-z0-9+/]{0,80}+|[A-Za-z0-9+/_\-]{24,}+)={0,2}(?![\w+/\-.:])"
 )
-_CONTROLS: Final = regex(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
+_CONTROL_CHARS: Final = regex(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
 
 
-def json_of(text: str) -> dict[str, Any] | list[Any] | None:
+def parse_embedded_json(text: str) -> dict[str, Any] | list[Any] | None:
     """Parse a JSON object or array. Return None for other, oversized or too deeply nested input."""
-    if len(text) > LARGEST or text.lstrip()[:1] not in ("{", "["):
+    if len(text) > MAX_DOCUMENT_LENGTH or text.lstrip()[:1] not in ("{", "["):
         return None
     try:
         document = json.loads(text)
@@ -39,31 +39,31 @@ def json_of(text: str) -> dict[str, Any] | list[Any] | None:
     return document if isinstance(document, dict | list) else None
 
 
-def hides_spellings(text: str) -> bool:
+def needs_base64_decoding(text: str) -> bool:
     """Return whether the text may contain line-wrapped or gzipped Base64, which substring search misses."""
     return "\n" in text or "H4sI" in text
 
 
-def encoded_texts(text: str) -> Iterator[tuple[Span, str]]:
+def iter_base64_texts(text: str) -> Iterator[tuple[Span, str]]:
     """Yield the span and decoded content of each Base64 run that decodes to readable text."""
-    if len(text) < _SHORTEST or len(text) > LARGEST:
+    if len(text) < _MIN_BASE64_LENGTH or len(text) > MAX_DOCUMENT_LENGTH:
         return
-    for count, match in enumerate(_RUN.finditer(text)):
-        if count == _MOST_RUNS:
+    for count, match in enumerate(_BASE64_RUN.finditer(text)):
+        if count == _MAX_BASE64_RUNS:
             return
         run = match[0]
-        plain = "" if run.islower() or run.isupper() else _decoded(run)
-        if plain:
-            yield match.span(), plain
+        decoded = "" if run.islower() or run.isupper() else _decode_base64(run)
+        if decoded:
+            yield match.span(), decoded
 
 
-def _decoded(run: str) -> str:
+def _decode_base64(run: str) -> str:
     packed = re.sub(r"\s", "", run).rstrip("=").replace("-", "+").replace("_", "/")
     try:
         data = base64.b64decode(packed + "=" * (-len(packed) % 4), validate=True)
-        if data.startswith(_GZIP):
-            data = zlib.decompressobj(wbits=31).decompress(data, LARGEST)
-        plain = data.decode()
+        if data.startswith(_GZIP_MAGIC):
+            data = zlib.decompressobj(wbits=31).decompress(data, MAX_DOCUMENT_LENGTH)
+        decoded = data.decode()
     except (binascii.Error, ValueError, zlib.error):
         return ""
-    return "" if _CONTROLS.search(plain) else plain
+    return "" if _CONTROL_CHARS.search(decoded) else decoded

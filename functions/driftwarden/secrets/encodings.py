@@ -12,16 +12,16 @@ from urllib.parse import quote, quote_plus
 
 from driftwarden.wording.plain_text import escape_controls
 
-SHORTEST: Final = 4
+MIN_VARIANT_LENGTH: Final = 4
 """Shorter values are masked only by path."""
 
-_FORMS: Final = ("NFC", "NFD")
-_LINE: Final = 16
-_DEPTH: Final = 3
+_UNICODE_FORMS: Final = ("NFC", "NFD")
+_MIN_LINE_LENGTH: Final = 16
+_MAX_JSON_DEPTH: Final = 3
 """Levels of JSON escaping. An AWS error may quote a request that contains a JSON policy string."""
 
 
-def spellings(secret: str) -> frozenset[str]:
+def generate_variants(secret: str) -> frozenset[str]:
     """Return a secret's plain, lowercase, uppercase, JSON, URL, HTML and Base64 forms.
 
     AWS lowercases some names, policies nest JSON in JSON, and user data is Base64. Both Unicode normal forms
@@ -29,32 +29,34 @@ def spellings(secret: str) -> frozenset[str]:
     `escapes` module handles mixed escaping.
     """
     forms = (
-        {secret} if secret.isascii() else {secret, *(unicodedata.normalize(form, secret) for form in _FORMS)}
+        {secret}
+        if secret.isascii()
+        else {secret, *(unicodedata.normalize(form, secret) for form in _UNICODE_FORMS)}
     )
-    texts = {text for form in forms for text in _texts(form)}
+    variants = {text for form in forms for text in _iter_variants(form)}
     if "\n" in secret:
-        texts.update(line for line in map(str.strip, secret.splitlines()) if len(line) >= _LINE)
-    return frozenset(text for text in texts if len(text) >= SHORTEST)
+        variants.update(line for line in map(str.strip, secret.splitlines()) if len(line) >= _MIN_LINE_LENGTH)
+    return frozenset(text for text in variants if len(text) >= MIN_VARIANT_LENGTH)
 
 
-def _texts(secret: str) -> Iterator[str]:
-    if len(secret) < SHORTEST:
+def _iter_variants(secret: str) -> Iterator[str]:
+    if len(secret) < MIN_VARIANT_LENGTH:
         return
     yield from (secret, secret.lower(), secret.upper())
     yield from (escape_controls(secret), repr(secret)[1:-1])
     for raw in {html.escape(secret), html.escape(secret, quote=False)}:
-        yield from {raw, *_json(raw)}
+        yield from {raw, *_encode_json(raw)}
     nested = {secret}
-    for _ in range(_DEPTH):
+    for _ in range(_MAX_JSON_DEPTH):
         for raw in nested:
             yield raw
-            yield from _url(raw)
-            yield from _base64(raw)
-        nested = {inner for raw in nested for inner in _json(raw)} - nested
+            yield from _encode_url(raw)
+            yield from _encode_base64(raw)
+        nested = {inner for raw in nested for inner in _encode_json(raw)} - nested
     yield from nested
 
 
-def _json(text: str) -> Iterator[str]:
+def _encode_json(text: str) -> Iterator[str]:
     """Yield the JSON-escaped text, with and without Unicode escapes and escaped slashes."""
     for ascii_only in (True, False):
         inner = json.dumps(text, ensure_ascii=ascii_only)[1:-1]
@@ -63,16 +65,16 @@ def _json(text: str) -> Iterator[str]:
             yield inner.replace("/", "\\/")
 
 
-def _url(text: str) -> Iterator[str]:
+def _encode_url(text: str) -> Iterator[str]:
     encoded = text.encode("utf-8", "surrogatepass")
-    for spelled in {
+    for quoted in {
         quote(encoded, safe=""),
         quote(encoded),
         quote_plus(encoded),
         quote(encoded, safe="/:@!$'()*,;="),
     }:
-        yield spelled
-        yield _lower_escapes(spelled)
+        yield quoted
+        yield _lower_escapes(quoted)
 
 
 def _lower_escapes(text: str) -> str:
@@ -80,7 +82,7 @@ def _lower_escapes(text: str) -> str:
     return "%".join((head, *(part[:2].lower() + part[2:] for part in rest)))
 
 
-def _base64(text: str) -> Iterator[str]:
+def _encode_base64(text: str) -> Iterator[str]:
     """Yield the Base64 substrings that `text` produces at each of the three byte alignments."""
     data = text.encode("utf-8", "surrogatepass")
     for shift in range(3):

@@ -15,69 +15,69 @@ from urllib.parse import unquote
 from driftwarden.regex import regex
 from driftwarden.secrets.needles import Span
 
-_DEPTH: Final = 3
+_MAX_LAYERS: Final = 3
 _ESCAPE: Final = regex(
     r"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z][A-Za-z0-9]{1,31});"
     r"|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}|\\x[0-9a-fA-F]{2}"
     r"|\\[\"'\\/bfnrt]|(?:%[0-9a-fA-F]{2})+"
 )
-_LETTERS: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
+_CONTROL_ESCAPES: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 
 
-class View:
+class UnescapedText:
     """A string with one layer of HTML, URL and backslash escapes decoded."""
 
     def __init__(self, text: str) -> None:
         parts: list[str] = []
         self._starts: list[int] = []
         self._escapes: list[tuple[int, Span]] = []
-        done = size = 0
+        consumed = size = 0
         for match in _ESCAPE.finditer(text):
-            plain = _plain(match[0])
-            parts += [text[done : match.start()], plain]
-            size += match.start() - done
+            decoded = _unescape(match[0])
+            parts += [text[consumed : match.start()], decoded]
+            size += match.start() - consumed
             self._starts.append(size)
-            self._escapes.append((len(plain), match.span()))
-            size += len(plain)
-            done = match.end()
-        self.text = "".join((*parts, text[done:]))
+            self._escapes.append((len(decoded), match.span()))
+            size += len(decoded)
+            consumed = match.end()
+        self.text = "".join((*parts, text[consumed:]))
 
     @property
     def changed(self) -> bool:
         """Whether the original text contained any escapes."""
         return bool(self._escapes)
 
-    def original(self, span: Span) -> Span:
+    def to_original_span(self, span: Span) -> Span:
         """Map a span of the unescaped text to the original text."""
-        return self._place(span[0])[0], self._place(span[1] - 1)[1]
+        return self._locate_character(span[0])[0], self._locate_character(span[1] - 1)[1]
 
-    def _place(self, position: int) -> Span:
+    def _locate_character(self, position: int) -> Span:
         index = bisect_right(self._starts, position) - 1
         if index < 0:
             return position, position + 1
         size, (start, end) = self._escapes[index]
-        beyond = position - self._starts[index] - size
-        return (start, end) if beyond < 0 else (end + beyond, end + beyond + 1)
+        offset = position - self._starts[index] - size
+        return (start, end) if offset < 0 else (end + offset, end + offset + 1)
 
 
-def views(text: str) -> Iterator[tuple[str, list[View]]]:
+def iter_unescaped(text: str) -> Iterator[tuple[str, list[UnescapedText]]]:
     """Yield the text after each of up to three unescaping passes, with the layers decoded so far."""
-    layers: list[View] = []
-    while len(layers) < _DEPTH and ("&" in text or "\\" in text or "%" in text):
-        view = View(text)
-        if not view.changed:
+    layers: list[UnescapedText] = []
+    while len(layers) < _MAX_LAYERS and ("&" in text or "\\" in text or "%" in text):
+        layer = UnescapedText(text)
+        if not layer.changed:
             return
-        layers.append(view)
-        text = view.text
+        layers.append(layer)
+        text = layer.text
         yield text, layers
 
 
-def _plain(escape: str) -> str:
+def _unescape(escape: str) -> str:
     if escape[0] == "&":
         return html.unescape(escape)
     if escape[0] == "%":
         return unquote(escape)
     if escape[1] in "ux":
-        raw = "".join(chr(int(each[1:], 16)) for each in escape.split("\\")[1:])
+        raw = "".join(chr(int(code[1:], 16)) for code in escape.split("\\")[1:])
         return raw.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
-    return _LETTERS.get(escape[1], escape[1])
+    return _CONTROL_ESCAPES.get(escape[1], escape[1])

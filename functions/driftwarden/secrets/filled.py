@@ -7,20 +7,20 @@ from collections.abc import Mapping
 from dataclasses import field
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import substituted
+from driftwarden.compare.canonical.document import apply_substitutions
 from driftwarden.frozen import dataclass
-from driftwarden.model import ABSENT, Path, Properties, Record
+from driftwarden.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.regex import regex
-from driftwarden.secrets.aliases import folded, substitutions_of, under_any_case
-from driftwarden.secrets.placeholders import OPENING
+from driftwarden.secrets.aliases import casefold_path, get_ignoring_case, get_substitution_sources
+from driftwarden.secrets.placeholders import REFERENCE_PREFIX
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.stencil import json_document
+from driftwarden.secrets.stencil import parse_json_document
 
-_ANY_NAME: Final = regex(r"\$\{[^}]+\}")
+_ANY_VARIABLE: Final = regex(r"\$\{[^}]+\}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Filled:
+class SubstitutedProperties:
     """Properties with substitutions applied and dynamic references still unresolved.
 
     Attributes:
@@ -31,42 +31,50 @@ class Filled:
 
     values: Properties = field(repr=False)
     documents: frozenset[str] = frozenset()
-    open: Mapping[str, re.Pattern[str]] = field(default_factory=dict)
+    missing_variables: Mapping[str, re.Pattern[str]] = field(default_factory=dict)
 
 
-def fill(record: Record, bag: Properties) -> Filled:
+def substitute_documents(record: ResourceState, properties: Properties) -> SubstitutedProperties:
     """Apply a resource's substitutions to its template or observed properties."""
     values: dict[str, Any] = {}
-    unknown: dict[str, re.Pattern[str]] = {}
-    for name, source in substitutions_of(record.resource_type).items():
-        given = under_any_case(record.properties, source)
-        document = bag.get(name, ABSENT)
-        if given is ABSENT or document is ABSENT:
+    missing_variables: dict[str, re.Pattern[str]] = {}
+    for name, source in get_substitution_sources(record.resource_type).items():
+        substitutions = get_ignoring_case(record.properties, source)
+        document = properties.get(name, ABSENT)
+        if substitutions is ABSENT or document is ABSENT:
             continue
-        known, missing = _given(given, source, {folded(leaf) for leaf in record.no_echo_leaves})
-        hides = missing is not None or any(OPENING in str(text) for text in known.values())
-        document = substituted(_as_object(document) if hides else document, known)
-        values[name] = _as_object(document) if hides else document
-        if missing is not None and bag is not record.observed:
-            unknown[name] = missing
+        known, missing = _split_substitutions(
+            substitutions, source, {casefold_path(leaf) for leaf in record.no_echo_leaves}
+        )
+        has_secrets = missing is not None or any(REFERENCE_PREFIX in str(text) for text in known.values())
+        document = apply_substitutions(_parse_if_json(document) if has_secrets else document, known)
+        values[name] = _parse_if_json(document) if has_secrets else document
+        if missing is not None and properties is not record.observed:
+            missing_variables[name] = missing
     if not values:
-        return Filled(values=bag)
-    return Filled(values={**bag, **values}, documents=frozenset(values), open=unknown)
+        return SubstitutedProperties(values=properties)
+    return SubstitutedProperties(
+        values={**properties, **values}, documents=frozenset(values), missing_variables=missing_variables
+    )
 
 
-def _given(given: Any, source: str, hidden: set[Path]) -> tuple[dict[str, Any], re.Pattern[str] | None]:
+def _split_substitutions(
+    substitutions: Any, source: str, no_echo_paths: set[Path]
+) -> tuple[dict[str, Any], re.Pattern[str] | None]:
     """Return the known values by name, and a pattern for the variables without one."""
-    if not isinstance(given, Mapping) or folded((source,)) in hidden:
-        return {}, _ANY_NAME
+    if not isinstance(substitutions, Mapping) or casefold_path((source,)) in no_echo_paths:
+        return {}, _ANY_VARIABLE
     known = {
         name: text
-        for name, text in given.items()
-        if isinstance(text, str | int | float) and text != MASK and folded((source, name)) not in hidden
+        for name, text in substitutions.items()
+        if isinstance(text, str | int | float)
+        and text != MASK
+        and casefold_path((source, name)) not in no_echo_paths
     }
-    missing = [re.escape(f"${{{name}}}") for name in given if name not in known]
+    missing = [re.escape(f"${{{name}}}") for name in substitutions if name not in known]
     return known, re.compile("|".join(missing)) if missing else None
 
 
-def _as_object(document: Any) -> Any:
-    inner = json_document(document) if isinstance(document, str) else ABSENT
-    return document if inner is ABSENT else inner
+def _parse_if_json(document: Any) -> Any:
+    parsed = parse_json_document(document) if isinstance(document, str) else ABSENT
+    return document if parsed is ABSENT else parsed

@@ -11,18 +11,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from driftwarden.model import ABSENT, Path, Record
-from driftwarden.secrets.aliases import made_of, twins
-from driftwarden.secrets.credentials import veil_credentials
-from driftwarden.secrets.placeholders import OPENING, withheld
+from driftwarden.model import ABSENT, Path, ResourceState
+from driftwarden.secrets.aliases import get_aliases, get_substitution_targets
+from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.placeholders import REFERENCE_PREFIX, find_new_placeholder
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.stencil import json_document
+from driftwarden.secrets.stencil import parse_json_document
 
-Folded = tuple[str, ...]
+NormalizedPath = tuple[str, ...]
 
 
-def kept_out(record: Record, path: Path, held: Any, value: Any, redactor: Redactor) -> str:
+def check_state_write(record: ResourceState, path: Path, current: Any, value: Any, redactor: Redactor) -> str:
     """Check whether a live value may be written to a resource's baseline.
 
     Args:
@@ -35,57 +35,60 @@ def kept_out(record: Record, path: Path, held: Any, value: Any, redactor: Redact
     Returns:
         A user-facing reason if the write is rejected, otherwise an empty string.
     """
-    place = _folded(path)
-    if any(_related(place, hidden) for hidden in hidden_places(record)):
+    normalized = _normalize_path(path)
+    if any(_is_overlapping(normalized, secret_path) for secret_path in find_secret_paths(record)):
         return "the state has a secret reference or a mask at this path; use --revert, or deploy"
     if redactor.redact_path(path) != path:
         return "a key in the path contains a secret; put a reference into the template and deploy"
     if value is ABSENT:
         return ""
-    if withheld({path[-1]: value} if path else value, {path[-1]: held} if path else held):
+    if find_new_placeholder({path[-1]: value} if path else value, {path[-1]: current} if path else current):
         return "the value in AWS looks like a mask or a reference; deploy the stack"
-    shown = veil_credentials(value, path, record.resource_type, lambda _: MASK)
-    if shown != value or redactor.redact(value) != value:
+    masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
+    if masked != value or redactor.redact(value) != value:
         return "the value in AWS may be a secret; put a reference into the template and deploy"
     return ""
 
 
-def hidden_places(record: Record) -> frozenset[Folded]:
+def find_secret_paths(record: ResourceState) -> frozenset[NormalizedPath]:
     """Return the paths of masks and references in template and observed properties, with their aliases."""
-    places = {_folded(leaf) for leaf in record.no_echo_leaves}
-    for bag in (record.properties, record.observed or {}):
-        places.update(_folded(path) for path in _hiding(bag, ()))
-    others = [
-        other for place in places if place for other in _elsewhere(record.resource_type, place[0], place[1:])
+    paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
+    for properties in (record.properties, record.observed or {}):
+        paths.update(_normalize_path(path) for path in _iter_placeholder_paths(properties, ()))
+    aliases = [
+        other
+        for normalized in paths
+        if normalized
+        for other in _iter_alias_paths(record.resource_type, normalized[0], normalized[1:])
     ]
-    return frozenset((*places, *others))
+    return frozenset((*paths, *aliases))
 
 
-def _elsewhere(resource_type: str, name: str, below: Folded) -> Iterator[Folded]:
-    for other in twins(resource_type, name):
-        yield (other.casefold(), *below)
-    for document in made_of(resource_type, name):
+def _iter_alias_paths(resource_type: str, name: str, subpath: NormalizedPath) -> Iterator[NormalizedPath]:
+    for other in get_aliases(resource_type, name):
+        yield (other.casefold(), *subpath)
+    for document in get_substitution_targets(resource_type, name):
         yield (document.casefold(),)
 
 
-def _hiding(value: Any, path: Path) -> Iterator[Path]:
+def _iter_placeholder_paths(value: Any, path: Path) -> Iterator[Path]:
     if isinstance(value, str):
-        document = json_document(value)
-        inside = [] if document is ABSENT else list(_hiding(document, path))
-        yield from inside
-        if not inside and (value == MASK or OPENING in value):
+        document = parse_json_document(value)
+        nested_paths = [] if document is ABSENT else list(_iter_placeholder_paths(document, path))
+        yield from nested_paths
+        if not nested_paths and (value == MASK or REFERENCE_PREFIX in value):
             yield path
     elif isinstance(value, Mapping):
         for key, item in value.items():
-            if MASK in key or OPENING in key:
+            if MASK in key or REFERENCE_PREFIX in key:
                 yield path
-            yield from _hiding(item, (*path, key))
+            yield from _iter_placeholder_paths(item, (*path, key))
     elif isinstance(value, list | tuple):
         for item in value:
-            yield from _hiding(item, (*path, 0))
+            yield from _iter_placeholder_paths(item, (*path, 0))
 
 
-def _folded(path: Path) -> Folded:
+def _normalize_path(path: Path) -> NormalizedPath:
     """Case-fold a path and cut it at the first list index, because lists may be reordered."""
     names: list[str] = []
     for part in path:
@@ -95,7 +98,7 @@ def _folded(path: Path) -> Folded:
     return tuple(names)
 
 
-def _related(one: Folded, other: Folded) -> bool:
+def _is_overlapping(path: NormalizedPath, other: NormalizedPath) -> bool:
     """Return whether one path is a prefix of the other."""
-    shorter = min(len(one), len(other))
-    return one[:shorter] == other[:shorter]
+    shorter = min(len(path), len(other))
+    return path[:shorter] == other[:shorter]

@@ -5,63 +5,72 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.model import Properties, Record
+from driftwarden.model import Properties, ResourceState
 from driftwarden.regex import regex
-from driftwarden.secrets.bound import Bound
-from driftwarden.secrets.commonplace import LEAST, names_plainly
+from driftwarden.secrets.bound import ResolvedBaseline
+from driftwarden.secrets.commonplace import MIN_SECRET_LENGTH, is_username_or_host
 from driftwarden.secrets.credentials import (
-    TYPED,
-    is_argument_of,
+    CREDENTIAL_PROPERTIES,
+    find_secret_value_field,
     is_named_like_secret,
-    is_pointer,
-    secret_value_field,
-    veil_credentials,
+    is_reference_or_mask,
+    is_secret_argument,
+    mask_credentials,
 )
-from driftwarden.secrets.embedded import json_of
-from driftwarden.secrets.encodings import spellings
-from driftwarden.secrets.looks import credential_spans
-from driftwarden.secrets.names import HARMLESS_PARENTS
-from driftwarden.secrets.parts import joined_parts
-from driftwarden.secrets.references import MASK, TOKEN, mentions_secrets
-from driftwarden.secrets.stencil import SECRET, Stencil, at, by_identity, list_stencil, union
+from driftwarden.secrets.embedded import parse_embedded_json
+from driftwarden.secrets.encodings import generate_variants
+from driftwarden.secrets.looks import find_credential_spans
+from driftwarden.secrets.names import NON_SECRET_PARENTS
+from driftwarden.secrets.parts import extract_interpolated_secrets
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
+from driftwarden.secrets.stencil import (
+    FULL_MASK,
+    SecretMask,
+    build_list_mask,
+    get_nested_value,
+    index_by_identity,
+    merge_all_masks,
+)
 
-_TOO_LONG: Final = 4096
+_MAX_SECRET_LENGTH: Final = 4096
 """Longer values are unlikely to be embedded in other text."""
 
-_NAMES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
+_NAME_SUFFIXES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
 _SEPARATORS: Final = regex(r"[/:|]")
 
 
-def recorded_credentials(record: Record) -> list[str]:
+def collect_recorded_credentials(record: ResourceState) -> list[str]:
     """Return the plaintext credentials in a resource's state.
 
     Includes attributes, values observed where the template has a reference or mask, and physical ids derived
     from a secret. Excludes property values that are short, ARNs, references or masks.
     """
-    found: list[str] = []
-    for bag in (record.properties, record.observed, record.attributes):
-        if bag:
-            _collect(bag, found)
-            found += _typed(bag, record)
-    if mentions_secrets(record):
-        found += filter(_worth_knowing, _captured(record))
-        found += _secret_names(record)
-    return found
+    credentials: list[str] = []
+    for properties in (record.properties, record.observed, record.attributes):
+        if properties:
+            _collect(properties, credentials)
+            credentials += _iter_type_specific_credentials(properties, record)
+    if may_contain_secrets(record):
+        credentials += filter(_is_redactable, _iter_observed_secrets(record))
+        credentials += _get_secret_identifiers(record)
+    return credentials
 
 
-def learn_live(live: Properties, record: Record, bound: Bound) -> None:
+def register_live_secrets(live: Properties, record: ResourceState, baseline: ResolvedBaseline) -> None:
     """Add the credentials and secret-path values in live properties to the baseline's redactor."""
-    found: list[str] = []
-    _collect(live, found)
-    found += _typed(live, record)
-    if bound.stencil is not None:
-        found += filter(_worth_knowing, _at_secret_places(live, bound.stencil))
-        found += filter(_worth_knowing, joined_parts(record.properties, live))
-    for value in found:
-        bound.redactor.add(value)
+    credentials: list[str] = []
+    _collect(live, credentials)
+    credentials += _iter_type_specific_credentials(live, record)
+    if baseline.mask is not None:
+        credentials += filter(_is_redactable, _iter_masked_strings(live, baseline.mask))
+        credentials += filter(_is_redactable, extract_interpolated_secrets(record.properties, live))
+    for value in credentials:
+        baseline.redactor.add(value)
 
 
-def without_values(text: str, values: Properties, record: Record, bound: Bound) -> str:
+def redact_request_values(
+    text: str, values: Properties, record: ResourceState, baseline: ResolvedBaseline
+) -> str:
     """Redact a request's sensitive values from an AWS error message.
 
     Unlike `Redactor`, this also masks low-entropy values, which may be ordinary words in other text.
@@ -72,151 +81,175 @@ def without_values(text: str, values: Properties, record: Record, bound: Bound) 
         record: The resource's entry in the state file.
         baseline: Identifies the secret paths.
     """
-    sent = set(_at_secret_places(values, bound.stencil, doubtful=True))
+    sensitive_values = set(_iter_masked_strings(values, baseline.mask, include_uncertain=True))
 
-    def remember(value: Any) -> str:
-        sent.add(str(value))
+    def collect(value: Any) -> str:
+        sensitive_values.add(str(value))
         return MASK
 
     for key, value in values.items():
-        veil_credentials(value, (key,), record.resource_type, remember)
-    needles = {needle for value in sent - {MASK} for needle in spellings(value)}
-    for needle in sorted(needles, key=len, reverse=True):
-        text = text.replace(needle, MASK)
+        mask_credentials(value, (key,), record.resource_type, collect)
+    variants = {variant for value in sensitive_values - {MASK} for variant in generate_variants(value)}
+    for variant in sorted(variants, key=len, reverse=True):
+        text = text.replace(variant, MASK)
     return text
 
 
-def _collect(bag: Mapping[str, Any], found: list[str]) -> None:
+def _collect(properties: Mapping[str, Any], credentials: list[str]) -> None:
     # Hot path: exact type checks are faster than isinstance.
-    secret = secret_value_field(bag, ())
-    for key, item in bag.items():
+    secret_field = find_secret_value_field(properties, ())
+    for key, item in properties.items():
         kind = type(item)
         if kind is str:
-            if (key == secret or is_named_like_secret(key)) and _worth_knowing(item):
-                found.append(item)
-            elif len(item) >= LEAST:
-                _collect_text(item, found)
+            if (key == secret_field or is_named_like_secret(key)) and _is_redactable(item):
+                credentials.append(item)
+            elif len(item) >= MIN_SECRET_LENGTH:
+                _collect_text(item, credentials)
         elif kind is dict:
-            if key not in HARMLESS_PARENTS:
-                _collect(item, found)
+            if key not in NON_SECRET_PARENTS:
+                _collect(item, credentials)
         elif kind is list:
-            _collect_list(item, found, named=is_named_like_secret(key))
+            _collect_list(item, credentials, has_secret_name=is_named_like_secret(key))
 
 
-def _collect_list(items: list[Any], found: list[str], *, named: bool) -> None:
-    before: Any = None
+def _collect_list(items: list[Any], credentials: list[str], *, has_secret_name: bool) -> None:
+    previous: Any = None
     for item in items:
         if type(item) is str:
-            if (named or (type(before) is str and is_argument_of(before, item))) and _worth_knowing(item):
-                found.append(item)
+            if (
+                has_secret_name or (type(previous) is str and is_secret_argument(previous, item))
+            ) and _is_redactable(item):
+                credentials.append(item)
             else:
-                _collect_text(item, found)
+                _collect_text(item, credentials)
         else:
-            _collect_any(item, found)
-        before = item
+            _collect_any(item, credentials)
+        previous = item
 
 
-def _collect_text(text: str, found: list[str]) -> None:
-    document = json_of(text) if text[:1] in ("{", "[") else None
+def _collect_text(text: str, credentials: list[str]) -> None:
+    document = parse_embedded_json(text) if text[:1] in ("{", "[") else None
     if document is not None:
-        _collect_any(document, found)
+        _collect_any(document, credentials)
         return
-    found += filter(_worth_knowing, (text[start:end] for start, end in credential_spans(text)))
+    credentials += filter(_is_redactable, (text[start:end] for start, end in find_credential_spans(text)))
 
 
-def _collect_any(value: Any, found: list[str]) -> None:
+def _collect_any(value: Any, credentials: list[str]) -> None:
     if type(value) is dict:
-        _collect(value, found)
+        _collect(value, credentials)
     elif type(value) is list:
-        _collect_list(value, found, named=False)
+        _collect_list(value, credentials, has_secret_name=False)
 
 
-def _captured(record: Record) -> Iterator[str]:
+def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
     """Yield plaintext values observed at paths where the template has a reference or mask."""
-    stencil = _recorded_stencil(record.properties)
-    for bag in filter(None, (record.observed, record.attributes)):
-        yield from _at_secret_places(bag, stencil)
-        yield from joined_parts(record.properties, bag)
-        yield from (value for leaf in record.no_echo_leaves if isinstance(value := at(bag, leaf), str))
+    mask = _build_mask(record.properties)
+    for properties in filter(None, (record.observed, record.attributes)):
+        yield from _iter_masked_strings(properties, mask)
+        yield from extract_interpolated_secrets(record.properties, properties)
+        yield from (
+            value
+            for leaf in record.no_echo_leaves
+            if isinstance(value := get_nested_value(properties, leaf), str)
+        )
 
 
-def _recorded_stencil(value: Any) -> Stencil | None:
+def _build_mask(value: Any) -> SecretMask | None:
     """Build a mask from the references and `***` values in recorded properties."""
     if isinstance(value, str):
-        return SECRET if _hides(value) else None
+        return FULL_MASK if _has_placeholder(value) else None
     if isinstance(value, Mapping):
-        stencils = {
-            key: stencil for key, item in value.items() if (stencil := _recorded_stencil(item)) is not None
-        }
-        return Stencil(fields=stencils) if stencils else None
+        masks = {key: mask for key, item in value.items() if (mask := _build_mask(item)) is not None}
+        return SecretMask(fields=masks) if masks else None
     if isinstance(value, list | tuple):
-        return list_stencil([(item, _recorded_stencil(item)) for item in value])
+        return build_list_mask([(item, _build_mask(item)) for item in value])
     return None
 
 
-def _typed(bag: Properties, record: Record) -> Iterator[str]:
-    for resource_type, name in TYPED:
-        if record.resource_type == resource_type and _worth_knowing(bag.get(name)):
-            yield bag[name]
+def _iter_type_specific_credentials(properties: Properties, record: ResourceState) -> Iterator[str]:
+    for resource_type, name in CREDENTIAL_PROPERTIES:
+        if record.resource_type == resource_type and _is_redactable(properties.get(name)):
+            yield properties[name]
 
 
-def _worth_knowing(value: Any) -> bool:
-    return isinstance(value, str) and LEAST <= len(value) <= _TOO_LONG and not is_pointer(value)
+def _is_redactable(value: Any) -> bool:
+    return (
+        isinstance(value, str)
+        and MIN_SECRET_LENGTH <= len(value) <= _MAX_SECRET_LENGTH
+        and not is_reference_or_mask(value)
+    )
 
 
-def _secret_names(record: Record) -> Iterable[str]:
+def _get_secret_identifiers(record: ResourceState) -> Iterable[str]:
     """Return the physical id and its last segment if the resource's name comes from a secret."""
-    hidden = {leaf[0] for leaf in record.no_echo_leaves if len(leaf) == 1}
-    hidden |= {key for key, value in record.properties.items() if isinstance(value, str) and _hides(value)}
-    if not any(str(name).endswith(_NAMES) for name in hidden):
+    secret_properties = {leaf[0] for leaf in record.no_echo_leaves if len(leaf) == 1}
+    secret_properties |= {
+        key for key, value in record.properties.items() if isinstance(value, str) and _has_placeholder(value)
+    }
+    if not any(str(name).endswith(_NAME_SUFFIXES) for name in secret_properties):
         return ()
     return record.physical_id, _SEPARATORS.split(record.physical_id)[-1]
 
 
-def _hides(value: str) -> bool:
-    return value == MASK or ("{{resolve:" in value and bool(TOKEN.search(value)))
+def _has_placeholder(value: str) -> bool:
+    return value == MASK or ("{{resolve:" in value and bool(REFERENCE_PATTERN.search(value)))
 
 
-def _at_secret_places(value: Any, stencil: Stencil | None, *, doubtful: bool = False) -> Iterator[str]:
+def _iter_masked_strings(
+    value: Any, mask: SecretMask | None, *, include_uncertain: bool = False
+) -> Iterator[str]:
     """Yield the strings at the mask's secret paths.
 
     List elements that cannot be paired with recorded ones are included only if the whole recorded list is
     secret. With `include_uncertain`, they are included unless they equal a recorded non-secret element.
     """
-    if stencil is None:
+    if mask is None:
         return
-    if stencil.secret:
-        yield from _texts(value)
+    if mask.secret:
+        yield from _iter_strings(value)
     elif isinstance(value, Mapping):
         for key, item in value.items():
-            if doubtful or not (isinstance(item, str) and names_plainly(key, item)):
-                yield from _at_secret_places(item, stencil.member(key), doubtful=doubtful)
-    elif isinstance(value, list) and stencil.elements:
+            if include_uncertain or not (isinstance(item, str) and is_username_or_host(key, item)):
+                yield from _iter_masked_strings(
+                    item, mask.get_child(key), include_uncertain=include_uncertain
+                )
+    elif isinstance(value, list) and mask.elements:
         for item in value:
-            yield from _at_secret_places(item, _of_element(item, stencil, doubtful), doubtful=doubtful)
-    elif doubtful:
-        yield from _texts(value)
+            yield from _iter_masked_strings(
+                item, _get_element_mask(item, mask, include_uncertain), include_uncertain=include_uncertain
+            )
+    elif include_uncertain:
+        yield from _iter_strings(value)
 
 
-def _of_element(item: Any, stencil: Stencil, doubtful: bool) -> Stencil | None:
-    named = by_identity(stencil.elements)
-    if named is not None and isinstance(item, Mapping):
-        name, stencils = named
+def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> SecretMask | None:
+    indexed = index_by_identity(mask.elements)
+    if indexed is not None and isinstance(item, Mapping):
+        name, masks = indexed
         identity = item.get(name)
-        if not doubtful or identity in stencils:
-            return stencils.get(identity) if isinstance(identity, str) else None
-    if doubtful:
-        return None if item in stencil.harmless else union(each for _, each in stencil.elements)
-    stencils_of_all = [each for _, each in stencil.elements]
-    return SECRET if all(each is not None and each.secret for each in stencils_of_all) else None
+        if not include_uncertain or identity in masks:
+            return masks.get(identity) if isinstance(identity, str) else None
+    if include_uncertain:
+        return (
+            None
+            if item in mask.safe_elements
+            else merge_all_masks(element_mask for _, element_mask in mask.elements)
+        )
+    element_masks = [element_mask for _, element_mask in mask.elements]
+    return (
+        FULL_MASK
+        if all(element_mask is not None and element_mask.secret for element_mask in element_masks)
+        else None
+    )
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _iter_strings(value: Any) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping):
         for item in value.values():
-            yield from _texts(item)
+            yield from _iter_strings(item)
     elif isinstance(value, list):
         for item in value:
-            yield from _texts(item)
+            yield from _iter_strings(item)

@@ -13,12 +13,12 @@ from typing import Final
 
 from driftwarden.regex import regex
 from driftwarden.secrets.names import is_assigned_secret
-from driftwarden.secrets.needles import Span, merged, replaced
+from driftwarden.secrets.needles import Span, merge_spans, replace_spans
 from driftwarden.secrets.references import MASK
 
 # Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
 # Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
-_ISSUED: Final = regex(
+_VENDOR_TOKEN: Final = regex(
     r"(?:A(?:KIA|SIA)[A-Z0-9]{16}(?![A-Za-z0-9])|gh[pousr]_[A-Za-z0-9]{20,255}|github_pat_\w{20,255}"
     r"|glpat-[\w-]{20,100}|xox[abeprs]-[\w-]{10,255}|xapp-[\w-]{20,255}|[sr]k_(?:live|test)_\w{10,255}"
     r"|whsec_\w{16,128}|npm_[A-Za-z0-9]{36}|pypi-AgE[\w-]{40,255}|SG\.[\w-]{16,32}\.[\w-]{16,64}"
@@ -49,7 +49,7 @@ _BARE: Final = (
     r"|\\(?![\"'n\\])){1,4096}))"
 )
 _VALUE: Final = regex(rf"(?:{_QUOTED}|{_BARE})", re.DOTALL)
-_ASSIGNS: Final = regex(
+_ASSIGNMENT: Final = regex(
     rf"{_NAME}(?:\\{{0,7}}[\"']\s{{0,4}}(?:=>|:)|\s{{0,4}}(?::=|=>|==?))(?P<space>\s{{0,4}})"
 )
 _ARGUMENT: Final = regex(r"(?<![\w\-])(?P<name>--?[A-Za-z][\w\-]{1,60}+)(?P<space>\s{1,4})(?!-)")
@@ -66,17 +66,19 @@ _BEARER: Final = regex(r"(?i)(?<![\w\-])(?:bearer|basic)\s{1,4}([A-Za-z0-9._~+/\
 _SIGNATURE: Final = regex(
     r"(?<=[?&])(?:sig|X-Amz-Signature|X-Amz-Credential|Signature)=([\w%+/=.\-]{16,2048})"
 )
-_LINE: Final = regex(
+_YAML_LINE: Final = regex(
     rf"^[ \t]{{0,64}}(?:- )?(?P<key>[\"']?){_NAME}(?P=key)[ \t]{{0,16}}:[ \t]{{1,16}}"
     r"(?P<line>[^\s|>&\[{#][^\n]{0,4096})$",
     re.MULTILINE,
 )
 
-MAPPING: Final = regex(r"\$?(?:method|integration|context|stageVariables|request|response)\.[\w.\-]+")
+MAPPING_EXPRESSION: Final = regex(
+    r"\$?(?:method|integration|context|stageVariables|request|response)\.[\w.\-]+"
+)
 """An API Gateway or EventBridge mapping expression, such as `method.request.header.Authorization`."""
 
 # Variables, placeholders, masks, ARNs and keywords.
-_NO_VALUE: Final = regex(
+_PLACEHOLDER: Final = regex(
     r"(?:\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_][A-Z0-9_]*|\{\{[^}]*\}\}|%\(\w+\)s|%s)+"
     r"|<[^<>]*>|\*+(?: \(#.*)?|arn:aws.*"
     r"|!(?:Ref|Sub|GetAtt|ImportValue|FindInMap|Join|Select)\b.*"
@@ -84,12 +86,12 @@ _NO_VALUE: Final = regex(
     re.DOTALL,
 )
 # Function calls, subscripts and attribute lookups in source code.
-_CALL: Final = regex(
+_CODE_EXPRESSION: Final = regex(
     r"[A-Za-z_][\w.]*[(\[]|(?:self|os|event|process|context|args|config|request|req|env|var|local|data|module"
     r"|settings|secrets)\."
 )
 
-_WORDS: Final = (
+_KEYWORDS: Final = (
     "pass",
     "secret",
     "token",
@@ -104,83 +106,89 @@ _WORDS: Final = (
     "pin",
     "connection",
 )
-_SIGNS: Final = ("=", " ", '"', "'", "ation:", "ookie:")
-_SHORTEST_ISSUED: Final = 20
+_DELIMITERS: Final = ("=", " ", '"', "'", "ation:", "ookie:")
+_MIN_TOKEN_LENGTH: Final = 20
 
 
-def veil_text(text: str) -> str:
+def mask_text_credentials(text: str) -> str:
     """Replace each credential that `find_credential_spans` detects with `***`."""
-    spans = credential_spans(text)
-    return replaced(text, spans, MASK) if spans else text
+    spans = find_credential_spans(text)
+    return replace_spans(text, spans, MASK) if spans else text
 
 
-def credential_spans(text: str) -> list[Span]:
+def find_credential_spans(text: str) -> list[Span]:
     """Return the sorted, non-overlapping spans of credentials in a string.
 
     Detects vendor tokens, private keys, URL signatures, and passwords in URLs, assignments, command arguments
     and headers.
     """
-    found: list[Span] = []
-    if len(text) >= _SHORTEST_ISSUED:
-        found += (match.span() for match in _ISSUED.finditer(text) if _begins_a_word(text, match.start()))
+    spans: list[Span] = []
+    if len(text) >= _MIN_TOKEN_LENGTH:
+        spans += (
+            match.span() for match in _VENDOR_TOKEN.finditer(text) if _is_word_start(text, match.start())
+        )
         if "eyJ" in text:
-            found += (match.span() for match in _JSON_WEB_TOKEN.finditer(text))
+            spans += (match.span() for match in _JSON_WEB_TOKEN.finditer(text))
         if "PRIVATE KEY" in text:
-            found += (match.span() for match in _PRIVATE_KEY.finditer(text))
+            spans += (match.span() for match in _PRIVATE_KEY.finditer(text))
     if "://" in text and "@" in text:
-        found += _in_urls(text)
+        spans += _find_url_passwords(text)
     # Fast path: most strings are names, ids or ARNs, which contain none of these delimiters.
-    if any(sign in text for sign in _SIGNS):
+    if any(delimiter in text for delimiter in _DELIMITERS):
         lowered = text.lower()
-        if any(word in lowered for word in _WORDS):
-            found += _said(text)
+        if any(word in lowered for word in _KEYWORDS):
+            spans += _find_labelled_credentials(text)
         if "-u" in lowered:
-            found += (match.span(1) for match in _USER_ARGUMENT.finditer(text) if is_value(match[1]))
+            spans += (match.span(1) for match in _USER_ARGUMENT.finditer(text) if is_literal_value(match[1]))
         if "earer " in text or "asic " in text:
-            found += (match.span(1) for match in _BEARER.finditer(text) if _is_token(match[1]))
-    return merged(found) if found else found
+            spans += (match.span(1) for match in _BEARER.finditer(text) if _is_token(match[1]))
+    return merge_spans(spans) if spans else spans
 
 
-def veil_lines(text: str) -> str:
+def mask_yaml_credentials(text: str) -> str:
     """Mask the values of YAML lines such as `password: ...`.
 
     Use this only on property values. In prose, a colon does not imply an assignment.
     """
-    found = []
-    for match in _LINE.finditer(text) if ":" in text else ():
+    spans = []
+    for match in _YAML_LINE.finditer(text) if ":" in text else ():
         value = match["line"]
-        whole = match.span() == (0, len(text))
-        if whole and (" " in value or value.isalpha()):
+        is_whole_text = match.span() == (0, len(text))
+        if is_whole_text and (" " in value or value.isalpha()):
             continue  # "Secret: see the runbook", "AccessToken: hours"
-        if is_assigned_secret(match["name"]) and is_value(value.strip("\"' ")):
-            found.append(match.span("line"))
-    return replaced(text, merged(found), MASK) if found else text
+        if is_assigned_secret(match["name"]) and is_literal_value(value.strip("\"' ")):
+            spans.append(match.span("line"))
+    return replace_spans(text, merge_spans(spans), MASK) if spans else text
 
 
-def _said(text: str) -> Iterator[Span]:
+def _find_labelled_credentials(text: str) -> Iterator[Span]:
     if "=" in text or ":" in text:
-        yield from _named(text, _ASSIGNS)
+        yield from _find_assigned_values(text, _ASSIGNMENT)
         for pattern in (_HEADER, _COOKIE, _SIGNATURE):
-            yield from (match.span(1) for match in pattern.finditer(text) if is_value(match[1]))
+            yield from (match.span(1) for match in pattern.finditer(text) if is_literal_value(match[1]))
     if "-" in text:
-        yield from _named(text, _ARGUMENT)
+        yield from _find_assigned_values(text, _ARGUMENT)
 
 
-def _named(text: str, names: re.Pattern[str]) -> Iterator[Span]:
+def _find_assigned_values(text: str, name_pattern: re.Pattern[str]) -> Iterator[Span]:
     """Yield the spans of literals that follow credential names, excluding their quotes."""
-    for name in names.finditer(text):
+    for name in name_pattern.finditer(text):
         value = _VALUE.match(text, name.end()) if is_assigned_secret(name["name"]) else None
         if value is None:
             continue
         part = "bare" if value["quoted"] is None else "quoted"
-        computed = part == "bare" and name["space"] and _CALL.match(value[part])
-        if is_value(value[part]) and not computed:
+        computed = part == "bare" and name["space"] and _CODE_EXPRESSION.match(value[part])
+        if is_literal_value(value[part]) and not computed:
             yield value.span(part)
 
 
-def is_value(text: str) -> bool:
+def is_literal_value(text: str) -> bool:
     """Return whether the text is a literal rather than a variable, placeholder or reference."""
-    return not _NO_VALUE.fullmatch(text) and not MAPPING.fullmatch(text) and not text.startswith("{{resolve:")
+    return (
+        not _PLACEHOLDER.fullmatch(text)
+        and not MAPPING_EXPRESSION.fullmatch(text)
+        and not text.startswith("{{resolve:")
+    )
 
 
 def _is_token(text: str) -> bool:
@@ -188,30 +196,30 @@ def _is_token(text: str) -> bool:
     return any(char.isdigit() for char in text) or not text.isalpha()
 
 
-def _begins_a_word(text: str, place: int) -> bool:
-    return place == 0 or not (text[place - 1].isalnum() or text[place - 1] == "_")
+def _is_word_start(text: str, position: int) -> bool:
+    return position == 0 or not (text[position - 1].isalnum() or text[position - 1] == "_")
 
 
-def _in_urls(text: str) -> Iterator[Span]:
+def _find_url_passwords(text: str) -> Iterator[Span]:
     for run in _URL.finditer(text):
         start = run.start(1)
         for following in [*_NEXT_URL.finditer(text, start, run.end()), None]:
             end = run.end() if following is None else following.start()
-            yield from _in_url(text, start, end)
+            yield from _find_url_password(text, start, end)
             start = end if following is None else following.end()
 
 
-def _in_url(text: str, start: int, end: int) -> Iterator[Span]:
+def _find_url_password(text: str, start: int, end: int) -> Iterator[Span]:
     """Yield the password's span. `text[start:end]` is one URL without its scheme."""
     user = _USER.match(text, start, end)
     if user is None:
         return
-    size = _end_of_password(text[user.end() : end])
-    if size and not _only_references(text[user.end() : user.end() + size]):
+    size = _measure_password(text[user.end() : end])
+    if size and not _has_only_placeholders(text[user.end() : user.end() + size]):
         yield user.end(), user.end() + size
 
 
-def _end_of_password(rest: str) -> int:
+def _measure_password(rest: str) -> int:
     """Return the length of the password that follows `://user:`, or 0 if there is none.
 
     Passwords often contain unescaped `@` and `/`, so the password ends at the last `@` that precedes a host.
@@ -224,6 +232,6 @@ def _end_of_password(rest: str) -> int:
     return ends[-1] if ends else max(rest.find("@"), 0)
 
 
-def _only_references(password: str) -> bool:
-    plain = re.sub(r"\{\{resolve:[^}]+\}\}|\$\{[^}]*\}", "", password)
-    return not plain or plain == MASK
+def _has_only_placeholders(password: str) -> bool:
+    literal = re.sub(r"\{\{resolve:[^}]+\}\}|\$\{[^}]*\}", "", password)
+    return not literal or literal == MASK

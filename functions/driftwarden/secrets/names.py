@@ -12,7 +12,7 @@ from typing import Final
 
 from driftwarden.regex import regex
 
-_ENDINGS: Final = (
+_CREDENTIAL_SUFFIXES: Final = (
     "password", "passwd", "pwd", "passphrase", "passcode", "secret", "token", "tokenvalue", "apikey",
     "apikeyvalue", "authkey", "secretkey", "accesskey", "privatekey", "presharedkey", "sharedkey", "keytab",
     "credential", "authcode", "authorizationcode", "secretstring", "secretstringtemplate", "secretvalue",
@@ -22,29 +22,29 @@ _ENDINGS: Final = (
 )  # fmt: skip
 
 # These look like credential names but contain enum values, ARNs, or idempotency and pagination tokens.
-_HARMLESS: Final = frozenset(
+_NON_SECRET_NAMES: Final = frozenset(
     {"httptoken", "servicetoken", "dkimdnstokenvalue", "clienttoken", "clientrequesttoken",
      "idempotencytoken", "nexttoken", "continuationtoken", "starttoken", "nextpagetoken"}
 )  # fmt: skip
-_COUNTED: Final = regex(r"(?:max|min|total|num|count|budget|limit)[a-z]*tokens?")
-HARMLESS_PARENTS: Final = frozenset({"TokenValidityUnits"})
+_TOKEN_COUNT: Final = regex(r"(?:max|min|total|num|count|budget|limit)[a-z]*tokens?")
+NON_SECRET_PARENTS: Final = frozenset({"TokenValidityUnits"})
 
 _VARIABLE_PARTS: Final = regex(
     r"passw|passphrase|secret|token|credential|connection_?string|dsn\b|api_?key|key$|(?<!by)(?<!com)pass$"
 )
 _LAST_WORDS: Final = frozenset({"pass", "pwd", "pw", "key", "keys", "auth", "pin"})
-_OTHER_KEYS: Final = regex(
+_NON_SECRET_KEYS: Final = regex(
     r"(?:public|partition|sort|hash|range|primary|foreign|object|bucket|s3|kms|cmk|routing|cache|row|index"
     r"|group|dedup|deduplication|idempotency|translation|message|queue|topic|tag|config|registry)[_-]?keys?$"
 )
 # Suffixes of variables that describe a credential without containing it.
-_ABOUT: Final = regex(
+_METADATA_SUFFIX: Final = regex(
     r"[_-](?:name|arn|id|path|file|dir|prefix|type|ttl|length|expiry|expiration|expires|expires_in|enabled"
     r"|version|region|count|policy|algorithm|endpoint|issuer|audience|uri|host|port|days|hours|minutes|seconds"
     r"|ms|source|stage|alias|header|field|column|parameter|param|rotation|required|max|min|size|limit)s?$"
 )
 _WORD: Final = regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
-_SNAKE: Final = regex(r"(?<=[a-z0-9])(?=[A-Z])")
+_CAMEL_CASE_BOUNDARY: Final = regex(r"(?<=[a-z0-9])(?=[A-Z])")
 
 _HEADERS: Final = regex(r"authorization|cookie|verify|secret|token|key|password|auth")
 _SECRET_HEADERS: Final = frozenset(
@@ -57,7 +57,7 @@ _SECRET_HEADERS: Final = frozenset(
         "ocpapimsubscriptionkey",
     }
 )
-_ASSIGNED: Final = frozenset(
+_ASSIGNMENT_NAMES: Final = frozenset(
     {
         "pass",
         "pw",
@@ -75,17 +75,25 @@ _ASSIGNED: Final = frozenset(
 @lru_cache(maxsize=4096)
 def is_credential_name(name: str) -> bool:
     """Return whether a property or map key with this name contains a credential."""
-    plain = _plain(name).removesuffix("s")
-    if plain in _SECRET_HEADERS:
+    normalized = _normalize_name(name).removesuffix("s")
+    if normalized in _SECRET_HEADERS:
         return True
-    return plain.endswith(_ENDINGS) and plain not in _HARMLESS and not _COUNTED.fullmatch(plain)
+    return (
+        normalized.endswith(_CREDENTIAL_SUFFIXES)
+        and normalized not in _NON_SECRET_NAMES
+        and not _TOKEN_COUNT.fullmatch(normalized)
+    )
 
 
 @lru_cache(maxsize=4096)
 def is_secret_variable(name: str) -> bool:
     """Return whether an environment variable with this name probably contains a credential."""
-    snake = _SNAKE.sub("_", name).lower()
-    if _ABOUT.search(snake) or _OTHER_KEYS.search(snake) or _COUNTED.fullmatch(_plain(name)):
+    snake = _CAMEL_CASE_BOUNDARY.sub("_", name).lower()
+    if (
+        _METADATA_SUFFIX.search(snake)
+        or _NON_SECRET_KEYS.search(snake)
+        or _TOKEN_COUNT.fullmatch(_normalize_name(name))
+    ):
         return False
     if _VARIABLE_PARTS.search(name.lower()):
         return True
@@ -102,10 +110,10 @@ def is_secret_header(name: str) -> bool:
 def is_assigned_secret(name: str) -> bool:
     """Return whether `name=...` assigns a credential. Uppercase names count as environment variables."""
     last = name.rpartition(".")[2].lstrip("-")
-    if is_credential_name(last) or _plain(last) in _ASSIGNED:
+    if is_credential_name(last) or _normalize_name(last) in _ASSIGNMENT_NAMES:
         return True
     return last.isupper() and "_" in last and is_secret_variable(last)
 
 
-def _plain(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return re.sub(r"[^a-z0-9]", "", name.lower())

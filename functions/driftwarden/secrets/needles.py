@@ -8,72 +8,72 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.secrets.commonplace import LEAST
+from driftwarden.secrets.commonplace import MIN_SECRET_LENGTH
 
 Span = tuple[int, int]
 
-_GRAM: Final = 4
-_STRIDE: Final = LEAST - _GRAM + 1
+_NGRAM_LENGTH: Final = 4
+_STRIDE: Final = MIN_SECRET_LENGTH - _NGRAM_LENGTH + 1
 """Patterns are indexed at this many consecutive offsets, so sampling at this stride finds every match."""
 _MIDDLE: Final = _STRIDE // 2
 
 
-class Needles:
+class MultiStringMatcher:
     """Finds strings of at least `MIN_SECRET_LENGTH` characters. `add` needs a lock; `find` does not."""
 
     def __init__(self) -> None:
-        self._filed: dict[str, list[tuple[int, str]]] = {}
+        self._index: dict[str, list[tuple[int, str]]] = {}
 
-    def add(self, needle: str) -> None:
+    def add(self, pattern: str) -> None:
         """Index a pattern by its least shared n-grams, since secrets often share a prefix (`postgres://`)."""
-        filed, last = self._filed, len(needle) - LEAST
+        index, last = self._index, len(pattern) - MIN_SECRET_LENGTH
         # The middle n-gram of a window overlaps all the others, so it represents the window.
-        crowds = [
-            (len(filed.get(needle[place + _MIDDLE : place + _MIDDLE + _GRAM], ())), place)
-            for place in (0, last // 2, last)
+        bucket_sizes = [
+            (len(index.get(pattern[position + _MIDDLE : position + _MIDDLE + _NGRAM_LENGTH], ())), position)
+            for position in (0, last // 2, last)
         ]
-        _, start = min(crowds)
+        _, start = min(bucket_sizes)
         for offset in range(start, start + _STRIDE):
-            filed.setdefault(needle[offset : offset + _GRAM], []).append((offset, needle))
+            index.setdefault(pattern[offset : offset + _NGRAM_LENGTH], []).append((offset, pattern))
 
     def find(self, text: str) -> list[Span]:
         """Return all match spans, including overlaps. A numeric pattern never matches within a number."""
-        filed = self._filed
-        if not filed or len(text) < LEAST:
+        index = self._index
+        if not index or len(text) < MIN_SECRET_LENGTH:
             return []
-        found = []
-        for place in range(0, len(text) - _GRAM + 1, _STRIDE):
-            here = filed.get(text[place : place + _GRAM])
-            if here is not None:
-                found += [
-                    (place - offset, place - offset + len(needle))
-                    for offset, needle in here
-                    if place >= offset
-                    and text.startswith(needle, place - offset)
-                    and not (needle.isdigit() and _in_number(text, place - offset, len(needle)))
+        spans = []
+        for position in range(0, len(text) - _NGRAM_LENGTH + 1, _STRIDE):
+            candidates = index.get(text[position : position + _NGRAM_LENGTH])
+            if candidates is not None:
+                spans += [
+                    (position - offset, position - offset + len(pattern))
+                    for offset, pattern in candidates
+                    if position >= offset
+                    and text.startswith(pattern, position - offset)
+                    and not (pattern.isdigit() and _is_within_number(text, position - offset, len(pattern)))
                 ]
-        return found
+        return spans
 
 
-def merged(spans: list[Span]) -> list[Span]:
+def merge_spans(spans: list[Span]) -> list[Span]:
     """Merge overlapping and adjacent spans, so that overlapping secrets are masked completely."""
-    whole: list[Span] = []
+    result: list[Span] = []
     for start, end in sorted(spans):
-        if whole and start <= whole[-1][1]:
-            whole[-1] = (whole[-1][0], max(end, whole[-1][1]))
+        if result and start <= result[-1][1]:
+            result[-1] = (result[-1][0], max(end, result[-1][1]))
         else:
-            whole.append((start, end))
-    return whole
+            result.append((start, end))
+    return result
 
 
-def replaced(text: str, spans: list[Span], mask: str) -> str:
+def replace_spans(text: str, spans: list[Span], mask: str) -> str:
     """Replace each span with `mask`. The spans must be sorted and must not overlap."""
-    parts, done = [], 0
+    parts, consumed = [], 0
     for start, end in spans:
-        parts += [text[done:start], mask]
-        done = end
-    return "".join((*parts, text[done:]))
+        parts += [text[consumed:start], mask]
+        consumed = end
+    return "".join((*parts, text[consumed:]))
 
 
-def _in_number(text: str, start: int, size: int) -> bool:
+def _is_within_number(text: str, start: int, size: int) -> bool:
     return text[start - 1 : start].isdigit() or text[start + size : start + size + 1].isdigit()

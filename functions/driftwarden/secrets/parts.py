@@ -6,129 +6,129 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.secrets.commonplace import names_plainly
-from driftwarden.secrets.embedded import json_of
-from driftwarden.secrets.references import MASK, TOKEN, parse
-from driftwarden.secrets.stencil import by_identity
+from driftwarden.secrets.commonplace import is_username_or_host
+from driftwarden.secrets.embedded import parse_embedded_json
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, parse_reference
+from driftwarden.secrets.stencil import index_by_identity
 
-_MOST: Final = 2000
-_DEPTH: Final = 8
-_LARGEST: Final = 8192
+_MAX_PARTS: Final = 2000
+_MAX_DEPTH: Final = 8
+_MAX_SERIALIZED_LENGTH: Final = 8192
 """Longer JSON secrets are not re-serialized; their fields are still matched."""
-_PAIRED: Final = 32
+_MAX_CROSS_PRODUCT_LENGTH: Final = 32
 """Elements of longer lists are paired by position only."""
 
-_SPACINGS: Final = ((",", ":"), (", ", ": "))
+_JSON_SEPARATORS: Final = ((",", ":"), (", ", ": "))
 
 
-def parts_of(secret: str, name: str) -> set[str]:
+def split_secret(secret: str, name: str) -> set[str]:
     """Return the secret and, if it is JSON, its field values and common serializations.
 
     `name` is the secret's name. Values whose name marks them as a user name or host are excluded.
     """
-    parts = set() if names_plainly(name, secret) else {secret}
-    document = json_of(secret)
+    parts = set() if is_username_or_host(name, secret) else {secret}
+    document = parse_embedded_json(secret)
     if document is not None:
-        for part in _members(document, name, _DEPTH):
+        for part in _iter_json_parts(document, name, _MAX_DEPTH):
             parts.add(part)
-            if len(parts) >= _MOST:
+            if len(parts) >= _MAX_PARTS:
                 break
     return parts
 
 
-def _members(value: Any, name: str, depth: int) -> Iterator[str]:
+def _iter_json_parts(value: Any, name: str, depth: int) -> Iterator[str]:
     if isinstance(value, Mapping | list):
-        yield from _serialised(value)
+        yield from _iter_serializations(value)
         if depth:
             items = value.items() if isinstance(value, Mapping) else [(name, item) for item in value]
             for key, item in items:
-                yield from _members(item, key, depth - 1)
+                yield from _iter_json_parts(item, key, depth - 1)
     elif isinstance(value, str):
-        document = json_of(value) if depth else None
+        document = parse_embedded_json(value) if depth else None
         if document is not None:
-            yield from _members(document, name, depth - 1)
-        if not names_plainly(name, value):
+            yield from _iter_json_parts(document, name, depth - 1)
+        if not is_username_or_host(name, value):
             yield value
     elif isinstance(value, int | float) and not isinstance(value, bool):
         yield str(value)
 
 
-def _serialised(document: Any) -> Iterator[str]:
+def _iter_serializations(document: Any) -> Iterator[str]:
     """Yield the document as compact and spaced JSON, with sorted and unsorted keys."""
-    for spacing in _SPACINGS:
-        for in_order in (False, True):
-            text = json.dumps(document, separators=spacing, sort_keys=in_order, ensure_ascii=False)
-            if len(text) > _LARGEST:
+    for separators in _JSON_SEPARATORS:
+        for sort_keys in (False, True):
+            text = json.dumps(document, separators=separators, sort_keys=sort_keys, ensure_ascii=False)
+            if len(text) > _MAX_SERIALIZED_LENGTH:
                 return
             yield text
 
 
-def joined_parts(recorded: Any, other: Any) -> Iterator[str]:
+def extract_interpolated_secrets(recorded: Any, other: Any) -> Iterator[str]:
     """Yield the substrings of a live or observed value that correspond to references in `recorded`.
 
     For `postgres://u:{{resolve:...}}@h`, this is the text between the literal parts, provided that they still
     match. Maps, lists and JSON strings are searched recursively.
     """
     if isinstance(recorded, str) and isinstance(other, str):
-        yield from _of_texts(recorded, other)
+        yield from _extract_from_text(recorded, other)
     elif isinstance(recorded, Mapping) and isinstance(other, Mapping):
         for key, item in recorded.items():
             if key in other:
-                yield from joined_parts(item, other[key])
+                yield from extract_interpolated_secrets(item, other[key])
     elif isinstance(recorded, list) and isinstance(other, list):
-        for one, two in _paired(recorded, other):
-            yield from joined_parts(one, two)
+        for recorded_item, other_item in _pair_elements(recorded, other):
+            yield from extract_interpolated_secrets(recorded_item, other_item)
 
 
-def _paired(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any, Any]]:
+def _pair_elements(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any, Any]]:
     """Pair elements by identity field if possible. Otherwise try all pairs, as lists may be reordered."""
-    named = by_identity(tuple((item, None) for item in recorded))
-    if named is not None:
-        field = named[0]
-        mine = {item[field]: item for item in recorded}
+    indexed = index_by_identity(tuple((item, None) for item in recorded))
+    if indexed is not None:
+        field = indexed[0]
+        recorded_by_name = {item[field]: item for item in recorded}
         for item in other:
             name = item.get(field) if isinstance(item, Mapping) else None
-            if isinstance(name, str) and name in mine:
-                yield mine[name], item
-    elif len(recorded) > _PAIRED or len(other) > _PAIRED:
+            if isinstance(name, str) and name in recorded_by_name:
+                yield recorded_by_name[name], item
+    elif len(recorded) > _MAX_CROSS_PRODUCT_LENGTH or len(other) > _MAX_CROSS_PRODUCT_LENGTH:
         yield from zip(recorded, other, strict=False)
     else:
-        yield from ((one, two) for one in recorded for two in other)
+        yield from ((recorded_item, other_item) for recorded_item in recorded for other_item in other)
 
 
-def _of_texts(recorded: str, other: str) -> Iterator[str]:
+def _extract_from_text(recorded: str, other: str) -> Iterator[str]:
     if "{{resolve:" not in recorded:
         return
-    documents = json_of(recorded), json_of(other)
+    documents = parse_embedded_json(recorded), parse_embedded_json(other)
     if None not in documents:
-        yield from joined_parts(*documents)
+        yield from extract_interpolated_secrets(*documents)
         return
-    names = [parse(token).json_key for token in TOKEN.findall(recorded)]
-    fixed = TOKEN.split(recorded)
-    if any(fixed):
-        for which, part in _between(fixed, other):
-            alone = len(which) == 1 and names_plainly(names[which[0]], part)
-            if part and part != MASK and not alone and not TOKEN.search(part):
+    names = [parse_reference(token).json_key for token in REFERENCE_PATTERN.findall(recorded)]
+    literals = REFERENCE_PATTERN.split(recorded)
+    if any(literals):
+        for token_indexes, part in _extract_between(literals, other):
+            is_non_secret = len(token_indexes) == 1 and is_username_or_host(names[token_indexes[0]], part)
+            if part and part != MASK and not is_non_secret and not REFERENCE_PATTERN.search(part):
                 yield part
 
 
-def _between(fixed: list[str], text: str) -> list[tuple[list[int], str]]:
+def _extract_between(literals: list[str], text: str) -> list[tuple[list[int], str]]:
     """Return (token indexes, substring) for each gap between literals, or [] if the literals do not match.
 
     Adjacent tokens share one gap.
     """
-    first, *middle, last = fixed
+    first, *middle, last = literals
     end = len(text) - len(last)
     start = len(first)
     if start > end or not text.startswith(first) or not text.endswith(last):
         return []
-    found, gaps = [], [0]
-    for number, each in enumerate(middle, 1):
-        if each:
-            place = text.find(each, start, end)
-            if place < 0:
+    parts, gaps = [], [0]
+    for index, literal in enumerate(middle, 1):
+        if literal:
+            position = text.find(literal, start, end)
+            if position < 0:
                 return []
-            found.append((gaps, text[start:place]))
-            start, gaps = place + len(each), []
-        gaps.append(number)
-    return [*found, (gaps, text[start:end])]
+            parts.append((gaps, text[start:position]))
+            start, gaps = position + len(literal), []
+        gaps.append(index)
+    return [*parts, (gaps, text[start:end])]

@@ -19,17 +19,17 @@ from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Marker, Path, SecretText
 from driftwarden.regex import regex
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.stencil import json_document
+from driftwarden.secrets.stencil import parse_json_document
 
-OPENING: Final = "{{resolve:"
+REFERENCE_PREFIX: Final = "{{resolve:"
 
-_DEPTH: Final = 8
+_MAX_DEPTH: Final = 8
 """Nesting limit for embedded documents."""
 
 _BASE64: Final = regex(r"[A-Za-z0-9+/_-]{4,}={0,2}")
 _LINE_BREAKS: Final = regex(r"\s+")
-_WORD: Final = regex(r"[^A-Za-z0-9]+")
-_KEYS: Final = frozenset({"key", "keys", "tagkey", "tagkeys"})
+_NON_ALPHANUMERIC: Final = regex(r"[^A-Za-z0-9]+")
+_TAG_KEY_FIELDS: Final = frozenset({"key", "keys", "tagkey", "tagkeys"})
 _PAIR_NAMES: Final = ("name", "key", "path", "id")
 
 
@@ -48,15 +48,15 @@ class Placeholder:
     """False for comparison markers, which AWS can never have stored."""
 
 
-def withheld(desired: Any, live: Any) -> Placeholder | None:
+def find_new_placeholder(desired: Any, live: Any) -> Placeholder | None:
     """Return the first placeholder in `desired` that `live` lacks at the same path, or None.
 
     List order is ignored, and a JSON string is equivalent to the parsed document.
     """
-    return next(_strangers(desired, live, (), _DEPTH), None)
+    return next(_iter_new_placeholders(desired, live, (), _MAX_DEPTH), None)
 
 
-def smuggled(request: Any, answers: Iterable[Any]) -> Placeholder | None:
+def find_request_placeholder(request: Any, responses: Iterable[Any]) -> Placeholder | None:
     """Return the first placeholder in a request that did not come from AWS, or None.
 
     Args:
@@ -64,103 +64,131 @@ def smuggled(request: Any, answers: Iterable[Any]) -> Placeholder | None:
         responses: Earlier AWS responses. Their shapes differ from the request's, so strings are matched by
             field name rather than by path.
     """
-    found = list(placeholders(request))
+    found = list(iter_placeholders(request))
     if not found:
         return None
-    held = {(each.name, each.text) for answer in answers for each in placeholders(answer) if each.writable}
-    return next((each for each in found if (each.name, each.text) not in held), None)
+    existing = {
+        (placeholder.name, placeholder.text)
+        for response in responses
+        for placeholder in iter_placeholders(response)
+        if placeholder.writable
+    }
+    return next(
+        (placeholder for placeholder in found if (placeholder.name, placeholder.text) not in existing), None
+    )
 
 
-def placeholders(value: Any, path: Path = (), name: str = "", depth: int = _DEPTH) -> Iterator[Placeholder]:
+def iter_placeholders(
+    value: Any, path: Path = (), name: str = "", depth: int = _MAX_DEPTH
+) -> Iterator[Placeholder]:
     """Yield every placeholder nested in a value."""
     if isinstance(value, Mapping):
-        named = _pair_name(value)
+        pair_name = _get_pair_name(value)
         for key, item in value.items():
-            if isinstance(key, str) and (kind := _kind(key, depth)):
+            if isinstance(key, str) and (kind := _describe_placeholder(key, depth)):
                 yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
-            inner = named if named and str(key).lower().endswith("value") else _plain_name(key)
-            yield from placeholders(item, (*path, key), inner, depth)
+            field_name = (
+                pair_name if pair_name and str(key).lower().endswith("value") else _normalize_name(key)
+            )
+            yield from iter_placeholders(item, (*path, key), field_name, depth)
     elif isinstance(value, list | tuple | set | frozenset):
         for index, item in enumerate(value):
-            yield from placeholders(item, (*path, index), name, depth)
+            yield from iter_placeholders(item, (*path, index), name, depth)
     elif isinstance(value, Marker):
         kind = "an unknown value"
         yield Placeholder(path=path, name=name, text=repr(value), kind=kind, writable=False)
     elif isinstance(value, bytes | bytearray):
-        yield from placeholders(_decoded(bytes(value)), path, name, depth)
+        yield from iter_placeholders(_decode_utf8(bytes(value)), path, name, depth)
     elif isinstance(value, str):
-        yield from _in_text(value, path, name, depth)
+        yield from _find_in_text(value, path, name, depth)
 
 
-def _in_text(text: str, path: Path, name: str, depth: int) -> Iterator[Placeholder]:
-    document = _document(text, depth)
-    found = () if document is ABSENT else tuple(placeholders(document, path, name, depth - 1))
+def _find_in_text(text: str, path: Path, name: str, depth: int) -> Iterator[Placeholder]:
+    document = _parse_document(text, depth)
+    found = () if document is ABSENT else tuple(iter_placeholders(document, path, name, depth - 1))
     yield from found
     # Check the raw text too, because parsing drops the values of duplicate JSON keys.
-    if not found and (kind := _kind(text, depth)):
+    if not found and (kind := _describe_placeholder(text, depth)):
         yield Placeholder(path=path, name=name, text="".join(text), kind=kind)
 
 
-def _strangers(desired: Any, live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
+def _iter_new_placeholders(desired: Any, live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
     if desired is live or (desired == live and type(desired) is type(live)):
         return
     if isinstance(desired, str):
-        document = _document(desired, depth, otherwise=desired)
-        if document is not desired and _kind(desired, 0) and not any(placeholders(document)):
-            yield from placeholders(desired, path)
+        document = _parse_document(desired, depth, default=desired)
+        if (
+            document is not desired
+            and _describe_placeholder(desired, 0)
+            and not any(iter_placeholders(document))
+        ):
+            yield from iter_placeholders(desired, path)
         desired = document
     if isinstance(desired, Mapping | list | tuple):
-        held = _document(live, depth, otherwise=live) if isinstance(live, str) else live
+        existing = _parse_document(live, depth, default=live) if isinstance(live, str) else live
         yield from (
-            _in_map(desired, held, path, depth - 1)
+            _find_new_in_map(desired, existing, path, depth - 1)
             if isinstance(desired, Mapping)
-            else _in_list(desired, held, path, depth - 1)
+            else _find_new_in_list(desired, existing, path, depth - 1)
         )
     else:
-        yield from placeholders(desired, path)
+        yield from iter_placeholders(desired, path)
 
 
-def _in_map(desired: Mapping[Any, Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
-    held = live if isinstance(live, Mapping) else {}
+def _find_new_in_map(desired: Mapping[Any, Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
+    existing = live if isinstance(live, Mapping) else {}
     for key, item in desired.items():
-        if key not in held and (kind := _kind(str(key), depth)):
+        if key not in existing and (kind := _describe_placeholder(str(key), depth)):
             yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
-        yield from _strangers(item, held.get(key, ABSENT), (*path, key), depth)
+        yield from _iter_new_placeholders(item, existing.get(key, ABSENT), (*path, key), depth)
 
 
-def _in_list(desired: Sequence[Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
-    held = live if isinstance(live, list | tuple) else ()
+def _find_new_in_list(desired: Sequence[Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
+    existing = live if isinstance(live, list | tuple) else ()
     for index, item in enumerate(desired):
-        if item not in held:
-            yield from _strangers(item, _partner(item, index, desired, held), (*path, index), depth)
+        if item not in existing:
+            yield from _iter_new_placeholders(
+                item, _find_live_element(item, index, desired, existing), (*path, index), depth
+            )
 
 
-def _partner(item: Any, index: int, desired: Sequence[Any], held: Sequence[Any]) -> Any:
+def _find_live_element(item: Any, index: int, desired: Sequence[Any], existing: Sequence[Any]) -> Any:
     """Return the live element with the same name or, for unnamed elements, the same index."""
-    named = _pair_name(item) if isinstance(item, Mapping) else ""
-    if named:
-        return next((e for e in held if isinstance(e, Mapping) and _pair_name(e) == named), ABSENT)
-    return held[index] if len(held) == len(desired) else ABSENT
+    pair_name = _get_pair_name(item) if isinstance(item, Mapping) else ""
+    if pair_name:
+        return next(
+            (
+                element
+                for element in existing
+                if isinstance(element, Mapping) and _get_pair_name(element) == pair_name
+            ),
+            ABSENT,
+        )
+    return existing[index] if len(existing) == len(desired) else ABSENT
 
 
-def _kind(text: str, depth: int) -> str:
+def _describe_placeholder(text: str, depth: int) -> str:
     """Describe the placeholder in a string, after Base64 and URL decoding. Return "" if there is none."""
     if isinstance(text, SecretText):
         return "a secret that would be serialized as a mask"
-    if OPENING in text:
+    if REFERENCE_PREFIX in text:
         return "a reference that was not resolved"
     if MASK in text:
         return "a mask"
     if depth <= 0:
         return ""
-    plain = unquote_plus(text) if "%" in text else text
-    if plain != text and (kind := _kind(plain, depth - 1)):
+    unquoted = unquote_plus(text) if "%" in text else text
+    if unquoted != text and (kind := _describe_placeholder(unquoted, depth - 1)):
         return kind
-    inner = _from_base64(text)
-    return "" if inner is None else next((each.kind for each in _in_text(inner, (), "", depth - 1)), "")
+    decoded = _decode_base64(text)
+    return (
+        ""
+        if decoded is None
+        else next((placeholder.kind for placeholder in _find_in_text(decoded, (), "", depth - 1)), "")
+    )
 
 
-def _from_base64(text: str) -> str | None:
+def _decode_base64(text: str) -> str | None:
     joined = _LINE_BREAKS.sub("", text)
     if not _BASE64.fullmatch(joined):
         return None
@@ -171,31 +199,31 @@ def _from_base64(text: str) -> str | None:
         return None
 
 
-def _decoded(data: bytes) -> str:
+def _decode_utf8(data: bytes) -> str:
     return data.decode("utf-8", "replace")
 
 
-def _document(text: str, depth: int, *, otherwise: Any = ABSENT) -> Any:
+def _parse_document(text: str, depth: int, *, default: Any = ABSENT) -> Any:
     if depth <= 0 or isinstance(text, SecretText):
-        return otherwise
+        return default
     try:
-        document = json_document(text)
+        document = parse_json_document(text)
     except RecursionError:
-        return otherwise
-    return otherwise if document is ABSENT else document
+        return default
+    return default if document is ABSENT else document
 
 
-def _pair_name(pair: Mapping[Any, Any]) -> str:
+def _get_pair_name(pair: Mapping[Any, Any]) -> str:
     """Return the name of a name-value pair: `a` for `{"Key": "a", "Value": ...}`."""
     if not any(str(key).lower().endswith("value") for key in pair):
         return ""
     for key, item in pair.items():
         if isinstance(item, str) and str(key).lower().endswith(_PAIR_NAMES):
-            return _plain_name(item.rpartition("/")[2])
+            return _normalize_name(item.rpartition("/")[2])
     return ""
 
 
-def _plain_name(key: Any) -> str:
+def _normalize_name(key: Any) -> str:
     """Lowercase a field name and strip punctuation. Tag key fields become "", like map keys."""
-    plain = _WORD.sub("", str(key)).lower()
-    return "" if plain in _KEYS else plain
+    normalized = _NON_ALPHANUMERIC.sub("", str(key)).lower()
+    return "" if normalized in _TAG_KEY_FIELDS else normalized

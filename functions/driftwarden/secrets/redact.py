@@ -16,14 +16,14 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from driftwarden.model import Change, Finding, IgnoredChange, Path, SecretText, Severity, StackReport
-from driftwarden.secrets.commonplace import LEAST, is_distinctive
-from driftwarden.secrets.embedded import encoded_texts, hides_spellings
-from driftwarden.secrets.encodings import spellings
-from driftwarden.secrets.escapes import views
-from driftwarden.secrets.looks import veil_text
-from driftwarden.secrets.needles import Needles, Span, merged, replaced
-from driftwarden.secrets.parts import parts_of
-from driftwarden.secrets.references import MASK, TOKEN
+from driftwarden.secrets.commonplace import MIN_SECRET_LENGTH, is_distinctive
+from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
+from driftwarden.secrets.encodings import generate_variants
+from driftwarden.secrets.escapes import iter_unescaped
+from driftwarden.secrets.looks import mask_text_credentials
+from driftwarden.secrets.needles import MultiStringMatcher, Span, merge_spans, replace_spans
+from driftwarden.secrets.parts import split_secret
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
 from driftwarden.wording.plain_text import escape_controls
 
 _KEY_BYTES: Final = 32
@@ -39,10 +39,10 @@ class Redactor:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._added: set[tuple[str, str]] = set()
-        self._known: set[str] = set()
-        self._needles = Needles()
+        self._known_values: set[str] = set()
+        self._matcher = MultiStringMatcher()
         self._references: set[str] = set()
-        self._key = secrets.token_bytes(_KEY_BYTES)
+        self._fingerprint_key = secrets.token_bytes(_KEY_BYTES)
 
     def add(self, secret: str, name: str = "") -> None:
         """Register a secret for redaction.
@@ -55,37 +55,46 @@ class Redactor:
             if (secret, name) in self._added:
                 return
             self._added.add((secret, name))
-            for part in parts_of(secret, name) - self._known:
-                self._known.add(part)
+            for part in split_secret(secret, name) - self._known_values:
+                self._known_values.add(part)
                 if is_distinctive(part):
-                    for needle in spellings(part):
-                        if len(needle) >= LEAST:
-                            self._needles.add(needle)
+                    for variant in generate_variants(part):
+                        if len(variant) >= MIN_SECRET_LENGTH:
+                            self._matcher.add(variant)
 
     def add_references(self, texts: Iterable[str]) -> None:
         """Register dynamic references that must not be redacted."""
         with self._lock:
             self._references.update(texts)
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
             self._added = set()
-            self._known = set()
-            self._needles = Needles()
+            self._known_values = set()
+            self._matcher = MultiStringMatcher()
             self._references = set()
-            self._key = secrets.token_bytes(_KEY_BYTES)
+            self._fingerprint_key = secrets.token_bytes(_KEY_BYTES)
 
     def redact_text(self, text: str) -> str:
         """Replace known secrets, including encoded ones, and recognizable credentials with `***`."""
-        spans = self._found(text)
+        spans = self._find_secret_spans(text)
         if not spans:
-            return veil_text(text)
-        kept = [found.span() for found in TOKEN.finditer(text) if found.group() in self._references]
-        spans = [(a, b) for a, b in spans if not any(c <= a and b <= d for c, d in kept)]
-        return veil_text(replaced(text, merged(spans), MASK))
+            return mask_text_credentials(text)
+        reference_spans = [
+            match.span() for match in REFERENCE_PATTERN.finditer(text) if match.group() in self._references
+        ]
+        spans = [
+            (start, end)
+            for start, end in spans
+            if not any(
+                reference_start <= start and end <= reference_end
+                for reference_start, reference_end in reference_spans
+            )
+        ]
+        return mask_text_credentials(replace_spans(text, merge_spans(spans), MASK))
 
-    def safe_text(self, text: str) -> str:
+    def sanitize_text(self, text: str) -> str:
         """Redact a string and escape its control characters for a terminal, log or alert."""
         return escape_controls(self.redact_text(text))
 
@@ -96,11 +105,11 @@ class Redactor:
         if isinstance(value, str):
             return self.redact_text(value)
         if isinstance(value, Mapping):
-            return self._redacted_map(value)
+            return self._redact_map(value)
         if isinstance(value, list | tuple):
             return [self.redact(item) for item in value]
         if isinstance(value, int | float) and not isinstance(value, bool):
-            return MASK if str(value) in self._known and is_distinctive(str(value)) else value
+            return MASK if str(value) in self._known_values and is_distinctive(str(value)) else value
         return value
 
     def redact_path(self, path: Path) -> Path:
@@ -114,7 +123,7 @@ class Redactor:
             path=self.redact_path(change.path),
             state=self.redact(change.state),
             aws=self.redact(change.aws),
-            severity=self._redacted_severity(change.severity),
+            severity=self._redact_severity(change.severity),
         )
 
     def redact_report(self, report: StackReport) -> StackReport:
@@ -125,7 +134,7 @@ class Redactor:
         """
         return dataclasses.replace(
             report,
-            findings=tuple(map(self._redacted_finding, report.findings)),
+            findings=tuple(map(self._redact_finding, report.findings)),
             warnings=tuple(map(self.redact_text, report.warnings)),
         )
 
@@ -135,54 +144,55 @@ class Redactor:
         The HMAC key is random and never stored, so a fingerprint cannot be used to guess the value.
         """
         text = json.dumps(value, sort_keys=True, default=repr)
-        return hmac.new(self._key, text.encode(), "sha256").hexdigest()[:4]
+        return hmac.new(self._fingerprint_key, text.encode(), "sha256").hexdigest()[:4]
 
-    def _found(self, text: str) -> list[Span]:
+    def _find_secret_spans(self, text: str) -> list[Span]:
         """Find secrets in the raw text, in Base64 runs, and under up to three layers of escaping."""
-        spans = self._needles.find(text)
-        if self._known and len(text) >= LEAST:
-            if hides_spellings(text):
-                spans += (span for span, plain in encoded_texts(text) if self._needles.find(plain))
-            for plain, layers in views(text):
-                for found in self._needles.find(plain):
-                    span = found
+        spans = self._matcher.find(text)
+        if self._known_values and len(text) >= MIN_SECRET_LENGTH:
+            if needs_base64_decoding(text):
+                spans += (span for span, decoded in iter_base64_texts(text) if self._matcher.find(decoded))
+            for decoded, layers in iter_unescaped(text):
+                for match in self._matcher.find(decoded):
+                    span = match
                     for layer in reversed(layers):
-                        span = layer.original(span)
+                        span = layer.to_original_span(span)
                     spans.append(span)
         return spans
 
-    def _redacted_map(self, value: Mapping[str, Any]) -> dict[str, Any]:
-        clean: dict[str, Any] = {}
+    def _redact_map(self, value: Mapping[str, Any]) -> dict[str, Any]:
+        redacted: dict[str, Any] = {}
         for key, item in value.items():
             name = self.redact_text(key)
             count = 2
-            while name in clean:
+            while name in redacted:
                 name, count = f"{self.redact_text(key)} ({count})", count + 1
-            clean[name] = self.redact(item)
-        return clean
+            redacted[name] = self.redact(item)
+        return redacted
 
-    def _redacted_severity(self, severity: Severity | None) -> Severity | None:
+    def _redact_severity(self, severity: Severity | None) -> Severity | None:
         """Redact the reason, which can include free text from a user's override."""
         if severity is None:
             return None
         return dataclasses.replace(severity, reason=self.redact_text(severity.reason))
 
-    def _redacted_finding(self, finding: Finding) -> Finding:
+    def _redact_finding(self, finding: Finding) -> Finding:
         return dataclasses.replace(
             finding,
             changes=tuple(map(self.redact_change, finding.changes)),
             reason=self.redact_text(finding.reason),
             masked=tuple(map(self.redact_path, finding.masked)),
-            unanswered=tuple(
-                dataclasses.replace(each, path=self.redact_path(each.path)) for each in finding.unanswered
+            unreturned=tuple(
+                dataclasses.replace(entry, path=self.redact_path(entry.path)) for entry in finding.unreturned
             ),
             appeared=tuple(map(self.redact_change, finding.appeared)),
-            recalled=tuple(
-                dataclasses.replace(each, path=self.redact_path(each.path)) for each in finding.recalled
+            snapshot_changes=tuple(
+                dataclasses.replace(entry, path=self.redact_path(entry.path))
+                for entry in finding.snapshot_changes
             ),
-            deletion=self._redacted_severity(finding.deletion),
+            deletion=self._redact_severity(finding.deletion),
             ignored=tuple(
-                IgnoredChange(change=self.redact_change(each.change), reason=self.redact_text(each.reason))
-                for each in finding.ignored
+                IgnoredChange(change=self.redact_change(entry.change), reason=self.redact_text(entry.reason))
+                for entry in finding.ignored
             ),
         )

@@ -9,13 +9,13 @@ from typing import Any, Final
 import orjson
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import Record, StackState
+from driftwarden.model import ResourceState, StackState
 from driftwarden.regex import regex
 
 MASK: Final = "***"
 """Replaces a secret in cdkd's state and in all output."""
 
-TOKEN: Final = regex(r"\{\{resolve:[^}]+\}\}")
+REFERENCE_PATTERN: Final = regex(r"\{\{resolve:[^}]+\}\}")
 
 SECRETS_MANAGER: Final = "secretsmanager"
 PARAMETER_STORE: Final = "ssm"
@@ -26,7 +26,7 @@ _ARN_FIELDS: Final = 6
 _MAX_SELECTORS: Final = 3
 
 
-class Elsewhere(Enum):
+class RegionProblem(Enum):
     """The reason that a reference's region cannot be determined."""
 
     AMBIGUOUS = "ambiguous"
@@ -34,7 +34,7 @@ class Elsewhere(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reference:
+class DynamicReference:
     """A parsed dynamic reference. `name` is a name or ARN; for a parameter it includes any version."""
 
     text: str
@@ -50,7 +50,7 @@ class Reference:
         return self.service in (SECRETS_MANAGER, PARAMETER_STORE) and bool(self.name)
 
 
-def parse(token: str) -> Reference:
+def parse_reference(token: str) -> DynamicReference:
     """Parse a complete `{{resolve:...}}` token.
 
     The forms are `secretsmanager:ID[:SecretString[:KEY[:STAGE[:VERSION_ID]]]]` and `ssm:NAME[:VERSION]`. A
@@ -58,15 +58,15 @@ def parse(token: str) -> Reference:
     """
     service, _, rest = token[len("{{resolve:") : -len("}}")].partition(":")
     if service != SECRETS_MANAGER:
-        return Reference(text=token, service=service, name=rest)
+        return DynamicReference(text=token, service=service, name=rest)
     field = _FIELD.search(rest)
     if field is None:
-        return Reference(text=token, service=service, name=rest)
+        return DynamicReference(text=token, service=service, name=rest)
     selectors = rest[field.end() :].split(":")
     if len(selectors) > _MAX_SELECTORS:
-        return Reference(text=token, service=service, name="")
+        return DynamicReference(text=token, service=service, name="")
     json_key, stage, version = (*selectors, "", "")[:_MAX_SELECTORS]
-    return Reference(
+    return DynamicReference(
         text=token,
         service=service,
         name=rest[: field.start()],
@@ -76,7 +76,7 @@ def parse(token: str) -> Reference:
     )
 
 
-def called(reference: Reference) -> str:
+def get_name_hint(reference: DynamicReference) -> str:
     """Return the name's last segment if it is a single word (`/prod/db/username`), otherwise "".
 
     Compound names are ambiguous: `app-user` could contain that user's password.
@@ -85,7 +85,7 @@ def called(reference: Reference) -> str:
     return last if last.isalpha() else ""
 
 
-def region_of(reference: Reference, state: StackState) -> str | Elsewhere:
+def get_reference_region(reference: DynamicReference, state: StackState) -> str | RegionProblem:
     """Return the region in the reference's ARN, or else the stack's region.
 
     A name without a region is ambiguous if the stack or an ancestor imports values from another region, where
@@ -95,13 +95,13 @@ def region_of(reference: Reference, state: StackState) -> str | Elsewhere:
         fields = reference.name.split(":", _ARN_FIELDS - 1)
         region = fields[3] if len(fields) == _ARN_FIELDS else ""
         if region:
-            return region if _REGION.fullmatch(region) else Elsewhere.MALFORMED
+            return region if _REGION.fullmatch(region) else RegionProblem.MALFORMED
     if state.foreign_regions - {state.ref.region}:
-        return Elsewhere.AMBIGUOUS
+        return RegionProblem.AMBIGUOUS
     return state.ref.region
 
 
-def mentions_secrets(record: Record) -> bool:
+def may_contain_secrets(record: ResourceState) -> bool:
     """Check quickly whether a resource may contain a dynamic reference, a mask or a NoEcho path."""
     if record.no_echo_leaves:
         return True
@@ -112,14 +112,14 @@ def mentions_secrets(record: Record) -> bool:
     return b"{{resolve:" in text or b"***" in text
 
 
-def tokens_of(value: Any) -> Iterator[str]:
+def iter_tokens(value: Any) -> Iterator[str]:
     """Yield every dynamic reference in a value and its map keys, in order and including duplicates."""
     if isinstance(value, str):
-        yield from TOKEN.findall(value)
+        yield from REFERENCE_PATTERN.findall(value)
     elif isinstance(value, Mapping):
         for key, item in value.items():
-            yield from TOKEN.findall(key)
-            yield from tokens_of(item)
+            yield from REFERENCE_PATTERN.findall(key)
+            yield from iter_tokens(item)
     elif isinstance(value, list | tuple):
         for item in value:
-            yield from tokens_of(item)
+            yield from iter_tokens(item)

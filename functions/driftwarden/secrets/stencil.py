@@ -16,14 +16,14 @@ from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path
 from driftwarden.secrets.references import MASK
 
-_IDENTITIES: Final = (
+_IDENTITY_FIELDS: Final = (
     "Name", "Key", "Id", "ID", "Sid", "Arn", "OptionName", "ParameterName", "ParameterKey", "HeaderName",
     "name", "key", "id",
 )  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stencil:
+class SecretMask:
     """A tree that marks the secret paths of a value.
 
     Attributes:
@@ -34,32 +34,32 @@ class Stencil:
     """
 
     secret: bool = False
-    fields: Mapping[str, Stencil] = field(default_factory=dict)
-    elements: tuple[tuple[Any, Stencil | None], ...] = field(default=(), repr=False)
-    harmless: tuple[Any, ...] = field(default=(), repr=False)
+    fields: Mapping[str, SecretMask] = field(default_factory=dict)
+    elements: tuple[tuple[Any, SecretMask | None], ...] = field(default=(), repr=False)
+    safe_elements: tuple[Any, ...] = field(default=(), repr=False)
 
-    def member(self, name: Any) -> Stencil | None:
+    def get_child(self, name: Any) -> SecretMask | None:
         """Return a field's mask, falling back to a case-insensitive match because AWS may change case."""
-        found = self.fields.get(name)
-        if found is not None or not isinstance(name, str):
-            return found
-        alike = name.casefold()
-        return next((stencil for other, stencil in self.fields.items() if other.casefold() == alike), None)
+        child = self.fields.get(name)
+        if child is not None or not isinstance(name, str):
+            return child
+        casefolded = name.casefold()
+        return next((mask for other, mask in self.fields.items() if other.casefold() == casefolded), None)
 
 
-SECRET: Final = Stencil(secret=True)
+FULL_MASK: Final = SecretMask(secret=True)
 
 
-def list_stencil(elements: list[tuple[Any, Stencil | None]]) -> Stencil | None:
+def build_list_mask(elements: list[tuple[Any, SecretMask | None]]) -> SecretMask | None:
     """Build a list's mask from (element, mask) pairs. Return None if no element contains a secret."""
-    if not any(stencil for _, stencil in elements):
+    if not any(mask for _, mask in elements):
         return None
-    return Stencil(
-        elements=tuple(elements), harmless=tuple(raw for raw, stencil in elements if stencil is None)
+    return SecretMask(
+        elements=tuple(elements), safe_elements=tuple(raw for raw, mask in elements if mask is None)
     )
 
 
-def json_document(text: str) -> Any:
+def parse_json_document(text: str) -> Any:
     """Parse a JSON object or array. Return ABSENT for any other string."""
     if text.lstrip()[:1] in ("{", "["):
         try:
@@ -71,112 +71,118 @@ def json_document(text: str) -> Any:
     return ABSENT
 
 
-def merged(one: Stencil | None, other: Stencil | None) -> Stencil | None:
+def merge_masks(first: SecretMask | None, second: SecretMask | None) -> SecretMask | None:
     """Return a mask that covers the secret paths of both masks."""
-    if one is None or other is None:
-        return one or other
-    names = {**one.fields, **other.fields}
-    both = {name: merged(one.fields.get(name), other.fields.get(name)) for name in names}
-    return Stencil(
-        secret=one.secret or other.secret,
-        fields={name: stencil for name, stencil in both.items() if stencil},
-        elements=one.elements + other.elements,
-        harmless=_harmless(one, other),
+    if first is None or second is None:
+        return first or second
+    names = {**first.fields, **second.fields}
+    fields = {name: merge_masks(first.fields.get(name), second.fields.get(name)) for name in names}
+    return SecretMask(
+        secret=first.secret or second.secret,
+        fields={name: mask for name, mask in fields.items() if mask},
+        elements=first.elements + second.elements,
+        safe_elements=_intersect_safe_elements(first, second),
     )
 
 
-def located(stencil: Stencil | None, path: Path) -> Stencil | None:
+def get_mask_at(mask: SecretMask | None, path: Path) -> SecretMask | None:
     """Return the mask at `path`. A list index selects all elements, because lists may be reordered."""
     for part in path:
-        if stencil is None or stencil.secret:
-            return stencil
-        stencil = _step(stencil, part)
-    return stencil
+        if mask is None or mask.secret:
+            return mask
+        mask = _descend(mask, part)
+    return mask
 
 
-def veiled(value: Any, stencil: Stencil | None, kept: frozenset[str] = frozenset()) -> Any:
+def apply_mask(value: Any, mask: SecretMask | None, allowed_texts: frozenset[str] = frozenset()) -> Any:
     """Return a copy with `***` at every secret path, except for the references in `allowed_texts`."""
-    if stencil is None or value is ABSENT:
+    if mask is None or value is ABSENT:
         return value
-    if stencil.secret:
-        return value if isinstance(value, str) and value in kept else MASK
+    if mask.secret:
+        return value if isinstance(value, str) and value in allowed_texts else MASK
     if value in (None, "", {}, []):
         return value
-    if isinstance(value, Mapping) and stencil.fields:
-        return {key: veiled(item, stencil.member(key), kept) for key, item in value.items()}
-    if isinstance(value, list | tuple) and stencil.elements:
-        return _veiled_list(value, stencil, kept)
+    if isinstance(value, Mapping) and mask.fields:
+        return {key: apply_mask(item, mask.get_child(key), allowed_texts) for key, item in value.items()}
+    if isinstance(value, list | tuple) and mask.elements:
+        return _mask_list(value, mask, allowed_texts)
     return MASK
 
 
-def at(value: Any, path: Path) -> Any:
+def get_nested_value(value: Any, path: Path) -> Any:
     """Return the value at `path`, descending into JSON strings. Return ABSENT if there is none."""
     for part in path:
         if isinstance(value, str):
-            value = json_document(value)
-        if not _holds(value, part):
+            value = parse_json_document(value)
+        if not _has_key(value, part):
             return ABSENT
         value = value[part]
     return value
 
 
-def _holds(value: Any, part: str | int) -> bool:
+def _has_key(value: Any, part: str | int) -> bool:
     if isinstance(value, Mapping):
         return part in value
     return isinstance(value, list | tuple) and isinstance(part, int) and 0 <= part < len(value)
 
 
-def _step(stencil: Stencil, part: str | int) -> Stencil | None:
-    if stencil.fields:
+def _descend(mask: SecretMask, part: str | int) -> SecretMask | None:
+    if mask.fields:
         # An index into a recorded map means that the structures differ, so mask everything.
-        return stencil.member(part) if isinstance(part, str) else SECRET
+        return mask.get_child(part) if isinstance(part, str) else FULL_MASK
     if isinstance(part, str):
-        named = [s for raw, s in stencil.elements if isinstance(raw, Mapping) and part in _names(raw)]
-        if named:
-            return union(named)
-    return union(s for _, s in stencil.elements)
+        matching = [
+            element_mask
+            for raw, element_mask in mask.elements
+            if isinstance(raw, Mapping) and part in _get_identities(raw)
+        ]
+        if matching:
+            return merge_all_masks(matching)
+    return merge_all_masks(element_mask for _, element_mask in mask.elements)
 
 
-def _names(element: Mapping[str, Any]) -> set[Any]:
-    return {element[name] for name in _IDENTITIES if isinstance(element.get(name), str)}
+def _get_identities(element: Mapping[str, Any]) -> set[Any]:
+    return {element[name] for name in _IDENTITY_FIELDS if isinstance(element.get(name), str)}
 
 
-def union(stencils: Iterable[Stencil | None]) -> Stencil | None:
-    return reduce(merged, stencils, None)
+def merge_all_masks(masks: Iterable[SecretMask | None]) -> SecretMask | None:
+    return reduce(merge_masks, masks, None)
 
 
-def _harmless(one: Stencil, other: Stencil) -> tuple[Any, ...]:
+def _intersect_safe_elements(first: SecretMask, second: SecretMask) -> tuple[Any, ...]:
     """Keep elements that are safe in both masks. One list may contain the other's secret in plaintext."""
-    if not one.elements or not other.elements:
-        return one.harmless or other.harmless
-    return tuple(item for item in one.harmless if item in other.harmless)
+    if not first.elements or not second.elements:
+        return first.safe_elements or second.safe_elements
+    return tuple(item for item in first.safe_elements if item in second.safe_elements)
 
 
-def _veiled_list(values: list[Any] | tuple[Any, ...], stencil: Stencil, kept: frozenset[str]) -> list[Any]:
-    anywhere = union(each for _, each in stencil.elements)
-    named = by_identity(stencil.elements)
+def _mask_list(
+    values: list[Any] | tuple[Any, ...], mask: SecretMask, allowed_texts: frozenset[str]
+) -> list[Any]:
+    combined_mask = merge_all_masks(element_mask for _, element_mask in mask.elements)
+    indexed = index_by_identity(mask.elements)
 
-    def one(item: Any) -> Any:
-        if isinstance(item, Mapping) and named is not None:
-            name, stencils = named
+    def mask_element(item: Any) -> Any:
+        if isinstance(item, Mapping) and indexed is not None:
+            name, masks = indexed
             identity = item.get(name)
-            if isinstance(identity, str) and identity in stencils:
-                return veiled(item, stencils[identity], kept)
-        return item if item in stencil.harmless else veiled(item, anywhere, kept)
+            if isinstance(identity, str) and identity in masks:
+                return apply_mask(item, masks[identity], allowed_texts)
+        return item if item in mask.safe_elements else apply_mask(item, combined_mask, allowed_texts)
 
-    return [one(item) for item in values]
+    return [mask_element(item) for item in values]
 
 
-def by_identity(
-    elements: tuple[tuple[Any, Stencil | None], ...],
-) -> tuple[str, dict[str, Stencil | None]] | None:
+def index_by_identity(
+    elements: tuple[tuple[Any, SecretMask | None], ...],
+) -> tuple[str, dict[str, SecretMask | None]] | None:
     """Return a non-secret field that identifies every element and the masks by its value, or None."""
-    for name in _IDENTITIES:
+    for name in _IDENTITY_FIELDS:
         if all(
             isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements
-        ) and not any(stencil and name in stencil.fields for _, stencil in elements):
-            stencils: dict[str, Stencil | None] = {}
-            for raw, stencil in elements:
-                stencils[raw[name]] = merged(stencils.get(raw[name]), stencil)
-            return name, stencils
+        ) and not any(mask and name in mask.fields for _, mask in elements):
+            masks: dict[str, SecretMask | None] = {}
+            for raw, mask in elements:
+                masks[raw[name]] = merge_masks(masks.get(raw[name]), mask)
+            return name, masks
     return None

@@ -7,13 +7,13 @@ from dataclasses import replace
 from datetime import date
 
 from driftwarden.ignore import FileRule
-from driftwarden.model import Outcome, Record, StackReport
+from driftwarden.model import Outcome, ResourceState, StackReport
 
-__all__ = ["judged"]
+__all__ = ["classify_report"]
 
 
-def judged(
-    report: StackReport, records: Mapping[str, Record], custom: Sequence[FileRule], today: date
+def classify_report(
+    report: StackReport, records: Mapping[str, ResourceState], overrides: Sequence[FileRule], today: date
 ) -> StackReport:
     """Return a copy of the report with severities assigned.
 
@@ -23,10 +23,15 @@ def judged(
         overrides: Entries of the user's rules file. Its severity rules override the built-in ones.
         today: The date used to check whether an override has expired.
     """
-    if all(f.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not f.appeared for f in report.findings):
+    if all(
+        finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.appeared
+        for finding in report.findings
+    ):
         return report
     # Imported lazily because there are many rules and most scans find no drift.
-    from driftwarden.severity.custom import overridden
-    from driftwarden.severity.judge import judged_findings
+    from driftwarden.severity.custom import apply_overrides
+    from driftwarden.severity.judge import classify_findings
 
-    return overridden(replace(report, findings=judged_findings(report.findings, records)), custom, today)
+    return apply_overrides(
+        replace(report, findings=classify_findings(report.findings, records)), overrides, today
+    )

@@ -10,38 +10,39 @@ from driftwarden.ignore import FileRule, SeverityRule
 from driftwarden.model import Change, Finding, Path, Severity, StackReport
 
 
-def overridden(report: StackReport, rules: Sequence[FileRule], today: date) -> StackReport:
+def apply_overrides(report: StackReport, rules: Sequence[FileRule], today: date) -> StackReport:
     """Return the report with overridden severity levels. The last matching rule wins.
 
     A matching rule that has expired adds a warning to the report instead.
     """
-    ours = [rule for rule in rules if isinstance(rule, SeverityRule)]
-    if not ours:
+    severity_rules = [rule for rule in rules if isinstance(rule, SeverityRule)]
+    if not severity_rules:
         return report
     expired: dict[str, None] = {}
     findings = tuple(
-        _overridden(report.ref.name, finding, ours, today, expired) for finding in report.findings
+        _override_finding(report.ref.name, finding, severity_rules, today, expired)
+        for finding in report.findings
     )
     return replace(report, findings=findings, warnings=tuple(dict.fromkeys((*report.warnings, *expired))))
 
 
-def _overridden(
+def _override_finding(
     stack: str, finding: Finding, rules: Iterable[SeverityRule], today: date, expired: dict[str, None]
 ) -> Finding:
-    mine = [rule for rule in rules if rule.concerns(stack, finding)]
-    if not mine:
+    matching_rules = [rule for rule in rules if rule.matches_resource(stack, finding)]
+    if not matching_rules:
         return finding
 
-    def judged(severity: Severity | None, path: Path) -> Severity | None:
+    def override_severity(severity: Severity | None, path: Path) -> Severity | None:
         if severity is None:
             return None
         original = severity
-        for rule in mine:
+        for rule in matching_rules:
             if not rule.covers(path) or rule.rule not in ("", original.rule):
                 continue
             if rule.has_expired(today):
-                ask = f"; ask {rule.owner} to renew or remove it" if rule.owner else "; renew or remove it"
-                expired[f"{rule} expired on {rule.expires} and no longer applies{ask}"] = None
+                advice = f"; ask {rule.owner} to renew or remove it" if rule.owner else "; renew or remove it"
+                expired[f"{rule} expired on {rule.expires} and no longer applies{advice}"] = None
                 continue
             severity = replace(
                 original,
@@ -50,12 +51,14 @@ def _overridden(
             )
         return severity
 
-    def changes(found: Iterable[Change]) -> tuple[Change, ...]:
-        return tuple(replace(one, severity=judged(one.severity, one.path)) for one in found)
+    def override_changes(originals: Iterable[Change]) -> tuple[Change, ...]:
+        return tuple(
+            replace(change, severity=override_severity(change.severity, change.path)) for change in originals
+        )
 
     return replace(
         finding,
-        changes=changes(finding.changes),
-        appeared=changes(finding.appeared),
-        deletion=judged(finding.deletion, ()),
+        changes=override_changes(finding.changes),
+        appeared=override_changes(finding.appeared),
+        deletion=override_severity(finding.deletion, ()),
     )

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from driftwarden.model import Level
-from driftwarden.severity.policies import Statement, allows, grants, on_everything
+from driftwarden.model import SeverityLevel
+from driftwarden.severity.policies import Statement, applies_to_all_resources, is_allow, matches_action
 
-_ALONE: Final = """
+_SINGLE_ACTIONS: Final = """
 iam:PutUserPolicy iam:PutGroupPolicy iam:PutRolePolicy iam:AttachUserPolicy iam:AttachGroupPolicy
 iam:AttachRolePolicy iam:CreatePolicyVersion iam:SetDefaultPolicyVersion iam:UpdateAssumeRolePolicy
 iam:CreateAccessKey iam:CreateLoginProfile iam:UpdateLoginProfile iam:AddUserToGroup
@@ -17,13 +17,13 @@ lambda:UpdateFunctionConfiguration glue:UpdateDevEndpoint cloudformation:UpdateS
 codebuild:StartBuildBatch ssm:SendCommand ssm:StartSession apprunner:UpdateService
 ec2-instance-connect:SendSSHPublicKey sagemaker:CreatePresignedNotebookInstanceUrl
 """
-_TOGETHER: Final = """
+_ACTION_COMBINATIONS: Final = """
 ecs:ExecuteCommand+ecs:DescribeTasks
 ec2:ModifyInstanceAttribute+ec2:StopInstances+ec2:StartInstances
 ec2:CreateLaunchTemplateVersion+ec2:ModifyLaunchTemplate
 """
 # Combined with iam:PassRole, these run code under the passed role.
-_WITH_A_ROLE: Final = """
+_PASS_ROLE_COMBINATIONS: Final = """
 ec2:RunInstances ec2:RequestSpotInstances lambda:CreateFunction+lambda:InvokeFunction
 lambda:CreateFunction+lambda:CreateEventSourceMapping lambda:CreateFunction+lambda:AddPermission
 glue:CreateDevEndpoint glue:CreateJob+glue:StartJobRun glue:CreateJob+glue:CreateTrigger
@@ -37,42 +37,54 @@ autoscaling:UpdateAutoScalingGroup+autoscaling:CreateLaunchConfiguration sagemak
 sagemaker:CreateTrainingJob sagemaker:CreateProcessingJob apprunner:CreateService
 bedrock-agentcore:CreateAgentRuntime bedrock-agentcore:CreateCodeInterpreter
 datapipeline:CreatePipeline+datapipeline:PutPipelineDefinition
-"""
+"""  # noqa: S105
 
 
-def _sets(words: str, *more: str) -> list[tuple[str, ...]]:
-    return [(*word.lower().split("+"), *more) for word in words.split()]
+def _parse_combinations(words: str, *extra_actions: str) -> list[tuple[str, ...]]:
+    return [(*word.lower().split("+"), *extra_actions) for word in words.split()]
 
 
-SETS: Final = (*_sets(_ALONE), *_sets(_TOGETHER), *_sets(_WITH_A_ROLE, "iam:passrole"))
+ESCALATION_PATHS: Final = (
+    *_parse_combinations(_SINGLE_ACTIONS),
+    *_parse_combinations(_ACTION_COMBINATIONS),
+    *_parse_combinations(_PASS_ROLE_COMBINATIONS, "iam:passrole"),
+)
 
 
-def escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], Level]:
+def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], SeverityLevel]:
     """Return the allowed escalation paths: critical if every action covers all resources, otherwise high."""
-    granting = [one for one in statements if allows(one)]
-    denied = [one for one in statements if not allows(one) and on_everything(one) and "Condition" not in one]
-    found: dict[tuple[str, ...], Level] = {}
-    for actions in SETS:
-        reach = [_reach(action, granting, denied) for action in actions]
-        if all(reach):
-            everywhere = all(level is Level.CRITICAL for level in reach)
-            found[actions] = Level.CRITICAL if everywhere else Level.HIGH
-    return found
+    granting = [statement for statement in statements if is_allow(statement)]
+    denied = [
+        statement
+        for statement in statements
+        if not is_allow(statement) and applies_to_all_resources(statement) and "Condition" not in statement
+    ]
+    levels_by_path: dict[tuple[str, ...], SeverityLevel] = {}
+    for actions in ESCALATION_PATHS:
+        levels = [_classify_action(action, granting, denied) for action in actions]
+        if all(levels):
+            everywhere = all(level is SeverityLevel.CRITICAL for level in levels)
+            levels_by_path[actions] = SeverityLevel.CRITICAL if everywhere else SeverityLevel.HIGH
+    return levels_by_path
 
 
-def new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> Level | None:
+def classify_new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> SeverityLevel | None:
     """Return the highest level among added or widened escalation paths, or None if there are none."""
-    ours, theirs = escalations(before), escalations(after)
-    new: Iterable[Level] = (
-        level for actions, level in theirs.items() if actions not in ours or ours[actions].rank > level.rank
+    old_paths, new_paths = find_escalations(before), find_escalations(after)
+    new_levels: Iterable[SeverityLevel] = (
+        level
+        for actions, level in new_paths.items()
+        if actions not in old_paths or old_paths[actions].rank > level.rank
     )
-    return min(new, key=lambda level: level.rank, default=None)
+    return min(new_levels, key=lambda level: level.rank, default=None)
 
 
-def _reach(action: str, granting: Iterable[Statement], denied: Iterable[Statement]) -> Level | None:
-    if any(grants(one, action) for one in denied):
+def _classify_action(
+    action: str, granting: Iterable[Statement], denied: Iterable[Statement]
+) -> SeverityLevel | None:
+    if any(matches_action(statement, action) for statement in denied):
         return None
-    holding = [one for one in granting if grants(one, action)]
-    if any(on_everything(one) for one in holding):
-        return Level.CRITICAL
-    return Level.HIGH if holding else None
+    matching = [statement for statement in granting if matches_action(statement, action)]
+    if any(applies_to_all_resources(statement) for statement in matching):
+        return SeverityLevel.CRITICAL
+    return SeverityLevel.HIGH if matching else None

@@ -11,34 +11,34 @@ from driftwarden.model import (
     ABSENT,
     Change,
     Finding,
-    Level,
     Outcome,
     Path,
     Properties,
-    Record,
+    ResourceState,
     Severity,
+    SeverityLevel,
 )
-from driftwarden.severity.deletions import judge_deletion
-from driftwarden.severity.grants import judge_managed, judge_policies
-from driftwarden.severity.leaves import Leaf, leaves
-from driftwarden.severity.policies import conditions, statements
-from driftwarden.severity.reach import judge_egress, judge_ingress
-from driftwarden.severity.rule import Rule, controls_for
-from driftwarden.severity.rules import rules_for
-from driftwarden.severity.rules.cosmetic import TAGS
+from driftwarden.severity.deletions import classify_deletion
+from driftwarden.severity.grants import classify_managed_policies, classify_policies
+from driftwarden.severity.leaves import LeafChange, split_change
+from driftwarden.severity.policies import extract_statements, iter_conditions
+from driftwarden.severity.reach import classify_egress, classify_ingress
+from driftwarden.severity.rule import BuiltinRule, filter_controls
+from driftwarden.severity.rules import get_severity_rules
+from driftwarden.severity.rules.cosmetic import TAGS_RULE
 
-STRICTER: Final = "stricter than the template"
-_UNKNOWN: Final = Severity(level=Level.MEDIUM, reason="behaviour may differ", rule="G5")
+STRICTER_REASON: Final = "stricter than the template"
+_DEFAULT_SEVERITY: Final = Severity(level=SeverityLevel.MEDIUM, reason="behaviour may differ", rule="G5")
 _ACCESS_TAG: Final = Severity(
-    level=Level.HIGH, reason="access control or backups depend on this tag", rule="C-TAGABAC"
+    level=SeverityLevel.HIGH, reason="access control or backups depend on this tag", rule="C-TAGABAC"
 )
-_RULES_OF_GROUPS: Final = {
-    "SecurityGroupIngress": judge_ingress,
-    "SecurityGroupEgress": judge_egress,
+_INLINE_RULE_CLASSIFIERS: Final = {
+    "SecurityGroupIngress": classify_ingress,
+    "SecurityGroupEgress": classify_egress,
 }
-_STANDALONE: Final = {
-    "AWS::EC2::SecurityGroupIngress": judge_ingress,
-    "AWS::EC2::SecurityGroupEgress": judge_egress,
+_STANDALONE_RULE_CLASSIFIERS: Final = {
+    "AWS::EC2::SecurityGroupIngress": classify_ingress,
+    "AWS::EC2::SecurityGroupEgress": classify_egress,
 }
 _TAG_CONDITIONS: Final = (
     "aws:resourcetag/",
@@ -46,16 +46,18 @@ _TAG_CONDITIONS: Final = (
     "s3:existingobjecttag/",
     "ec2:resourcetag/",
 )
-_PARTS: Final = frozenset({"Tags", "*", "Key", "Value"})
+_TAG_STRUCTURE_KEYS: Final = frozenset({"Tags", "*", "Key", "Value"})
 
 
-def judged_findings(findings: Iterable[Finding], records: Mapping[str, Record]) -> tuple[Finding, ...]:
+def classify_findings(
+    findings: Iterable[Finding], records: Mapping[str, ResourceState]
+) -> tuple[Finding, ...]:
     """Return the findings with built-in severities. `records` are the stack's resources by logical id."""
-    tags = _access_tags(records.values())
-    return tuple(_judged(finding, records.get(finding.logical_id), tags) for finding in findings)
+    tags = _collect_access_tags(records.values())
+    return tuple(_classify_finding(finding, records.get(finding.logical_id), tags) for finding in findings)
 
 
-def judge(
+def classify_change(
     change: Change,
     resource_type: str,
     *,
@@ -70,113 +72,119 @@ def judge(
         declared: The resource's baseline, needed for standalone security group rules.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
-    found = _by_meaning(change, resource_type, declared or {})
-    if found is None:
-        found = [_leaf(leaf, resource_type, access_tags) for leaf in leaves(change)]
-    worst = min(found or [_UNKNOWN], key=_rank)
-    return replace(worst, controls=controls_for(worst.controls, resource_type))
+    severities = _classify_access_change(change, resource_type, declared or {})
+    if severities is None:
+        severities = [_classify_leaf(leaf, resource_type, access_tags) for leaf in split_change(change)]
+    worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
+    return replace(worst, controls=filter_controls(worst.controls, resource_type))
 
 
 @cache
-def worst_possible(resource_type: str) -> Level:
+def get_max_level(resource_type: str) -> SeverityLevel:
     """Return the highest level of any property rule for this resource type."""
-    return min((rule.level for rule in rules_for(resource_type)), key=lambda level: level.rank)
+    return min((rule.level for rule in get_severity_rules(resource_type)), key=lambda level: level.rank)
 
 
-def _judged(finding: Finding, record: Record | None, tags: frozenset[str]) -> Finding:
+def _classify_finding(finding: Finding, record: ResourceState | None, tags: frozenset[str]) -> Finding:
     declared = record.baseline if record else {}
 
-    def graded(changes: Iterable[Change]) -> tuple[Change, ...]:
+    def classify_all(changes: Iterable[Change]) -> tuple[Change, ...]:
         return tuple(
             replace(
                 change,
-                severity=judge(change, finding.resource_type, declared=declared, access_tags=tags),
+                severity=classify_change(change, finding.resource_type, declared=declared, access_tags=tags),
             )
             for change in changes
         )
 
-    gone = finding.outcome is Outcome.DELETED
-    unseen = finding.cause is not None or finding.outcome is Outcome.NOT_COMPARED
+    deleted = finding.outcome is Outcome.DELETED
+    incomplete = finding.cause is not None or finding.outcome is Outcome.NOT_COMPARED
     return replace(
         finding,
-        changes=graded(finding.changes),
-        appeared=graded(finding.appeared),
-        deletion=judge_deletion(finding.resource_type) if gone else None,
-        may_hide=worst_possible(finding.resource_type) if unseen else None,
+        changes=classify_all(finding.changes),
+        appeared=classify_all(finding.appeared),
+        deletion=classify_deletion(finding.resource_type) if deleted else None,
+        potential_severity=get_max_level(finding.resource_type) if incomplete else None,
     )
 
 
-def _by_meaning(change: Change, resource_type: str, declared: Properties) -> list[Severity] | None:
+def _classify_access_change(
+    change: Change, resource_type: str, declared: Properties
+) -> list[Severity] | None:
     """Classify a change to security group rules or policies. Return None for other changes."""
     name = str(change.path[0]) if change.path else ""
-    if resource_type == "AWS::EC2::SecurityGroup" and name in _RULES_OF_GROUPS and len(change.path) == 1:
-        return _RULES_OF_GROUPS[name](change.state, change.aws)
-    if resource_type in _STANDALONE and len(change.path) == 1:
-        ours = {**declared, **_side(name, change.state)}
-        theirs = {key: item for key, item in declared.items() if key != name} | _side(name, change.aws)
-        return _STANDALONE[resource_type](ours, theirs)
+    if (
+        resource_type == "AWS::EC2::SecurityGroup"
+        and name in _INLINE_RULE_CLASSIFIERS
+        and len(change.path) == 1
+    ):
+        return _INLINE_RULE_CLASSIFIERS[name](change.state, change.aws)
+    if resource_type in _STANDALONE_RULE_CLASSIFIERS and len(change.path) == 1:
+        recorded = {**declared, **_to_properties(name, change.state)}
+        live = {key: item for key, item in declared.items() if key != name} | _to_properties(name, change.aws)
+        return _STANDALONE_RULE_CLASSIFIERS[resource_type](recorded, live)
     if name == "ManagedPolicyArns":
-        return judge_managed(resource_type, change.state, change.aws)
-    return judge_policies(resource_type, change.path, change.state, change.aws)
+        return classify_managed_policies(resource_type, change.state, change.aws)
+    return classify_policies(resource_type, change.path, change.state, change.aws)
 
 
-def _side(name: str, value: Any) -> dict[str, Any]:
+def _to_properties(name: str, value: Any) -> dict[str, Any]:
     return {} if value is ABSENT else {name: value}
 
 
 @lru_cache(maxsize=4096)
-def _covering(resource_type: str, path: Path) -> tuple[Rule, ...]:
-    return tuple(rule for rule in rules_for(resource_type) if rule.covers(path))
+def _get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...]:
+    return tuple(rule for rule in get_severity_rules(resource_type) if rule.matches_path(path))
 
 
-def _leaf(leaf: Leaf, resource_type: str, access_tags: frozenset[str]) -> Severity:
+def _classify_leaf(leaf: LeafChange, resource_type: str, access_tags: frozenset[str]) -> Severity:
     """Return the highest matching severity, low if a rule matches in reverse, or else the default."""
-    fitting = _covering(resource_type, leaf.path)
-    found = min(
-        (rule.severity for rule in fitting if rule.when(leaf.before, leaf.after)), key=_rank, default=None
+    rules = _get_rules_for_path(resource_type, leaf.path)
+    severity = min(
+        (rule.severity for rule in rules if rule.when(leaf.before, leaf.after)), key=_get_rank, default=None
     )
-    if found is not None:
-        is_tag = found is TAGS.severity and access_tags and _names_in(leaf) & access_tags
-        return _ACCESS_TAG if is_tag else found
-    for rule in fitting:
-        if not rule.both_ways and rule.when(leaf.after, leaf.before):
-            return Severity(level=Level.LOW, reason=STRICTER, rule=rule.id)
-    return _UNKNOWN
+    if severity is not None:
+        is_tag = severity is TAGS_RULE.severity and access_tags and _get_tag_keys(leaf) & access_tags
+        return _ACCESS_TAG if is_tag else severity
+    for rule in rules:
+        if not rule.symmetric and rule.when(leaf.after, leaf.before):
+            return Severity(level=SeverityLevel.LOW, reason=STRICTER_REASON, rule=rule.id)
+    return _DEFAULT_SEVERITY
 
 
-def _names_in(leaf: Leaf) -> set[str]:
+def _get_tag_keys(leaf: LeafChange) -> set[str]:
     """Return the strings in a tag change that may be tag keys."""
-    named = {str(step) for step in leaf.path if isinstance(step, str)} - _PARTS
-    return named | {side for side in (leaf.before, leaf.after) if isinstance(side, str)}
+    path_keys = {str(step) for step in leaf.path if isinstance(step, str)} - _TAG_STRUCTURE_KEYS
+    return path_keys | {side for side in (leaf.before, leaf.after) if isinstance(side, str)}
 
 
-def _access_tags(records: Iterable[Record]) -> frozenset[str]:
+def _collect_access_tags(records: Iterable[ResourceState]) -> frozenset[str]:
     """Return the tag keys used in the stack's policy conditions and backup selections."""
-    return frozenset(key for record in records for key in _tags_of(record))
+    return frozenset(key for record in records for key in _iter_access_tags(record))
 
 
-def _tags_of(record: Record) -> Iterator[str]:
-    kind = record.resource_type
-    if "Policy" in kind or kind.startswith("AWS::IAM::") or kind == "AWS::KMS::Key":
-        for statement in statements(record.properties):
-            for key, _ in conditions(statement):
-                start = next((start for start in _TAG_CONDITIONS if key.startswith(start)), "")
-                if start:
-                    yield key.removeprefix(start)
-    elif kind in ("AWS::Backup::BackupSelection", "AWS::DLM::LifecyclePolicy"):
-        yield from _condition_keys(record.properties)
+def _iter_access_tags(record: ResourceState) -> Iterator[str]:
+    type_name = record.resource_type
+    if "Policy" in type_name or type_name.startswith("AWS::IAM::") or type_name == "AWS::KMS::Key":
+        for statement in extract_statements(record.properties):
+            for key, _ in iter_conditions(statement):
+                prefix = next((prefix for prefix in _TAG_CONDITIONS if key.startswith(prefix)), "")
+                if prefix:
+                    yield key.removeprefix(prefix)
+    elif type_name in ("AWS::Backup::BackupSelection", "AWS::DLM::LifecyclePolicy"):
+        yield from _iter_condition_keys(record.properties)
 
 
-def _condition_keys(value: Any) -> Iterator[str]:
+def _iter_condition_keys(value: Any) -> Iterator[str]:
     if isinstance(value, Mapping):
         for key, item in value.items():
             if key in ("ConditionKey", "Key") and isinstance(item, str):
                 yield item.removeprefix("aws:ResourceTag/")
-            yield from _condition_keys(item)
+            yield from _iter_condition_keys(item)
     elif isinstance(value, list):
         for item in value:
-            yield from _condition_keys(item)
+            yield from _iter_condition_keys(item)
 
 
-def _rank(severity: Severity) -> int:
+def _get_rank(severity: Severity) -> int:
     return severity.level.rank

@@ -7,15 +7,15 @@ from itertools import zip_longest
 from operator import eq
 from typing import Any, Final
 
-from driftwarden.compare.canonical.bag import leftovers
+from driftwarden.compare.canonical.bag import find_unmatched
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Change, Path
 
-_DEEPEST: Final = 40
+_MAX_DEPTH: Final = 40
 
 
 @dataclass(frozen=True, slots=True)
-class Leaf:
+class LeafChange:
     """The recorded and live value at one leaf path. List indexes are written as `*`."""
 
     path: Path
@@ -23,33 +23,33 @@ class Leaf:
     after: Any
 
 
-def leaves(change: Change) -> list[Leaf]:
+def split_change(change: Change) -> list[LeafChange]:
     """Return the differing leaves, or the whole change if none differ (reordered or masked values)."""
-    before, after = _flat(change.state, change.path), _flat(change.aws, change.path)
-    found = [
-        Leaf(path, ours, theirs)
+    before, after = _flatten(change.state, change.path), _flatten(change.aws, change.path)
+    leaf_changes = [
+        LeafChange(path, recorded, live)
         for path in {**before, **after}
-        for ours, theirs in zip_longest(
-            *leftovers(before.get(path, []), after.get(path, []), eq), fillvalue=ABSENT
+        for recorded, live in zip_longest(
+            *find_unmatched(before.get(path, []), after.get(path, []), eq), fillvalue=ABSENT
         )
     ]
-    return found or [Leaf(change.path, change.state, change.aws)]
+    return leaf_changes or [LeafChange(change.path, change.state, change.aws)]
 
 
-def _flat(value: Any, path: Path) -> dict[Path, list[Any]]:
+def _flatten(value: Any, path: Path) -> dict[Path, list[Any]]:
     flat: dict[Path, list[Any]] = {}
-    for place, leaf in _walk(value, path, 0):
-        flat.setdefault(place, []).append(leaf)
+    for leaf_path, leaf in _walk(value, path, 0):
+        flat.setdefault(leaf_path, []).append(leaf)
     return flat
 
 
 def _walk(value: Any, path: Path, depth: int) -> Iterator[tuple[Path, Any]]:
     if value is ABSENT:
         return
-    if isinstance(value, Mapping) and value and depth < _DEEPEST:
+    if isinstance(value, Mapping) and value and depth < _MAX_DEPTH:
         for key, item in value.items():
             yield from _walk(item, (*path, str(key)), depth + 1)
-    elif isinstance(value, list | tuple) and value and depth < _DEEPEST:
+    elif isinstance(value, list | tuple) and value and depth < _MAX_DEPTH:
         for item in value:
             yield from _walk(item, (*path, "*"), depth + 1)
     else:

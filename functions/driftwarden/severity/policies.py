@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final, TypeAlias
 
-from driftwarden.compare.canonical.document import parsed
-from driftwarden.compare.canonical.policy import policy
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import normalize_policy
 
 Statement: TypeAlias = Mapping[str, Any]
 
 # Condition keys whose fixed value restricts the caller (IAM User Guide, "The meaning of public").
-_BINDING: Final = frozenset(
+_CALLER_CONDITION_KEYS: Final = frozenset(
     {
         "aws:sourcearn",
         "aws:sourceaccount",
@@ -30,67 +30,67 @@ _BINDING: Final = frozenset(
         "lambda:functionurlauthtype",
     }
 )
-_ANYWHERE: Final = frozenset({"0.0.0.0/0", "::/0"})
+_OPEN_CIDRS: Final = frozenset({"0.0.0.0/0", "::/0"})
 _ACCOUNT_FIELD: Final = 4
-_DEEPEST: Final = 40
+_MAX_DEPTH: Final = 40
 
 
-def statements(value: Any, depth: int = 0) -> list[Statement]:
+def extract_statements(value: Any, depth: int = 0) -> list[Statement]:
     """Return all policy statements nested in a value, in canonical form."""
-    value = parsed(value)
-    if depth > _DEEPEST:
+    value = try_parse_json(value)
+    if depth > _MAX_DEPTH:
         return []
     if isinstance(value, Mapping):
         if "Effect" in value:
-            return [*policy({"Statement": [value]})["Statement"]]
-        return [found for item in value.values() for found in statements(item, depth + 1)]
+            return [*normalize_policy({"Statement": [value]})["Statement"]]
+        return [statement for item in value.values() for statement in extract_statements(item, depth + 1)]
     if isinstance(value, list | tuple):
-        return [found for item in value for found in statements(item, depth + 1)]
+        return [statement for item in value for statement in extract_statements(item, depth + 1)]
     return []
 
 
-def allows(statement: Statement) -> bool:
+def is_allow(statement: Statement) -> bool:
     return bool(statement.get("Effect") == "Allow")
 
 
-def only_in(these: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
+def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
     """Return the candidates that no single statement in `others` fully covers."""
     others = list(others)
-    return [one for one in these if not any(_covers(other, one) for other in others)]
+    return [statement for statement in candidates if not any(_covers(other, statement) for other in others)]
 
 
 def is_public(statement: Statement) -> bool:
     """Return whether a statement allows any principal, with no condition that restricts the caller."""
-    return allows(statement) and is_anybody(statement) and not is_bound(statement)
+    return is_allow(statement) and has_wildcard_principal(statement) and not restricts_callers(statement)
 
 
-def is_anybody(statement: Statement) -> bool:
-    return "NotPrincipal" in statement or "*" in principals(statement)
+def has_wildcard_principal(statement: Statement) -> bool:
+    return "NotPrincipal" in statement or "*" in get_principals(statement)
 
 
-def principals(statement: Statement) -> set[str]:
+def get_principals(statement: Statement) -> set[str]:
     """Return a statement's principals of all kinds."""
     by_kind = statement.get("Principal")
     if not isinstance(by_kind, Mapping):
         return set()
-    return {str(name) for names in by_kind.values() for name in _listed(names)}
+    return {str(name) for names in by_kind.values() for name in _to_list(names)}
 
 
-def principals_of(statement: Statement, kind: str) -> set[str]:
+def get_principals_by_kind(statement: Statement, kind: str) -> set[str]:
     """Return a statement's principals of one kind: `AWS`, `Service` or `Federated`."""
     by_kind = statement.get("Principal")
-    return set(map(str, _listed(by_kind.get(kind, [])))) if isinstance(by_kind, Mapping) else set()
+    return set(map(str, _to_list(by_kind.get(kind, [])))) if isinstance(by_kind, Mapping) else set()
 
 
-def is_bound(statement: Statement) -> bool:
+def restricts_callers(statement: Statement) -> bool:
     """Return whether a condition limits the statement to specific callers."""
     return any(
-        key in _BINDING and all(_is_fixed(key, value) for value in _listed(values))
-        for key, values in conditions(statement, positive=True)
+        key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in _to_list(values))
+        for key, values in iter_conditions(statement, positive=True)
     )
 
 
-def conditions(statement: Statement, *, positive: bool = False) -> Iterator[tuple[str, Any]]:
+def iter_conditions(statement: Statement, *, positive: bool = False) -> Iterator[tuple[str, Any]]:
     """Yield each condition's lowercase key and its values.
 
     With `positive`, skip negated operators and those that match when the key is missing.
@@ -100,36 +100,40 @@ def conditions(statement: Statement, *, positive: bool = False) -> Iterator[tupl
         return
     for operator, keys in operators.items():
         name = str(operator).lower()
-        lax = "not" in name or name.startswith(("null", "forallvalues")) or name.endswith("ifexists")
-        if isinstance(keys, Mapping) and not (positive and lax):
+        allows_missing_key = (
+            "not" in name or name.startswith(("null", "forallvalues")) or name.endswith("ifexists")
+        )
+        if isinstance(keys, Mapping) and not (positive and allows_missing_key):
             yield from ((str(key).lower(), values) for key, values in keys.items())
 
 
-def actions(statement: Statement) -> list[str]:
-    return [str(action).lower() for action in _listed(statement.get("Action", []))]
+def get_actions(statement: Statement) -> list[str]:
+    return [str(action).lower() for action in _to_list(statement.get("Action", []))]
 
 
-def resources(statement: Statement) -> list[str]:
-    return [str(resource) for resource in _listed(statement.get("Resource", []))]
+def get_resources(statement: Statement) -> list[str]:
+    return [str(resource) for resource in _to_list(statement.get("Resource", []))]
 
 
-def grants(statement: Statement, action: str) -> bool:
+def matches_action(statement: Statement, action: str) -> bool:
     """Return whether a statement applies to the given lowercase action."""
     if "NotAction" in statement:
         return not any(
-            fnmatchcase(action, str(pattern).lower()) for pattern in _listed(statement["NotAction"])
+            fnmatchcase(action, str(pattern).lower()) for pattern in _to_list(statement["NotAction"])
         )
-    return any(fnmatchcase(action, pattern) for pattern in actions(statement))
+    return any(fnmatchcase(action, pattern) for pattern in get_actions(statement))
 
 
-def on_everything(statement: Statement) -> bool:
+def applies_to_all_resources(statement: Statement) -> bool:
     """Return whether a statement has a wildcard `Resource` or uses `NotResource`."""
-    return "NotResource" in statement or any(resource.strip("*:/") == "" for resource in resources(statement))
+    return "NotResource" in statement or any(
+        resource.strip("*:/") == "" for resource in get_resources(statement)
+    )
 
 
 def _is_fixed(key: str, value: Any) -> bool:
     text = str(value)
-    if "${" in text or text in _ANYWHERE or text == "*":
+    if "${" in text or text in _OPEN_CIDRS or text == "*":
         return False
     if key == "lambda:functionurlauthtype":
         return text == "AWS_IAM"
@@ -144,49 +148,52 @@ def _covers(wide: Statement, narrow: Statement) -> bool:
     if wide.get("Effect") != narrow.get("Effect"):
         return False
     return (
-        _takes_in(wide, narrow, "Action")
-        and _takes_in(wide, narrow, "Resource")
-        and _principals_take_in(wide, narrow)
-        and _no_stricter(wide.get("Condition") or {}, narrow.get("Condition") or {})
+        _covers_element(wide, narrow, "Action")
+        and _covers_element(wide, narrow, "Resource")
+        and _covers_principals(wide, narrow)
+        and _covers_conditions(wide.get("Condition") or {}, narrow.get("Condition") or {})
     )
 
 
-def _takes_in(wide: Statement, narrow: Statement, element: str) -> bool:
+def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
     negated = f"Not{element}"
     if negated in wide or negated in narrow:
-        return _bag(wide.get(negated)) == _bag(narrow.get(negated)) and element not in {**wide, **narrow}
-    patterns = list(map(str, _listed(wide.get(element, []))))
+        return _to_string_set(wide.get(negated)) == _to_string_set(narrow.get(negated)) and element not in {
+            **wide,
+            **narrow,
+        }
+    patterns = list(map(str, _to_list(wide.get(element, []))))
     return all(
         any(fnmatchcase(str(item), pattern) for pattern in patterns)
-        for item in _listed(narrow.get(element, []))
+        for item in _to_list(narrow.get(element, []))
     )
 
 
-def _principals_take_in(wide: Statement, narrow: Statement) -> bool:
+def _covers_principals(wide: Statement, narrow: Statement) -> bool:
     if "NotPrincipal" in wide or "NotPrincipal" in narrow:
         return str(wide.get("NotPrincipal")) == str(narrow.get("NotPrincipal"))
-    return "*" in principals(wide) or principals(narrow) <= principals(wide)
+    return "*" in get_principals(wide) or get_principals(narrow) <= get_principals(wide)
 
 
-def _no_stricter(wide: Any, narrow: Any) -> bool:
+def _covers_conditions(wide: Any, narrow: Any) -> bool:
     """Return whether `narrow` implies every condition of `wide`."""
     if not isinstance(wide, Mapping) or not isinstance(narrow, Mapping):
         return bool(wide == narrow)
     for operator, keys in wide.items():
-        theirs = narrow.get(operator)
-        if not isinstance(keys, Mapping) or not isinstance(theirs, Mapping):
+        narrow_keys = narrow.get(operator)
+        if not isinstance(keys, Mapping) or not isinstance(narrow_keys, Mapping):
             return False
         for key, values in keys.items():
-            if key not in theirs or not _bag(theirs[key]) <= _bag(values):
+            if key not in narrow_keys or not _to_string_set(narrow_keys[key]) <= _to_string_set(values):
                 return False
     return True
 
 
-def _bag(value: Any) -> set[str]:
-    return set(map(str, _listed(value)))
+def _to_string_set(value: Any) -> set[str]:
+    return set(map(str, _to_list(value)))
 
 
-def _listed(value: Any) -> list[Any]:
+def _to_list(value: Any) -> list[Any]:
     if isinstance(value, list):
         return value
     return [] if value is None else [value]

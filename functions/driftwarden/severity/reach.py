@@ -8,8 +8,8 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import Level, Severity
-from driftwarden.severity.rule import control_ids, number
+from driftwarden.model import Severity, SeverityLevel
+from driftwarden.severity.rule import parse_control_ids, parse_number
 
 _ADMIN_PORTS: Final = (22, 3389)
 # From Security Hub control EC2.19. _EXTRA_RISKY_PORTS adds similar ports that the control omits.
@@ -17,38 +17,38 @@ _RISKY_PORTS: Final = (
     *(20, 21, 23, 25, 110, 135, 143, 445, 1433, 1434, 3000, 3306, 4333, 5000, 5432, 5500, 5601),
     *(8080, 8088, 8888, 9200, 9300),
 )
-_ALSO_RISKY: Final = (2375, 2376, 2379, 5985, 6379, 6443, 10250, 11211, 27017)
+_EXTRA_RISKY_PORTS: Final = (2375, 2376, 2379, 5985, 6379, 6443, 10250, 11211, 27017)
 _WEB_PORTS: Final = (80, 443)
-_LAST_PORT: Final = 65535
-_PEERS: Final = (
+_MAX_PORT: Final = 65535
+_PEER_FIELDS: Final = (
     "SourceSecurityGroupId",
     "SourceSecurityGroupName",
     "SourcePrefixListId",
     "DestinationSecurityGroupId",
     "DestinationPrefixListId",
 )
-_TEXTS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
+_METADATA_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
 
 
 @dataclass(frozen=True)
-class Opening:
+class TrafficRule:
     """A security group rule: protocol, port range and peer (CIDR, security group or prefix list)."""
 
     protocol: str
-    first: float
-    last: float
+    from_port: float
+    to_port: float
     peer: str
 
     @classmethod
-    def of(cls, rule: Mapping[str, Any]) -> Opening:
+    def from_properties(cls, rule: Mapping[str, Any]) -> TrafficRule:
         protocol = str(rule.get("IpProtocol", "-1")).lower()
-        first, last = number(rule.get("FromPort")), number(rule.get("ToPort"))
-        everything = protocol in ("-1", "all") or first is None or first < 0
-        peer = next((str(rule[key]) for key in ("CidrIp", "CidrIpv6", *_PEERS) if rule.get(key)), "")
+        first, last = parse_number(rule.get("FromPort")), parse_number(rule.get("ToPort"))
+        all_ports = protocol in ("-1", "all") or first is None or first < 0
+        peer = next((str(rule[key]) for key in ("CidrIp", "CidrIpv6", *_PEER_FIELDS) if rule.get(key)), "")
         return cls(
             protocol="-1" if protocol == "all" else protocol,
-            first=0 if everything or first is None else first,
-            last=_LAST_PORT if everything else (last if last is not None else _LAST_PORT),
+            from_port=0 if all_ports or first is None else first,
+            to_port=_MAX_PORT if all_ports else (last if last is not None else _MAX_PORT),
             peer=peer,
         )
 
@@ -60,80 +60,92 @@ class Opening:
             return None
 
     @property
-    def to_anybody(self) -> bool:
+    def is_public(self) -> bool:
         return self.network is not None and self.network.prefixlen == 0
 
     @property
-    def every_port(self) -> bool:
-        return self.protocol == "-1" or (self.first <= 1 and self.last >= _LAST_PORT)
+    def allows_all_ports(self) -> bool:
+        return self.protocol == "-1" or (self.from_port <= 1 and self.to_port >= _MAX_PORT)
 
-    def holds(self, ports: Iterable[int]) -> bool:
-        return any(self.first <= port <= self.last for port in ports)
+    def includes_any_port(self, ports: Iterable[int]) -> bool:
+        return any(self.from_port <= port <= self.to_port for port in ports)
 
-    def covers(self, other: Opening) -> bool:
+    def covers(self, other: TrafficRule) -> bool:
         """Return whether this rule allows all traffic that `other` allows."""
         return (
             self.protocol in ("-1", other.protocol)
-            and self.first <= other.first
-            and self.last >= other.last
-            and self._takes_in(other)
+            and self.from_port <= other.from_port
+            and self.to_port >= other.to_port
+            and self._covers_peer(other)
         )
 
-    def _takes_in(self, other: Opening) -> bool:
-        ours, theirs = self.network, other.network
-        if isinstance(ours, IPv4Network) and isinstance(theirs, IPv4Network):
-            return theirs.subnet_of(ours)
-        if isinstance(ours, IPv6Network) and isinstance(theirs, IPv6Network):
-            return theirs.subnet_of(ours)
+    def _covers_peer(self, other: TrafficRule) -> bool:
+        network, other_network = self.network, other.network
+        if isinstance(network, IPv4Network) and isinstance(other_network, IPv4Network):
+            return other_network.subnet_of(network)
+        if isinstance(network, IPv6Network) and isinstance(other_network, IPv6Network):
+            return other_network.subnet_of(network)
         return self.peer == other.peer
 
 
-def judge_ingress(before: Any, after: Any) -> list[Severity]:
+def classify_ingress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live ingress rules."""
-    ours, theirs = _openings(before), _openings(after)
-    had_anybody = any(one.to_anybody for one in ours)
-    found = [_ingress(one, had_anybody) for one in _new(ours, theirs)]
-    return found or _closed(ours, theirs)
+    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    was_public = any(rule.is_public for rule in old_rules)
+    severities = [_classify_added_ingress(rule, was_public) for rule in _find_added(old_rules, new_rules)]
+    return severities or _classify_not_widened(old_rules, new_rules)
 
 
-def judge_egress(before: Any, after: Any) -> list[Severity]:
+def classify_egress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live egress rules."""
-    ours, theirs = _openings(before), _openings(after)
-    if _new(ours, theirs):
-        return [_severity("P-SG-OUT", Level.MEDIUM, "more outbound traffic is allowed")]
-    return _closed(ours, theirs)
+    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    if _find_added(old_rules, new_rules):
+        return [_build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")]
+    return _classify_not_widened(old_rules, new_rules)
 
 
-def _ingress(opening: Opening, had_anybody: bool) -> Severity:
-    if not opening.to_anybody:
-        return _severity("P-SG-WIDE", Level.HIGH, "more inbound traffic is allowed")
-    if opening.every_port or opening.holds(_ADMIN_PORTS):
+def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
+    if not rule.is_public:
+        return _build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+    if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
         controls = "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4"
-        return _severity("P-SG-ADMIN", Level.CRITICAL, "admin port open to the internet", controls)
-    if opening.holds(_RISKY_PORTS):
-        return _severity("P-SG-RISK", Level.CRITICAL, "high-risk port open to the internet", "EC2.19")
-    if opening.holds(_ALSO_RISKY):
-        return _severity("P-SG-RISK", Level.CRITICAL, "high-risk port open to the internet")
-    if opening.first == opening.last and opening.first in _WEB_PORTS:
-        level = Level.MEDIUM if had_anybody else Level.HIGH
-        return _severity("P-SG-WEB", level, "service reachable from the internet")
-    return _severity("P-SG-OTHER", Level.HIGH, "port open to the internet", "EC2.18")
+        return _build_severity(
+            "P-SG-ADMIN", SeverityLevel.CRITICAL, "admin port open to the internet", controls
+        )
+    if rule.includes_any_port(_RISKY_PORTS):
+        return _build_severity(
+            "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
+        )
+    if rule.includes_any_port(_EXTRA_RISKY_PORTS):
+        return _build_severity("P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet")
+    if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
+        level = SeverityLevel.MEDIUM if was_public else SeverityLevel.HIGH
+        return _build_severity("P-SG-WEB", level, "service reachable from the internet")
+    return _build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
 
 
-def _closed(ours: Sequence[Opening], theirs: Sequence[Opening]) -> list[Severity]:
-    if _new(theirs, ours):
-        return [_severity("P-SG-WIDE", Level.LOW, "stricter than the template: may block clients")]
-    return [_severity("C-TEXT", Level.LOW, "metadata only")]
+def _classify_not_widened(
+    old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]
+) -> list[Severity]:
+    if _find_added(new_rules, old_rules):
+        return [
+            _build_severity("P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients")
+        ]
+    return [_build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")]
 
 
-def _new(ours: Sequence[Opening], theirs: Sequence[Opening]) -> list[Opening]:
-    return [one for one in theirs if not any(other.covers(one) for other in ours)]
+def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
+    return [rule for rule in new_rules if not any(other.covers(rule) for other in old_rules)]
 
 
-def _openings(value: Any) -> list[Opening]:
-    listed = value if isinstance(value, list | tuple) else [value]
-    return [Opening.of(rule) for rule in listed if isinstance(rule, Mapping) and not {*rule} <= _TEXTS]
+def _parse_rules(value: Any) -> list[TrafficRule]:
+    entries = value if isinstance(value, list | tuple) else [value]
+    return [
+        TrafficRule.from_properties(rule)
+        for rule in entries
+        if isinstance(rule, Mapping) and not {*rule} <= _METADATA_FIELDS
+    ]
 
 
-def _severity(rule: str, level: Level, reason: str, controls: str = "") -> Severity:
-    return Severity(level=level, reason=reason, rule=rule, controls=control_ids(controls))
+def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
+    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))

@@ -12,16 +12,16 @@ from functools import cached_property
 from typing import Any, Final, TypeAlias
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import ABSENT, Level, Path, Severity
+from driftwarden.model import ABSENT, Path, Severity, SeverityLevel
 
-Condition: TypeAlias = Callable[[Any, Any], bool]
+ChangePredicate: TypeAlias = Callable[[Any, Any], bool]
 
 ANY_DEPTH: Final = "**"
-_ON: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"})
+_ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active", "1", "yes"})
 
 
 @dataclass(frozen=True, kw_only=True)
-class Rule:
+class BuiltinRule:
     """Assigns a severity to matching property changes.
 
     Attributes:
@@ -37,34 +37,34 @@ class Rule:
     id: str
     types: str
     paths: str
-    when: Condition
-    level: Level
+    when: ChangePredicate
+    level: SeverityLevel
     reason: str
     controls: str = ""
-    both_ways: bool = False
+    symmetric: bool = False
 
     @cached_property
     def severity(self) -> Severity:
         """The severity that this rule assigns."""
         return Severity(
-            level=self.level, reason=self.reason, rule=self.id, controls=control_ids(self.controls)
+            level=self.level, reason=self.reason, rule=self.id, controls=parse_control_ids(self.controls)
         )
 
     @cached_property
     def _patterns(self) -> tuple[tuple[str, ...], ...]:
         return tuple(tuple(path.split(".")) for path in self.paths.split())
 
-    def concerns(self, resource_type: str) -> bool:
+    def matches_type(self, resource_type: str) -> bool:
         """Return whether the rule applies to a resource type."""
         name = resource_type.removeprefix("AWS::")
         return any(fnmatchcase(name, pattern) for pattern in self.types.split())
 
-    def covers(self, path: Path) -> bool:
+    def matches_path(self, path: Path) -> bool:
         """Return whether a path is at or below one of the rule's paths."""
-        return any(_covers(pattern, path) for pattern in self._patterns)
+        return any(_matches_path(pattern, path) for pattern in self._patterns)
 
 
-def control_ids(words: str) -> tuple[str, ...]:
+def parse_control_ids(words: str) -> tuple[str, ...]:
     """Split control ids such as `EC2.13 CIS-5.3`, adding the benchmark version to CIS ids."""
     return tuple(
         f"CIS AWS v5.0.0 {word.removeprefix('CIS-')}" if word.startswith("CIS-") else word
@@ -72,7 +72,7 @@ def control_ids(words: str) -> tuple[str, ...]:
     )
 
 
-_CONTROLS_OF: Final = {
+_SERVICES_BY_CONTROL_PREFIX: Final = {
     "APIGateway": ("ApiGateway", "ApiGatewayV2"),
     "DocumentDB": ("DocDB",),
     "ELB": ("ElasticLoadBalancing", "ElasticLoadBalancingV2"),
@@ -82,36 +82,36 @@ _CONTROLS_OF: Final = {
 """Security Hub's name of a service -> CloudFormation's, where they differ."""
 
 
-def controls_for(controls: tuple[str, ...], resource_type: str) -> tuple[str, ...]:
+def filter_controls(controls: tuple[str, ...], resource_type: str) -> tuple[str, ...]:
     """Return the CIS controls, and the Security Hub controls for the resource type's service."""
     service = resource_type.removeprefix("AWS::").partition("::")[0]
 
-    def asks(control: str) -> bool:
+    def applies(control: str) -> bool:
         prefix = control.partition(".")[0]
-        return control.startswith("CIS ") or service in _CONTROLS_OF.get(prefix, (prefix,))
+        return control.startswith("CIS ") or service in _SERVICES_BY_CONTROL_PREFIX.get(prefix, (prefix,))
 
-    return tuple(filter(asks, controls))
+    return tuple(filter(applies, controls))
 
 
-def _covers(pattern: tuple[str, ...], path: Path) -> bool:
+def _matches_path(pattern: tuple[str, ...], path: Path) -> bool:
     if not pattern:
         return True
     if pattern[0] == ANY_DEPTH:
-        return any(_covers(pattern[1:], path[start:]) for start in range(len(path) + 1))
-    return bool(path) and fnmatchcase(str(path[0]), pattern[0]) and _covers(pattern[1:], path[1:])
+        return any(_matches_path(pattern[1:], path[start:]) for start in range(len(path) + 1))
+    return bool(path) and fnmatchcase(str(path[0]), pattern[0]) and _matches_path(pattern[1:], path[1:])
 
 
-def is_on(value: Any) -> bool:
+def is_enabled(value: Any) -> bool:
     """Return whether a value means enabled, such as `true`, `Enabled` or `1`."""
-    return value is True or (isinstance(value, str | int) and str(value).lower() in _ON)
+    return value is True or (isinstance(value, str | int) and str(value).lower() in _ENABLED_VALUES)
 
 
-def is_nothing(value: Any) -> bool:
+def is_unset(value: Any) -> bool:
     """Return whether a value is missing or empty."""
     return value is ABSENT or value is None or value in ("", [], {})
 
 
-def number(value: Any) -> float | None:
+def parse_number(value: Any) -> float | None:
     """Convert a number or numeric string to a float. Return None for other values."""
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
@@ -121,96 +121,96 @@ def number(value: Any) -> float | None:
         return None
 
 
-def changed(before: Any, after: Any) -> bool:
+def is_changed(before: Any, after: Any) -> bool:
     """Match any change."""
     return True
 
 
-def off(before: Any, after: Any) -> bool:
+def turns_off(before: Any, after: Any) -> bool:
     """Match an enabled flag that is disabled or removed."""
-    return is_on(before) and not is_on(after)
+    return is_enabled(before) and not is_enabled(after)
 
 
-def on(before: Any, after: Any) -> bool:
+def turns_on(before: Any, after: Any) -> bool:
     """Match a flag that becomes enabled."""
-    return off(after, before)
+    return turns_off(after, before)
 
 
-def gone(before: Any, after: Any) -> bool:
+def becomes_unset(before: Any, after: Any) -> bool:
     """Match a value that becomes missing or empty."""
-    return not is_nothing(before) and is_nothing(after)
+    return not is_unset(before) and is_unset(after)
 
 
-def came(before: Any, after: Any) -> bool:
+def becomes_set(before: Any, after: Any) -> bool:
     """Match a missing or empty value that becomes non-empty."""
-    return gone(after, before)
+    return becomes_unset(after, before)
 
 
-def added(before: Any, after: Any) -> bool:
+def is_added(before: Any, after: Any) -> bool:
     """Match an added key, even if its value is empty."""
     return before is ABSENT and after is not ABSENT
 
 
-def removed(before: Any, after: Any) -> bool:
+def is_removed(before: Any, after: Any) -> bool:
     """Match a removed key, even if its value was empty."""
-    return added(after, before)
+    return is_added(after, before)
 
 
-def replaced(before: Any, after: Any) -> bool:
+def is_replaced(before: Any, after: Any) -> bool:
     """Match a change from one non-empty value to another."""
-    return not is_nothing(before) and not is_nothing(after)
+    return not is_unset(before) and not is_unset(after)
 
 
-def lower(before: Any, after: Any) -> bool:
+def decreases(before: Any, after: Any) -> bool:
     """Match a number that decreases."""
-    ours, theirs = number(before), number(after)
-    return ours is not None and theirs is not None and theirs < ours
+    recorded, live = parse_number(before), parse_number(after)
+    return recorded is not None and live is not None and live < recorded
 
 
-def higher(before: Any, after: Any) -> bool:
+def increases(before: Any, after: Any) -> bool:
     """Match a number that increases."""
-    return lower(after, before)
+    return decreases(after, before)
 
 
-def to_zero(before: Any, after: Any) -> bool:
+def becomes_zero(before: Any, after: Any) -> bool:
     """Match a value that becomes zero."""
-    return number(after) == 0 and number(before) != 0
+    return parse_number(after) == 0 and parse_number(before) != 0
 
 
-def fell(before: Any, after: Any) -> bool:
+def decreases_or_clears(before: Any, after: Any) -> bool:
     """Match a number that decreases, or a non-zero number that is removed."""
-    return lower(before, after) or (number(before) not in (None, 0) and is_nothing(after))
+    return decreases(before, after) or (parse_number(before) not in (None, 0) and is_unset(after))
 
 
-def becomes(*values: str) -> Condition:
+def becomes(*values: str) -> ChangePredicate:
     """Build a predicate that matches a change to one of these values, ignoring case."""
-    wanted = frozenset(value.lower() for value in values)
+    targets = frozenset(value.lower() for value in values)
 
     def condition(before: Any, after: Any) -> bool:
-        return _text(after) in wanted and _text(before) not in wanted
+        return _to_lowercase(after) in targets and _to_lowercase(before) not in targets
 
     return condition
 
 
-def leaves(*values: str) -> Condition:
+def changes_from(*values: str) -> ChangePredicate:
     """Build a predicate that matches a change away from these values, ignoring case."""
-    there = becomes(*values)
-    return lambda before, after: there(after, before)
+    changes_to = becomes(*values)
+    return lambda before, after: changes_to(after, before)
 
 
-def either(*conditions: Condition) -> Condition:
+def match_any(*conditions: ChangePredicate) -> ChangePredicate:
     """Build a predicate that matches if any of the given predicates does."""
     return lambda before, after: any(condition(before, after) for condition in conditions)
 
 
-def gains(*words: str) -> Condition:
+def gains_substring(*words: str) -> ChangePredicate:
     """Build a predicate that matches if only the live value contains one of these lowercase substrings."""
-    return lambda before, after: _holds(after, words) and not _holds(before, words)
+    return lambda before, after: _contains_any(after, words) and not _contains_any(before, words)
 
 
-def _holds(value: Any, words: Iterable[str]) -> bool:
+def _contains_any(value: Any, words: Iterable[str]) -> bool:
     return isinstance(value, str) and any(word in value.lower() for word in words)
 
 
-def _text(value: Any) -> str:
+def _to_lowercase(value: Any) -> str:
     return str(value).lower() if isinstance(value, str | int | bool) else ""

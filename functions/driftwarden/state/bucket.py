@@ -16,22 +16,22 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.clients import Clients
 from driftwarden.errors import StateBucketError, StateConflict
 from driftwarden.frozen import dataclass
-from driftwarden.refusals import NO_OBJECT, code_of
+from driftwarden.refusals import NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.state.failures import (
-    HOW_TO_NAME_A_BUCKET,
-    MISSING_BUCKET,
-    Attempt,
-    explain,
+    BUCKET_OPTION_HINT,
+    MISSING_BUCKET_CODES,
+    StateBucketCall,
+    translate_s3_error,
 )
-from driftwarden.wording.names import s3_uri, shown
+from driftwarden.wording.names import format_s3_uri, format_untrusted
 
 _REGION_HEADER = "x-amz-bucket-region"
 _FORBIDDEN = 403
-_ELSEWHERE = frozenset({301, 400})
+_WRONG_REGION_STATUSES = frozenset({301, 400})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stored:
+class StateObject:
     """An object read from the state bucket. `etag` includes S3's quotes; `last_modified` is ISO 8601."""
 
     key: str
@@ -42,7 +42,7 @@ class Stored:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Written:
+class ObjectVersion:
     """The ETag and version id that PutObject returned."""
 
     etag: str
@@ -66,70 +66,72 @@ class StateBucket:
         self.warnings = warnings
         self._clients = clients
         self._owner_confirmed = owner_confirmed
-        self._where = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
+        self._bucket_params = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
 
-    def get(self, key: str) -> Stored | None:
+    def get(self, key: str) -> StateObject | None:
         """Return the object at `key`, or None if it does not exist."""
-        with self._explained("GetObject", key):
+        with self._translate_errors("GetObject", key):
             try:
-                answer = self._reader.get_object(**self._where, Key=key)
+                response = self._retrying_client.get_object(**self._bucket_params, Key=key)
             except ClientError as error:
-                if code_of(error) in NO_OBJECT:
+                if get_error_code(error) in NO_SUCH_KEY_CODES:
                     return None
                 raise
-            body = answer["Body"].read()
-        modified = answer.get("LastModified")
-        return Stored(
+            body = response["Body"].read()
+        modified = response.get("LastModified")
+        return StateObject(
             key=key,
             body=body,
-            etag=answer["ETag"],
-            version_id=answer.get("VersionId"),
+            etag=response["ETag"],
+            version_id=response.get("VersionId"),
             last_modified=modified.isoformat().replace("+00:00", "Z") if modified else None,
         )
 
-    def entries(self, prefix: str) -> Iterator[tuple[str, datetime]]:
+    def list_objects(self, prefix: str) -> Iterator[tuple[str, datetime]]:
         """Yield `(key, last_modified)` for every object under `prefix`."""
-        with self._explained("ListObjectsV2", prefix):
-            pages = self._reader.get_paginator("list_objects_v2").paginate(**self._where, Prefix=prefix)
+        with self._translate_errors("ListObjectsV2", prefix):
+            pages = self._retrying_client.get_paginator("list_objects_v2").paginate(
+                **self._bucket_params, Prefix=prefix
+            )
             for page in pages:
                 yield from ((entry["Key"], entry["LastModified"]) for entry in page.get("Contents", ()))
 
-    def create(self, key: str, body: bytes) -> Written:
+    def create(self, key: str, body: bytes) -> ObjectVersion:
         """Write an object that must not exist yet. Raises StateConflict when it does."""
         return self._put(key, body, IfNoneMatch="*")
 
-    def replace(self, key: str, body: bytes, *, etag: str) -> Written:
+    def replace(self, key: str, body: bytes, *, etag: str) -> ObjectVersion:
         """Overwrite an object. Raises StateConflict if it was deleted or its ETag is not `etag`."""
         return self._put(key, body, IfMatch=etag)
 
     def delete(self, key: str, *, etag: str) -> None:
         """Delete an object if it exists. Raises StateConflict if its ETag is not `etag`."""
-        with self._explained("DeleteObject", key):
+        with self._translate_errors("DeleteObject", key):
             try:
-                self._writer.delete_object(**self._where, Key=key, IfMatch=etag)
+                self._single_attempt_client.delete_object(**self._bucket_params, Key=key, IfMatch=etag)
             except ClientError as error:
-                if code_of(error) not in NO_OBJECT:
+                if get_error_code(error) not in NO_SUCH_KEY_CODES:
                     raise
 
-    def _put(self, key: str, body: bytes, **condition: str) -> Written:
-        with self._explained("PutObject", key):
+    def _put(self, key: str, body: bytes, **condition: str) -> ObjectVersion:
+        with self._translate_errors("PutObject", key):
             try:
-                answer = self._writer.put_object(
-                    **self._where, Key=key, Body=body, ContentType="application/json", **condition
+                response = self._single_attempt_client.put_object(
+                    **self._bucket_params, Key=key, Body=body, ContentType="application/json", **condition
                 )
             except ClientError as error:
                 # S3 returns 404, not 412, for If-Match on a deleted object (PutObject reference).
-                if code_of(error) in NO_OBJECT:
-                    raise StateConflict(f"{s3_uri(self.name, key)} was deleted.") from error
+                if get_error_code(error) in NO_SUCH_KEY_CODES:
+                    raise StateConflict(f"{format_s3_uri(self.name, key)} was deleted.") from error
                 raise
-        return Written(etag=answer["ETag"], version_id=answer.get("VersionId"))
+        return ObjectVersion(etag=response["ETag"], version_id=response.get("VersionId"))
 
     @contextmanager
-    def _explained(self, operation: str, key: str) -> Iterator[None]:
+    def _translate_errors(self, operation: str, key: str) -> Iterator[None]:
         try:
             yield
         except (ClientError, BotoCoreError) as error:
-            attempt = Attempt(
+            call = StateBucketCall(
                 operation=operation,
                 bucket=self.name,
                 region=self.region,
@@ -137,15 +139,15 @@ class StateBucket:
                 key=key,
                 owner_confirmed=self._owner_confirmed,
             )
-            raise explain(error, attempt) from error
+            raise translate_s3_error(error, call) from error
 
     @property
-    def _reader(self) -> Any:
-        return self._clients.reader("s3", self.region)
+    def _retrying_client(self) -> Any:
+        return self._clients.retrying_client("s3", self.region)
 
     @property
-    def _writer(self) -> Any:
-        return self._clients.writer("s3", self.region)
+    def _single_attempt_client(self) -> Any:
+        return self._clients.single_attempt_client("s3", self.region)
 
 
 def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
@@ -159,18 +161,18 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
         StateBucketError: No candidate bucket exists.
     """
     account = clients.account_id
-    current, older = f"cdkd-state-{account}", f"cdkd-state-{account}-{clients.region}"
-    for name in (explicit,) if explicit else (current, older):
-        warnings = () if name != older or explicit else (_deprecation(older, current),)
+    current, legacy = f"cdkd-state-{account}", f"cdkd-state-{account}-{clients.region}"
+    for name in (explicit,) if explicit else (current, legacy):
+        warnings = () if name != legacy or explicit else (_format_deprecation(legacy, current),)
         bucket = _probe(clients, name, warnings)
         if bucket is not None:
             return bucket
-    tried = shown(explicit) if explicit else f"{current}, then {older}"
-    raise StateBucketError(f"There is no state bucket (tried: {tried}). {HOW_TO_NAME_A_BUCKET}")
+    tried = format_untrusted(explicit) if explicit else f"{current}, then {legacy}"
+    raise StateBucketError(f"There is no state bucket (tried: {tried}). {BUCKET_OPTION_HINT}")
 
 
-def _deprecation(older: str, current: str) -> str:
-    return f"The state bucket {older} has a deprecated name; move the state to {current}."
+def _format_deprecation(legacy: str, current: str) -> str:
+    return f"The state bucket {legacy} has a deprecated name; move the state to {current}."
 
 
 def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucket | None:
@@ -181,22 +183,26 @@ def _probe(clients: Clients, name: str, warnings: tuple[str, ...]) -> StateBucke
     """
     confirmed = True
     try:
-        answer = clients.reader("s3").head_bucket(Bucket=name, ExpectedBucketOwner=clients.account_id)
-        headers = answer["ResponseMetadata"]["HTTPHeaders"]
+        response = clients.retrying_client("s3").head_bucket(
+            Bucket=name, ExpectedBucketOwner=clients.account_id
+        )
+        headers = response["ResponseMetadata"]["HTTPHeaders"]
     except ClientError as error:
-        if code_of(error) in MISSING_BUCKET:
+        if get_error_code(error) in MISSING_BUCKET_CODES:
             return None
         metadata = error.response.get("ResponseMetadata", {})
         headers = metadata.get("HTTPHeaders", {})
         status = metadata.get("HTTPStatusCode")
-        if status != _FORBIDDEN and not (status in _ELSEWHERE and _REGION_HEADER in headers):
-            raise explain(error, _probing(clients, name)) from error
+        if status != _FORBIDDEN and not (status in _WRONG_REGION_STATUSES and _REGION_HEADER in headers):
+            raise translate_s3_error(error, _build_probe_call(clients, name)) from error
         confirmed = False
     except BotoCoreError as error:
-        raise explain(error, _probing(clients, name)) from error
+        raise translate_s3_error(error, _build_probe_call(clients, name)) from error
     region = headers.get(_REGION_HEADER) or clients.region
     return StateBucket(clients, name=name, region=region, owner_confirmed=confirmed, warnings=warnings)
 
 
-def _probing(clients: Clients, name: str) -> Attempt:
-    return Attempt(operation="HeadBucket", bucket=name, region=clients.region, owner=clients.account_id)
+def _build_probe_call(clients: Clients, name: str) -> StateBucketCall:
+    return StateBucketCall(
+        operation="HeadBucket", bucket=name, region=clients.region, owner=clients.account_id
+    )

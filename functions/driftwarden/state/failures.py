@@ -19,17 +19,17 @@ from botocore.exceptions import ConnectionError as NoConnectionError
 
 from driftwarden.errors import StateBucketError, StateConflict, StateError
 from driftwarden.frozen import dataclass
-from driftwarden.refusals import DENIED, NOT_THE_SAME, THROTTLED, code_of
-from driftwarden.trust import DamagedAnswer
-from driftwarden.wording.names import s3_uri, shown
+from driftwarden.refusals import ACCESS_DENIED_CODES, THROTTLING_CODES, WRITE_CONFLICT_CODES, get_error_code
+from driftwarden.trust import MalformedResponseError
+from driftwarden.wording.names import format_s3_uri, format_untrusted
 
-HOW_TO_NAME_A_BUCKET: Final = "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET."
+BUCKET_OPTION_HINT: Final = "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET."
 
-MISSING_BUCKET: Final = frozenset({"NoSuchBucket", "404"})
-_CREDENTIALS = frozenset(
+MISSING_BUCKET_CODES: Final = frozenset({"NoSuchBucket", "404"})
+_CREDENTIAL_CODES = frozenset(
     {"ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed"}
 )
-_REDIRECTED = frozenset(
+_REDIRECT_CODES = frozenset(
     {
         "301",
         "307",
@@ -39,14 +39,14 @@ _REDIRECTED = frozenset(
         "IllegalLocationConstraintException",
     }
 )
-_BUSY = THROTTLED | {"503", "ServiceUnavailable"}
-_NO_CREDENTIALS = (
+_OVERLOAD_CODES = THROTTLING_CODES | {"503", "ServiceUnavailable"}
+_CREDENTIAL_ERRORS = (
     NoCredentialsError,
     PartialCredentialsError,
     CredentialRetrievalError,
     TokenRetrievalError,
 )
-_NO_ANSWER = (HTTPClientError, NoConnectionError, IncompleteReadError)
+_NETWORK_ERRORS = (HTTPClientError, NoConnectionError, IncompleteReadError)
 _ACTIONS = {
     "HeadBucket": "s3:ListBucket",
     "ListObjectsV2": "s3:ListBucket",
@@ -58,7 +58,7 @@ _WRITES = frozenset({"PutObject", "DeleteObject"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Attempt:
+class StateBucketCall:
     """An S3 call on the state bucket, as context for an error message.
 
     `owner_confirmed` is true if S3 has already confirmed that the account `owner` owns the bucket.
@@ -77,93 +77,95 @@ class Attempt:
         return _ACTIONS[self.operation]
 
     @property
-    def aftermath(self) -> str:
+    def side_effect_note(self) -> str:
         """A sentence that says whether the failed call may have changed the bucket."""
         if self.operation in _WRITES:
             return "It is not known whether the write took effect; check before retrying."
         return "Nothing was changed."
 
     def __str__(self) -> str:
-        return f"s3:{self.operation} on {s3_uri(self.bucket, self.key)}"
+        return f"s3:{self.operation} on {format_s3_uri(self.bucket, self.key)}"
 
 
-def explain(error: ClientError | BotoCoreError, attempt: Attempt) -> StateError:
+def translate_s3_error(error: ClientError | BotoCoreError, call: StateBucketCall) -> StateError:
     """Return the StateError to raise in place of a botocore error."""
     if isinstance(error, ClientError):
-        return _refused(error, attempt) or _unexpected(error, attempt)
-    return _unanswered(error, attempt)
+        return _translate_known_code(error, call) or _translate_other_code(error, call)
+    return _translate_botocore_error(error, call)
 
 
-def _refused(error: ClientError, attempt: Attempt) -> StateError | None:
-    code = code_of(error)
-    if code in DENIED:
-        return _denied(error, attempt)
-    if code in NOT_THE_SAME:
-        return StateConflict(f"{attempt} failed because the object changed after it was read.")
-    if code in MISSING_BUCKET:
+def _translate_known_code(error: ClientError, call: StateBucketCall) -> StateError | None:
+    code = get_error_code(error)
+    if code in ACCESS_DENIED_CODES:
+        return _translate_access_denied(error, call)
+    if code in WRITE_CONFLICT_CODES:
+        return StateConflict(f"{call} failed because the object changed after it was read.")
+    if code in MISSING_BUCKET_CODES:
         return StateBucketError(
-            f"The state bucket {shown(attempt.bucket)} does not exist. {HOW_TO_NAME_A_BUCKET}"
+            f"The state bucket {format_untrusted(call.bucket)} does not exist. {BUCKET_OPTION_HINT}"
         )
-    if code in _CREDENTIALS:
+    if code in _CREDENTIAL_CODES:
         return StateBucketError(
-            f"{attempt} was refused, because S3 does not accept the credentials ({code}). "
+            f"{call} was refused, because S3 does not accept the credentials ({code}). "
             "Renew them, then run again."
         )
-    if code in _REDIRECTED:
+    if code in _REDIRECT_CODES:
         return StateBucketError(
-            f"{attempt} was sent to {attempt.region}, but the bucket is in another region "
-            f"({code}). {attempt.action} in that region is needed: check the endpoint and AWS_REGION."
+            f"{call} was sent to {call.region}, but the bucket is in another region "
+            f"({code}). {call.action} in that region is needed: check the endpoint and AWS_REGION."
         )
     return None
 
 
-def _unexpected(error: ClientError, attempt: Attempt) -> StateError:
-    code = code_of(error)
-    if code in _BUSY:
+def _translate_other_code(error: ClientError, call: StateBucketCall) -> StateError:
+    code = get_error_code(error)
+    if code in _OVERLOAD_CODES:
         return StateError(
-            f"{attempt} ({attempt.action}) was throttled ({code}) on every retry. "
+            f"{call} ({call.action}) was throttled ({code}) on every retry. "
             "Run again later, or with lower concurrency."
         )
     return StateError(
-        f"{attempt} ({attempt.action}) failed: {shown(code)}: {_message(error)}. {attempt.aftermath}"
+        f"{call} ({call.action}) failed: {format_untrusted(code)}: {_get_message(error)}. "
+        f"{call.side_effect_note}"
     )
 
 
-def _denied(error: ClientError, attempt: Attempt) -> StateBucketError:
-    also = " and s3:ListBucket, without which S3 hides whether an object exists" if attempt.key else ""
-    action = f"Allow the caller {attempt.action}{also}"
-    if attempt.owner_confirmed:
-        remedy = f"{action}. A bucket encrypted with a KMS key also needs the permission to use that key."
+def _translate_access_denied(error: ClientError, call: StateBucketCall) -> StateBucketError:
+    list_permission = (
+        " and s3:ListBucket, without which S3 hides whether an object exists" if call.key else ""
+    )
+    action = f"Allow the caller {call.action}{list_permission}"
+    if call.owner_confirmed:
+        advice = f"{action}. A bucket encrypted with a KMS key also needs the permission to use that key."
     else:
-        remedy = (
-            f"Either the bucket is not owned by account {attempt.owner} and cannot be used, "
+        advice = (
+            f"Either the bucket is not owned by account {call.owner} and cannot be used, "
             f"or a permission is missing. {action}, or specify another bucket (--state-bucket, "
             "CDKD_STATE_BUCKET)."
         )
-    return StateBucketError(f"{attempt} was denied: {_message(error)}. {remedy}")
+    return StateBucketError(f"{call} was denied: {_get_message(error)}. {advice}")
 
 
-def _unanswered(error: BotoCoreError, attempt: Attempt) -> StateError:
-    if isinstance(error, DamagedAnswer):
+def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> StateError:
+    if isinstance(error, MalformedResponseError):
         return StateError(
-            f"{attempt} returned a malformed response ({error.what}). Check the endpoint and the proxy. "
-            f"{attempt.aftermath}"
+            f"{call} returned a malformed response ({error.defect}). Check the endpoint and the proxy. "
+            f"{call.side_effect_note}"
         )
-    reason = shown(error, 500)
-    if isinstance(error, _NO_CREDENTIALS):
-        return StateBucketError(f"{attempt} was not sent: {reason}. Configure credentials, then run again.")
+    reason = format_untrusted(error, 500)
+    if isinstance(error, _CREDENTIAL_ERRORS):
+        return StateBucketError(f"{call} was not sent: {reason}. Configure credentials, then run again.")
     if isinstance(error, ParamValidationError):
         return StateBucketError(
-            f"{attempt} was not sent, because the bucket or the key is not a valid name. "
-            f"{HOW_TO_NAME_A_BUCKET}"
+            f"{call} was not sent, because the bucket or the key is not a valid name. {BUCKET_OPTION_HINT}"
         )
-    if isinstance(error, _NO_ANSWER):
+    if isinstance(error, _NETWORK_ERRORS):
         return StateError(
-            f"{attempt} ({attempt.action}) got no response: {reason}. Check the network and the endpoint, "
-            f"then run again. {attempt.aftermath}"
+            f"{call} ({call.action}) got no response: {reason}. Check the network and the endpoint, "
+            f"then run again. {call.side_effect_note}"
         )
-    return StateError(f"{attempt} ({attempt.action}) failed: {reason}. {attempt.aftermath}")
+    return StateError(f"{call} ({call.action}) failed: {reason}. {call.side_effect_note}")
 
 
-def _message(error: ClientError) -> str:
-    return shown(str(error.response.get("Error", {}).get("Message", "")).rstrip("."), 500)
+def _get_message(error: ClientError) -> str:
+    return format_untrusted(str(error.response.get("Error", {}).get("Message", "")).rstrip("."), 500)

@@ -7,7 +7,7 @@ from driftwarden.model import StackRef
 DEFAULT_PREFIX = "cdkd"
 
 _STATE_FILE = "state.json"
-_NOT_STACKS = frozenset({"_driftwarden", "_index", "cdkd-bootstrap", "custom-resource-responses"})
+_RESERVED_NAMES = frozenset({"_driftwarden", "_index", "cdkd-bootstrap", "custom-resource-responses"})
 
 
 class StateKeys:
@@ -17,22 +17,22 @@ class StateKeys:
         stripped = prefix.strip("/")
         self.root = f"{stripped}/" if stripped else ""
 
-    def state(self, ref: StackRef) -> str:
-        return f"{self.folder(ref.name)}{ref.region}/{_STATE_FILE}"
+    def build_state_key(self, ref: StackRef) -> str:
+        return f"{self.build_stack_prefix(ref.name)}{ref.region}/{_STATE_FILE}"
 
-    def legacy_state(self, name: str) -> str:
+    def build_legacy_state_key(self, name: str) -> str:
         """Return the key in layout 1, which stores the region only in the object body."""
-        return f"{self.folder(name)}{_STATE_FILE}"
+        return f"{self.build_stack_prefix(name)}{_STATE_FILE}"
 
-    def lock(self, ref: StackRef) -> str:
-        return f"{self.folder(ref.name)}{ref.region}/lock.json"
+    def build_lock_key(self, ref: StackRef) -> str:
+        return f"{self.build_stack_prefix(ref.name)}{ref.region}/lock.json"
 
     @property
     def ignore_rules(self) -> str:
         """The key of Driftwarden's ignore rules file."""
         return f"{self.root}_driftwarden/ignore.toml"
 
-    def folder(self, name: str) -> str:
+    def build_stack_prefix(self, name: str) -> str:
         return f"{self.root}{name}/"
 
     def parse(self, key: str) -> StackRef | None:
@@ -40,8 +40,8 @@ class StateKeys:
         if not key.startswith(self.root):
             return None
         match key[len(self.root) :].split("/"):
-            case [name, region, "state.json"] if name and region and name not in _NOT_STACKS:
+            case [name, region, "state.json"] if name and region and name not in _RESERVED_NAMES:
                 return StackRef(name, region)
-            case [name, "state.json"] if name and name not in _NOT_STACKS:
+            case [name, "state.json"] if name and name not in _RESERVED_NAMES:
                 return StackRef(name, "")
         return None

@@ -9,17 +9,17 @@ from typing import Any, Final, TypeAlias
 from driftwarden.errors import StateError, StateNotFound
 from driftwarden.model import StackRef, StackState
 from driftwarden.state.schema import UNKNOWN_REGION, StackBody
-from driftwarden.wording.names import stack_name
+from driftwarden.wording.names import format_stack_name
 
-Fetch: TypeAlias = Callable[[StackRef], Mapping[str, Any]]
+StateFetcher: TypeAlias = Callable[[StackRef], Mapping[str, Any]]
 """Returns a stack's decoded state document, or raises StateError."""
 
 
-_ONLY_ITSELF: Final = 2
+_SELF_AND_PARENT: Final = 2
 """Number of stacks visited when the direct parent is loaded."""
 
 
-def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
+def add_ancestor_regions(state: StackState, fetch: StateFetcher) -> StackState:
     """Return `state` with its ancestors' regions added to `foreign_regions`.
 
     A parent passes values down as parameters, so a nested stack may contain values from any region that an
@@ -36,20 +36,22 @@ def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
             body = StackBody.model_validate(fetch(ref))
         except StateNotFound:
             warnings.append(
-                f"{_whose(seen, state)} names a parent stack (parentStack, parentRegion) that has no state, "
+                f"{_describe_child(seen, state)} names a parent stack (parentStack, "
+                f"parentRegion) that has no state, "
                 "so its cross-region references are unknown."
             )
             break
         except StateError as error:
             regions.add(UNKNOWN_REGION)
             warnings.append(
-                f"{_whose(seen, state)} names a parent stack (parentStack, parentRegion) whose state could "
+                f"{_describe_child(seen, state)} names a parent stack (parentStack, "
+                f"parentRegion) whose state could "
                 f"not be read ({type(error).__name__}), so secret references without a region are refused. "
                 "Scan the parent stack to see why."
             )
             break
-        regions |= {ref.region, *body.source_regions()}
-        ref = body.parent(ref.region)
+        regions |= {ref.region, *body.get_source_regions()}
+        ref = body.get_parent(ref.region)
     return replace(
         state,
         foreign_regions=frozenset(regions - {state.ref.region}),
@@ -57,8 +59,8 @@ def with_ancestors(state: StackState, fetch: Fetch) -> StackState:
     )
 
 
-def _whose(seen: set[StackRef], state: StackState) -> str:
+def _describe_child(seen: set[StackRef], state: StackState) -> str:
     """Describe the stack that refers to a parent. The parent's name is file content and is not echoed."""
-    if len(seen) == _ONLY_ITSELF:
-        return f"The record of stack {stack_name(state.ref)}"
-    return f"The record of an ancestor of {stack_name(state.ref)}"
+    if len(seen) == _SELF_AND_PARENT:
+        return f"The record of stack {format_stack_name(state.ref)}"
+    return f"The record of an ancestor of {format_stack_name(state.ref)}"

@@ -24,8 +24,8 @@ from pydantic.alias_generators import to_camel
 from driftwarden.errors import LockHeld, StateConflict, StateError
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef
-from driftwarden.state.bucket import StateBucket, Written
-from driftwarden.wording.names import s3_uri, shown, stack_name
+from driftwarden.state.bucket import ObjectVersion, StateBucket
+from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 TIME_TO_LIVE: Final = 30 * 60.0
 """Seconds after its last renewal at which a lock may be taken over."""
@@ -52,14 +52,14 @@ class LockBody(BaseModel):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class FoundLock:
+class StoredLock:
     """A lock read from the bucket. `body` is None if the content is malformed."""
 
     etag: str
     body: LockBody | None
 
 
-def read_lock(bucket: StateBucket, key: str) -> FoundLock | None:
+def read_lock(bucket: StateBucket, key: str) -> StoredLock | None:
     """Return the lock at `key`, or None if there is none. Raises StateError if the read fails."""
     stored = bucket.get(key)
     if stored is None:
@@ -67,8 +67,8 @@ def read_lock(bucket: StateBucket, key: str) -> FoundLock | None:
     try:
         body = LockBody.model_validate(orjson.loads(stored.body))
     except (orjson.JSONDecodeError, ValidationError):
-        return FoundLock(etag=stored.etag, body=None)
-    return FoundLock(etag=stored.etag, body=body)
+        return StoredLock(etag=stored.etag, body=None)
+    return StoredLock(etag=stored.etag, body=body)
 
 
 class StackLock:
@@ -95,7 +95,7 @@ class StackLock:
         clock: Callable[[], float] = time.time,
         renew_every: float = TIME_TO_LIVE / 3,
     ) -> None:
-        self.owner = f"{_user()}@{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
+        self.owner = f"{_get_username()}@{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
         self._bucket = bucket
         self._key = key
         self._ref = ref
@@ -107,12 +107,14 @@ class StackLock:
         self._may_exist = False
         self._mutex = threading.RLock()
         self._stop = threading.Event()
-        self._keeper = threading.Thread(target=self._keep, name="lock-renewal", daemon=True)
+        self._renewal_thread = threading.Thread(
+            target=self._renew_until_stopped, name="lock-renewal", daemon=True
+        )
 
     def __enter__(self) -> Self:
         try:
             self.acquire()
-            self._keeper.start()
+            self._renewal_thread.start()
         except BaseException:
             self.release()
             raise
@@ -128,55 +130,55 @@ class StackLock:
         with self._mutex:
             if self._create():
                 return
-            found = self._read()
-            if found and not self._expired(found):
-                raise self._held(found)
-            if found:
+            existing = self._read()
+            if existing and not self._is_expired(existing):
+                raise self._build_held_error(existing)
+            if existing:
                 # If another process takes over the expired lock first, the create below fails.
                 with suppress(StateConflict):
-                    self._bucket.delete(self._key, etag=found.etag)
+                    self._bucket.delete(self._key, etag=existing.etag)
             if not self._create():
-                raise self._held(self._read())
+                raise self._build_held_error(self._read())
 
     def renew(self) -> None:
         """Extend the expiry time. Raises LockHeld if the lock was lost."""
         with self._mutex:
             if self._etag is None:
-                raise self._lost()
+                raise self._build_lost_error()
             try:
                 self._replace(self._etag)
             except StateConflict as error:
                 # If a renewal's response was lost, the lock is still ours but has an unknown ETag.
-                found = self._read()
-                if not found or not self._is_ours(found):
+                existing = self._read()
+                if not existing or not self._is_ours(existing):
                     self._etag = None
-                    raise self._lost() from error
-                self._replace(found.etag)
+                    raise self._build_lost_error() from error
+                self._replace(existing.etag)
 
     def check(self, ref: StackRef) -> None:
         """Raises LockHeld unless this is the lock of `ref` and it is still held."""
         with self._mutex:
             if ref != self._ref or self._etag is None or self._clock() >= self._expires_at:
-                raise self._lost()
+                raise self._build_lost_error()
 
     def release(self) -> None:
         """Release the lock if it is still held. Failures are only logged, because the lock expires."""
         self._stop.set()
-        if self._keeper.is_alive():
-            self._keeper.join()
+        if self._renewal_thread.is_alive():
+            self._renewal_thread.join()
         with self._mutex:
             try:
                 self._delete()
             except StateError as error:
                 _logger.warning(
                     "The lock of stack %s could not be released; it expires at %s. %s",
-                    stack_name(self._ref),
-                    _time_text(self._expires_at * 1000),
+                    format_stack_name(self._ref),
+                    _format_time(self._expires_at * 1000),
                     error,
                 )
             self._etag = None
 
-    def _keep(self) -> None:
+    def _renew_until_stopped(self) -> None:
         while not self._stop.wait(self._renew_every):
             try:
                 self.renew()
@@ -184,7 +186,7 @@ class StackLock:
                 return
             except StateError as error:
                 _logger.warning(
-                    "The lock of stack %s could not be renewed yet. %s", stack_name(self._ref), error
+                    "The lock of stack %s could not be renewed yet. %s", format_stack_name(self._ref), error
                 )
 
     def _create(self) -> bool:
@@ -197,7 +199,7 @@ class StackLock:
     def _replace(self, etag: str) -> None:
         self._put(lambda body: self._bucket.replace(self._key, body, etag=etag))
 
-    def _put(self, write: Callable[[bytes], Written]) -> None:
+    def _put(self, write: Callable[[bytes], ObjectVersion]) -> None:
         now = self._clock()
         expires_at = now + TIME_TO_LIVE
         body = {
@@ -218,54 +220,56 @@ class StackLock:
             with suppress(StateConflict):
                 self._bucket.delete(self._key, etag=self._etag)
                 return
-        found = self._read()
-        if found and self._is_ours(found):
+        existing = self._read()
+        if existing and self._is_ours(existing):
             with suppress(StateConflict):
-                self._bucket.delete(self._key, etag=found.etag)
+                self._bucket.delete(self._key, etag=existing.etag)
 
-    def _read(self) -> FoundLock | None:
+    def _read(self) -> StoredLock | None:
         return read_lock(self._bucket, self._key)
 
-    def _is_ours(self, found: FoundLock) -> bool:
-        return found.body is not None and found.body.owner == self.owner
+    def _is_ours(self, existing: StoredLock) -> bool:
+        return existing.body is not None and existing.body.owner == self.owner
 
-    def _expired(self, found: FoundLock) -> bool:
-        return found.body is not None and found.body.expires_at <= self._clock() * 1000
+    def _is_expired(self, existing: StoredLock) -> bool:
+        return existing.body is not None and existing.body.expires_at <= self._clock() * 1000
 
-    def _held(self, found: FoundLock | None) -> LockHeld:
-        stack = f"Stack {stack_name(self._ref)}"
-        if found is None:
+    def _build_held_error(self, existing: StoredLock | None) -> LockHeld:
+        stack = f"Stack {format_stack_name(self._ref)}"
+        if existing is None:
             return LockHeld(f"{stack} was locked by another process a moment ago. Run the command again.")
-        remove = f"aws s3 rm {shlex.quote(s3_uri(self._bucket.name, self._key))}"
-        if found.body is None:
+        remove_command = f"aws s3 rm {shlex.quote(format_s3_uri(self._bucket.name, self._key))}"
+        if existing.body is None:
             return LockHeld(
                 f"{stack} has a lock that is not readable, so its owner is unknown. "
-                f"When no deploy, accept or revert is running, remove it: {remove}"
+                f"When no deploy, accept or revert is running, remove it: {remove_command}"
             )
-        body = found.body
+        body = existing.body
         return LockHeld(
-            f"{stack} is locked by {shown(body.owner)} (operation {shown(body.operation or 'unknown')}) for "
-            f"{self._age(body)}; the lock expires at {_time_text(body.expires_at)}. "
-            f"Wait for that to finish; when that process is dead, remove the lock: {remove}"
+            f"{stack} is locked by {format_untrusted(body.owner)} (operation "
+            f"{format_untrusted(body.operation or 'unknown')}) for "
+            f"{self._format_age(body)}; the lock expires at {_format_time(body.expires_at)}. "
+            f"Wait for that to finish; when that process is dead, remove the lock: {remove_command}"
         )
 
-    def _lost(self) -> LockHeld:
+    def _build_lost_error(self) -> LockHeld:
         return LockHeld(
-            f"The lock of stack {stack_name(self._ref)} is not held any more: it expired or was taken by "
+            f"The lock of stack {format_stack_name(self._ref)} is not held any more: "
+            f"it expired or was taken by "
             "another process. Nothing more is written; run the command again."
         )
 
-    def _age(self, body: LockBody) -> str:
+    def _format_age(self, body: LockBody) -> str:
         if type(body.timestamp) not in {int, float}:
             return "an unknown time"
         return f"{max(0, int(self._clock() - body.timestamp / 1000))} s"
 
 
-def _user() -> str:
+def _get_username() -> str:
     return os.environ.get("USER") or os.environ.get("USERNAME") or "unknown"
 
 
-def _time_text(milliseconds: float) -> str:
+def _format_time(milliseconds: float) -> str:
     """Format as ISO 8601 in UTC, or as a plain number if out of range."""
     try:
         return datetime.fromtimestamp(milliseconds / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -18,8 +18,15 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 
 from driftwarden.errors import StateUnreadable
-from driftwarden.model import Cause, Record, StackRef, StackState, StateOrigin, UnreadableRow
-from driftwarden.wording.names import s3_uri, shown, stack_name
+from driftwarden.model import (
+    NotComparedCause,
+    ResourceState,
+    StackRef,
+    StackState,
+    StateOrigin,
+    UnreadableRow,
+)
+from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 NEWEST_VERSION: Final = 11
 
@@ -29,35 +36,35 @@ UNKNOWN_REGION: Final = "unknown"
 RESOURCES_MAP: Final = "(resources map)"
 """The logical id under which a `resources` value that is not an object is reported."""
 
-_HOW_TO_REPAIR: Final = "Restore an earlier version of the object, or deploy the stack again."
-_FIELDS_OF_11: Final = ("noEchoLeaves", "noEchoAttributeNames")
+_REPAIR_HINT: Final = "Restore an earlier version of the object, or deploy the stack again."
+_VERSION_11_FIELDS: Final = ("noEchoLeaves", "noEchoAttributeNames")
 
-_NO_VERSION: Final = 1000
+_MAX_PLAUSIBLE_VERSION: Final = 1000
 """Larger numbers are not echoed in messages, because they could be arbitrary data."""
 
 T = TypeVar("T")
 
 
-def _absent_if_malformed(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+def _validate_or_none(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
     try:
         return validate(value)
     except ValidationError:
         return None
 
 
-def _one_unknown_read_if_malformed(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+def _validate_or_unknown_read(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
     try:
         return validate(value)
     except ValidationError:
         return [None]
 
 
-Lenient: TypeAlias = Annotated[T | None, WrapValidator(_absent_if_malformed)]
+Lenient: TypeAlias = Annotated[T | None, WrapValidator(_validate_or_none)]
 Segment: TypeAlias = str | Annotated[int, Field(ge=0)]
-Coordinate: TypeAlias = Annotated[list[Segment], Field(min_length=1)]
+LeafPath: TypeAlias = Annotated[list[Segment], Field(min_length=1)]
 
 
-class Stored(BaseModel):
+class StateModel(BaseModel):
     """Base model for state: camelCase keys, strict types, unknown fields preserved."""
 
     model_config = ConfigDict(
@@ -65,7 +72,7 @@ class Stored(BaseModel):
     )
 
 
-class ResourceRow(Stored):
+class ResourceRow(StateModel):
     """One entry of `resources`. A missing `physicalId` is reported later, when the resource is read."""
 
     physical_id: str | None = None
@@ -75,11 +82,11 @@ class ResourceRow(Stored):
     attributes: Lenient[dict[str, Any]] = None
     provisioned_by: Lenient[str] = None
     observed_baseline_refused: Any = None
-    no_echo_leaves: Lenient[list[Coordinate]] = None
+    no_echo_leaves: Lenient[list[LeafPath]] = None
     dependencies: Lenient[list[str]] = None
 
-    def record(self, logical_id: str) -> Record:
-        return Record(
+    def to_resource_state(self, logical_id: str) -> ResourceState:
+        return ResourceState(
             logical_id=logical_id,
             resource_type=self.resource_type,
             physical_id=self.physical_id or "",
@@ -93,18 +100,18 @@ class ResourceRow(Stored):
         )
 
 
-class CrossStackRead(Stored):
+class CrossStackRead(StateModel):
     """One entry of `imports` or `outputReads`."""
 
     source_region: str | None = None
 
 
 CrossStackReads: TypeAlias = Annotated[
-    list[Lenient[CrossStackRead]] | None, WrapValidator(_one_unknown_read_if_malformed)
+    list[Lenient[CrossStackRead]] | None, WrapValidator(_validate_or_unknown_read)
 ]
 
 
-class StackBody(Stored):
+class StackBody(StateModel):
     """The top level of a state document. Entries of `resources` are validated separately."""
 
     region: Any = None
@@ -114,13 +121,13 @@ class StackBody(Stored):
     parent_stack: Lenient[str] = None
     parent_region: Lenient[str] = None
 
-    def source_regions(self) -> frozenset[str]:
+    def get_source_regions(self) -> frozenset[str]:
         """Return the regions from which the stack reads outputs or exports."""
         reads = [*(self.imports or ()), *(self.output_reads or ())]
         regions = (UNKNOWN_REGION if read is None else read.source_region for read in reads)
         return frozenset(region for region in regions if region)
 
-    def parent(self, region: str) -> StackRef | None:
+    def get_parent(self, region: str) -> StackRef | None:
         """Return the parent stack, if any. `region` is the default for a missing `parentRegion`."""
         return StackRef(self.parent_stack, self.parent_region or region) if self.parent_stack else None
 
@@ -144,95 +151,97 @@ def parse_state(body: bytes, ref: StackRef, origin: StateOrigin) -> StackState:
 
 def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str, Any]:
     """Decode a state file. Raises StateUnreadable for invalid JSON or an unsupported version."""
-    where = f"The state of stack {stack_name(ref)} in {s3_uri(origin.bucket, origin.key)}"
+    subject = f"The state of stack {format_stack_name(ref)} in {format_s3_uri(origin.bucket, origin.key)}"
     try:
         document = orjson.loads(body)
     except orjson.JSONDecodeError as error:
-        raise StateUnreadable(f"{where} is not readable JSON ({shown(error)}). {_HOW_TO_REPAIR}") from error
+        raise StateUnreadable(
+            f"{subject} is not readable JSON ({format_untrusted(error)}). {_REPAIR_HINT}"
+        ) from error
     if not isinstance(document, dict):
-        raise StateUnreadable(f"{where} is not a JSON object. {_HOW_TO_REPAIR}")
-    _check_version(document.get("version", 1), where)
+        raise StateUnreadable(f"{subject} is not a JSON object. {_REPAIR_HINT}")
+    _check_version(document.get("version", 1), subject)
     return document
 
 
 def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigin) -> StackState:
     """Convert a decoded state document to a StackState."""
     body = StackBody.model_validate(document)
-    records, unreadable = _rows(body.resources)
+    records, unreadable = _parse_resources(body.resources)
     return StackState(
         ref=ref,
-        version=version_of(document),
+        version=get_version(document),
         records=records,
         origin=origin,
         unreadable=unreadable,
-        parent=body.parent(ref.region),
-        foreign_regions=body.source_regions() - {ref.region},
-        warnings=_region_warning(body, ref),
+        parent=body.get_parent(ref.region),
+        foreign_regions=body.get_source_regions() - {ref.region},
+        warnings=_check_region(body, ref),
     )
 
 
-def version_of(document: Mapping[str, Any]) -> int:
+def get_version(document: Mapping[str, Any]) -> int:
     return int(document.get("version", 1))
 
 
-def version_to_write(document: Mapping[str, Any], version_read: int) -> int:
+def choose_write_version(document: Mapping[str, Any], version_read: int) -> int:
     """Keep the version that was read, for older cdkd releases, unless a version 11 field is present."""
     resources = document.get("resources")
     rows = resources.values() if isinstance(resources, dict) else ()
-    newer = any(name in row for row in rows if isinstance(row, dict) for name in _FIELDS_OF_11)
+    newer = any(name in row for row in rows if isinstance(row, dict) for name in _VERSION_11_FIELDS)
     return max(version_read, NEWEST_VERSION) if newer else version_read
 
 
-def _check_version(version: Any, where: str) -> None:
+def _check_version(version: Any, subject: str) -> None:
     if type(version) is int and 1 <= version <= NEWEST_VERSION:
         return
-    if type(version) is int and abs(version) < _NO_VERSION:
+    if type(version) is int and abs(version) < _MAX_PLAUSIBLE_VERSION:
         raise StateUnreadable(
-            f"{where} has version {version}, but this scanner is too old for it: it reads versions 1 to "
+            f"{subject} has version {version}, but this scanner is too old for it: it reads versions 1 to "
             f"{NEWEST_VERSION}. Install a newer scanner."
         )
     raise StateUnreadable(
-        f"{where} has an invalid version field; this scanner reads versions 1 to {NEWEST_VERSION}. "
-        f"{_HOW_TO_REPAIR}"
+        f"{subject} has an invalid version field; this scanner reads versions 1 to {NEWEST_VERSION}. "
+        f"{_REPAIR_HINT}"
     )
 
 
-def _region_warning(body: StackBody, ref: StackRef) -> tuple[str, ...]:
+def _check_region(body: StackBody, ref: StackRef) -> tuple[str, ...]:
     if body.region is None or body.region == ref.region:
         return ()
     return ("The record names another region in its body than in its key; the region of the key was used.",)
 
 
-def _rows(resources: Any) -> tuple[dict[str, Record], tuple[UnreadableRow, ...]]:
+def _parse_resources(resources: Any) -> tuple[dict[str, ResourceState], tuple[UnreadableRow, ...]]:
     if not isinstance(resources, dict):
         row = UnreadableRow(
             logical_id=RESOURCES_MAP,
             resource_type="",
-            cause=Cause.UNREADABLE_MAP,
+            cause=NotComparedCause.UNREADABLE_MAP,
             reason="the record's resources value is not an object",
         )
         return {}, (row,)
-    records: dict[str, Record] = {}
+    records: dict[str, ResourceState] = {}
     unreadable: list[UnreadableRow] = []
     for logical_id, row in resources.items():
         try:
-            records[logical_id] = ResourceRow.model_validate(row).record(logical_id)
+            records[logical_id] = ResourceRow.model_validate(row).to_resource_state(logical_id)
         except ValidationError as error:
-            unreadable.append(_unreadable(logical_id, row, error))
+            unreadable.append(_build_unreadable_row(logical_id, row, error))
     return records, tuple(unreadable)
 
 
-def _unreadable(logical_id: str, row: Any, error: ValidationError) -> UnreadableRow:
+def _build_unreadable_row(logical_id: str, row: Any, error: ValidationError) -> UnreadableRow:
     resource_type = row.get("resourceType") if isinstance(row, dict) else None
     return UnreadableRow(
         logical_id=logical_id,
         resource_type=resource_type if isinstance(resource_type, str) else "",
-        cause=Cause.UNREADABLE_RECORD,
-        reason=_reason(error),
+        cause=NotComparedCause.UNREADABLE_RECORD,
+        reason=_describe_error(error),
     )
 
 
-def _reason(error: ValidationError) -> str:
+def _describe_error(error: ValidationError) -> str:
     problem = error.errors(include_input=False, include_context=False, include_url=False)[0]
     if not problem["loc"]:
         return "the row is not an object"

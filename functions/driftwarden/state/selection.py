@@ -7,17 +7,17 @@ from fnmatch import fnmatchcase
 
 from driftwarden.errors import StateNotFound, UsageError
 from driftwarden.model import StackRef
-from driftwarden.wording.names import shown, stack_name
+from driftwarden.wording.names import format_stack_name, format_untrusted
 
-_MOST_LISTED = 20
-_FEW = 5
+_MAX_LISTED = 20
+_MAX_SUGGESTED = 5
 
 
 def select_stacks(
     stacks: Sequence[StackRef],
     *,
     names: Sequence[str] = (),
-    every: bool = False,
+    all_stacks: bool = False,
     region: str | None = None,
 ) -> tuple[StackRef, ...]:
     """Select the stacks that a command operates on.
@@ -35,19 +35,23 @@ def select_stacks(
         UsageError: The arguments are ambiguous or conflict.
         StateNotFound: No stack matches.
     """
-    if names and every:
+    if names and all_stacks:
         raise UsageError("Stack names and --all exclude each other: give one of them.")
     if not stacks:
         raise StateNotFound(
             "The state bucket holds no stack. Deploy one, or check the bucket and the prefix."
         )
-    if every:
-        return _in_region(stacks, region)
-    found: dict[StackRef, None] = {}
-    for name in names or (_the_only_name(stacks),):
-        chosen = _matching(stacks, name, region) if is_pattern(name) else (_one(stacks, name, region),)
-        found.update(dict.fromkeys(chosen))
-    return tuple(found)
+    if all_stacks:
+        return _filter_by_region(stacks, region)
+    selected: dict[StackRef, None] = {}
+    for name in names or (_get_only_name(stacks),):
+        matches = (
+            _select_by_pattern(stacks, name, region)
+            if is_pattern(name)
+            else (_select_by_name(stacks, name, region),)
+        )
+        selected.update(dict.fromkeys(matches))
+    return tuple(selected)
 
 
 def is_pattern(name: str) -> bool:
@@ -55,69 +59,78 @@ def is_pattern(name: str) -> bool:
     return any(char in name for char in "*?[")
 
 
-def _matching(stacks: Sequence[StackRef], pattern: str, region: str | None) -> tuple[StackRef, ...]:
-    named = [ref for ref in stacks if fnmatchcase(ref.name, pattern)]
-    if not named:
-        raise StateNotFound(f"No stack's name matches {shown(pattern)}. {_suggestion(stacks, pattern)}")
-    return _in_region(named, region)
+def _select_by_pattern(stacks: Sequence[StackRef], pattern: str, region: str | None) -> tuple[StackRef, ...]:
+    matches = [ref for ref in stacks if fnmatchcase(ref.name, pattern)]
+    if not matches:
+        raise StateNotFound(
+            f"No stack's name matches {format_untrusted(pattern)}. {_suggest_stack(stacks, pattern)}"
+        )
+    return _filter_by_region(matches, region)
 
 
-def _in_region(stacks: Sequence[StackRef], region: str | None) -> tuple[StackRef, ...]:
-    chosen = tuple(sorted(ref for ref in stacks if region is None or _may_lie_in(ref, region)))
-    if not chosen:
-        regions = _listing({ref.region for ref in stacks})
-        raise StateNotFound(f"No stack has state in {shown(region)}. There is state in: {regions}.")
-    return chosen
+def _filter_by_region(stacks: Sequence[StackRef], region: str | None) -> tuple[StackRef, ...]:
+    matches = tuple(sorted(ref for ref in stacks if region is None or _matches_region(ref, region)))
+    if not matches:
+        regions = _format_list({ref.region for ref in stacks})
+        raise StateNotFound(
+            f"No stack has state in {format_untrusted(region)}. There is state in: {regions}."
+        )
+    return matches
 
 
-def _the_only_name(stacks: Sequence[StackRef]) -> str:
+def _get_only_name(stacks: Sequence[StackRef]) -> str:
     names = {ref.name for ref in stacks}
     if len(names) > 1:
-        listing = _listing(map(stack_name, sorted(stacks)))
+        listing = _format_list(map(format_stack_name, sorted(stacks)))
         raise UsageError(
             f"The state bucket holds several stacks: {listing}. Name the ones to use, or give --all."
         )
     return names.pop()
 
 
-def _one(stacks: Sequence[StackRef], name: str, region: str | None) -> StackRef:
+def _select_by_name(stacks: Sequence[StackRef], name: str, region: str | None) -> StackRef:
     records = [ref for ref in stacks if ref.name == name]
     if not records:
-        raise StateNotFound(f"There is no state for stack {shown(name)}. {_suggestion(stacks, name)}")
-    chosen = [ref for ref in records if region is None or _may_lie_in(ref, region)]
-    regions = _listing(ref.region for ref in records)
-    if not chosen:
         raise StateNotFound(
-            f"Stack {shown(name)} has no state in {shown(region)}. It has state in: {regions}. "
+            f"There is no state for stack {format_untrusted(name)}. {_suggest_stack(stacks, name)}"
+        )
+    matches = [ref for ref in records if region is None or _matches_region(ref, region)]
+    regions = _format_list(ref.region for ref in records)
+    if not matches:
+        raise StateNotFound(
+            f"Stack {format_untrusted(name)} has no state in {format_untrusted(region)}. "
+            f"It has state in: {regions}. "
             "Give one of them as --stack-region."
         )
-    if len(chosen) > 1:
-        raise UsageError(f"Stack {shown(name)} has state in several regions: {regions}. Give --stack-region.")
-    return chosen[0]
+    if len(matches) > 1:
+        raise UsageError(
+            f"Stack {format_untrusted(name)} has state in several regions: {regions}. Give --stack-region."
+        )
+    return matches[0]
 
 
-def _may_lie_in(ref: StackRef, region: str) -> bool:
+def _matches_region(ref: StackRef, region: str) -> bool:
     """Also match legacy state without a region, so that loading it reports how to migrate."""
     return ref.region in {region, ""}
 
 
-def _suggestion(stacks: Sequence[StackRef], name: str) -> str:
-    return suggestion(name, {ref.name for ref in stacks}, "There is state for")
+def _suggest_stack(stacks: Sequence[StackRef], name: str) -> str:
+    return suggest_names(name, {ref.name for ref in stacks}, "There is state for")
 
 
-def suggestion(name: str, names: Collection[str], there_is: str) -> str:
+def suggest_names(name: str, names: Collection[str], fallback_label: str) -> str:
     """Return a "Did you mean" sentence, or `fallback_label` and a few of `names` if none is similar."""
     # Imported lazily: scheduled scans do not need it.
     import difflib
 
-    by_folded = {one.casefold(): one for one in names}
+    by_folded = {candidate.casefold(): candidate for candidate in names}
     close = difflib.get_close_matches(name.casefold(), by_folded, n=3)
     if close:
-        return f"Did you mean: {_listing(by_folded[folded] for folded in close)}?"
-    return f"{there_is}: {_listing(names, _FEW) or 'nothing'}."
+        return f"Did you mean: {_format_list(by_folded[folded] for folded in close)}?"
+    return f"{fallback_label}: {_format_list(names, _MAX_SUGGESTED) or 'nothing'}."
 
 
-def _listing(values: Iterable[str], most: int = _MOST_LISTED) -> str:
-    texts = sorted(shown(value) for value in values)
-    more = f" and {len(texts) - most} more" if len(texts) > most else ""
-    return ", ".join(texts[:most]) + more
+def _format_list(values: Iterable[str], limit: int = _MAX_LISTED) -> str:
+    texts = sorted(format_untrusted(value) for value in values)
+    more = f" and {len(texts) - limit} more" if len(texts) > limit else ""
+    return ", ".join(texts[:limit]) + more

@@ -9,11 +9,11 @@ from typing import Final
 from driftwarden.model import Outcome, StackReport, StackState
 from driftwarden.state import StateStore
 
-_LOOKS: Final = 3
+_MAX_RESCANS: Final = 3
 
 
-def settled(
-    state: StackState, report: StackReport, store: StateStore, look: Callable[[StackState], StackReport]
+def rescan_if_deployed(
+    state: StackState, report: StackReport, store: StateStore, rescan: Callable[[StackState], StackReport]
 ) -> tuple[StackState, StackReport]:
     """Scan again if the report has findings and the state changed during the scan.
 
@@ -30,18 +30,21 @@ def settled(
     Raises:
         StateError: The new state could not be loaded.
     """
-    for _ in range(_LOOKS):
-        if not _found_something(report):
+    for _ in range(_MAX_RESCANS):
+        if not _has_findings(report):
             return state, report
         # Check the lock first: a deployment writes its state before it releases the lock.
-        if under_way := store.under_way(state.ref):
-            return state, replace(report, during_deployment=under_way)
-        if not store.replaced(state):
+        if lock_description := store.describe_active_lock(state.ref):
+            return state, replace(report, during_deployment=lock_description)
+        if not store.is_stale(state):
             return state, report
         state = store.load(state.ref)
-        report = look(state)
+        report = rescan(state)
     return state, replace(report, during_deployment="its state was replaced during every scan attempt")
 
 
-def _found_something(report: StackReport) -> bool:
-    return any(one.appeared or one.outcome in (Outcome.DRIFTED, Outcome.DELETED) for one in report.findings)
+def _has_findings(report: StackReport) -> bool:
+    return any(
+        finding.appeared or finding.outcome in (Outcome.DRIFTED, Outcome.DELETED)
+        for finding in report.findings
+    )

@@ -18,14 +18,14 @@ from driftwarden.ignore import FileRule, parse_rules
 from driftwarden.model import StackRef, StackState, StateOrigin
 from driftwarden.regex import regex
 from driftwarden.secrets import Redactor
-from driftwarden.state.bucket import StateBucket, Stored, Written, find_bucket
-from driftwarden.state.guard import faults
+from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
+from driftwarden.state.guard import find_secret_leaks
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
-from driftwarden.state.lineage import with_ancestors
+from driftwarden.state.lineage import add_ancestor_regions
 from driftwarden.state.lock import LockOperation, StackLock, read_lock
-from driftwarden.state.schema import decode_document, read_document, version_to_write
+from driftwarden.state.schema import choose_write_version, decode_document, read_document
 from driftwarden.state.selection import is_pattern, select_stacks
-from driftwarden.wording.names import s3_uri, shown, stack_name
+from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 _REGION: Final = regex(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
 
@@ -60,19 +60,19 @@ class StateStore:
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._clients = clients
-        self._named = bucket
+        self._bucket_name = bucket
         self._keys = StateKeys(prefix)
         self._clock = clock
-        self._found: StateBucket | None = None
-        self._finding = threading.Lock()
+        self._bucket: StateBucket | None = None
+        self._bucket_lock = threading.Lock()
 
     @property
     def bucket(self) -> StateBucket:
         """The state bucket. Raises StateBucketError if it does not exist."""
-        with self._finding:
-            if self._found is None:
-                self._found = find_bucket(self._clients, self._named)
-            return self._found
+        with self._bucket_lock:
+            if self._bucket is None:
+                self._bucket = find_bucket(self._clients, self._bucket_name)
+            return self._bucket
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -87,25 +87,25 @@ class StateStore:
         """
         return self._list(self._keys.root)
 
-    def written(self) -> dict[StackRef, datetime]:
+    def list_modified_times(self) -> dict[StackRef, datetime]:
         """Return the last-modified time of each stack's state, excluding legacy keys."""
         return {
-            ref: moment
-            for key, moment in self.bucket.entries(self._keys.root)
+            ref: last_modified
+            for key, last_modified in self.bucket.list_objects(self._keys.root)
             if (ref := self._keys.parse(key)) and ref.region
         }
 
     def select(
-        self, names: Sequence[str] = (), *, every: bool = False, stack_region: str | None = None
+        self, names: Sequence[str] = (), *, all_stacks: bool = False, stack_region: str | None = None
     ) -> tuple[StackRef, ...]:
         """Resolve command-line stack names. See `select_stacks` for the rules and errors."""
-        if names and not every and not any(map(is_pattern, names)):
-            named = tuple(ref for name in dict.fromkeys(names) for ref in self._list_one(name))
+        if names and not all_stacks and not any(map(is_pattern, names)):
+            named = tuple(ref for name in dict.fromkeys(names) for ref in self._list_by_name(name))
             if {ref.name for ref in named} == set(names):
                 return select_stacks(named, names=names, region=stack_region)
-        return select_stacks(self.list_stacks(), names=names, every=every, region=stack_region)
+        return select_stacks(self.list_stacks(), names=names, all_stacks=all_stacks, region=stack_region)
 
-    def ignore_rules(self) -> tuple[FileRule, ...]:
+    def load_ignore_rules(self) -> tuple[FileRule, ...]:
         """Load the rules in `{prefix}/_driftwarden/ignore.toml`, if that file exists.
 
         Raises:
@@ -122,23 +122,23 @@ class StateStore:
         except UnicodeDecodeError as error:
             raise ConfigurationError(f"{source} is not UTF-8 text; write the rules again.") from error
 
-    def under_way(self, ref: StackRef) -> str:
+    def describe_active_lock(self, ref: StackRef) -> str:
         """Describe the stack's active lock, such as "the stack is locked for deploy".
 
         Returns:
             An empty string if the lock is missing, expired, malformed or inaccessible.
         """
         try:
-            found = read_lock(self.bucket, self._keys.lock(ref))
+            lock = read_lock(self.bucket, self._keys.build_lock_key(ref))
         except StateError:
             return ""
-        if found is None or found.body is None or found.body.expires_at <= self._clock() * 1000:
+        if lock is None or lock.body is None or lock.body.expires_at <= self._clock() * 1000:
             return ""
-        operation = found.body.operation
+        operation = lock.body.operation
         name = f" for {operation}" if isinstance(operation, str) else ""
         return f"the stack is locked{name}"
 
-    def replaced(self, state: StackState) -> bool:
+    def is_stale(self, state: StackState) -> bool:
         """Return whether the state file was modified or deleted since `state` was loaded."""
         stored = self.bucket.get(state.origin.key)
         return stored is None or stored.etag != state.origin.etag
@@ -156,19 +156,19 @@ class StateStore:
     def load_document(self, ref: StackRef) -> StateDocument:
         """Load a stack's state with its JSON document, for use with `save`. Raises like `load`."""
         stored, document = self._fetch(ref)
-        state = read_document(document, ref, self._origin(stored))
+        state = read_document(document, ref, self._build_origin(stored))
         return StateDocument(
-            document=document, state=with_ancestors(state, lambda parent: self._fetch(parent)[1])
+            document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])
         )
 
     def lock(self, ref: StackRef, operation: LockOperation) -> StackLock:
         """Return a context manager that acquires the stack's lock on entry."""
         return StackLock(
-            self.bucket, key=self._keys.lock(ref), ref=ref, operation=operation, clock=self._clock
+            self.bucket, key=self._keys.build_lock_key(ref), ref=ref, operation=operation, clock=self._clock
         )
 
     def save(
-        self, read: StateDocument, document: Mapping[str, Any], *, lock: StackLock, redactor: Redactor
+        self, original: StateDocument, document: Mapping[str, Any], *, lock: StackLock, redactor: Redactor
     ) -> StateOrigin:
         """Replace a stack's state with a conditional write. Legacy state is migrated to the regional key.
 
@@ -186,28 +186,30 @@ class StateStore:
             StateError: The change would add a secret, or the S3 call failed.
             LockHeld: The lock was lost.
         """
-        ref = read.state.ref
+        ref = original.state.ref
         lock.check(ref)
-        if found := faults(read.document, document, read.state.records, redactor):
+        if leaks := find_secret_leaks(original.document, document, original.state.records, redactor):
             raise StateError(
-                f"The state of stack {stack_name(ref)} was not written, because it would contain a secret. "
-                f"{'; '.join(found)}"
+                f"The state of stack {format_stack_name(ref)} was not written, "
+                f"because it would contain a secret. "
+                f"{'; '.join(leaks)}"
             )
-        body = self._encode(read.state, document)
-        key = self._keys.state(ref)
+        body = self._encode(original.state, document)
+        key = self._keys.build_state_key(ref)
         try:
-            if read.state.origin.key == key:
-                written = self.bucket.replace(key, body, etag=read.state.origin.etag)
+            if original.state.origin.key == key:
+                written = self.bucket.replace(key, body, etag=original.state.origin.etag)
             else:
-                written = self._migrate(read.state, key, body)
+                written = self._migrate(original.state, key, body)
         except StateConflict as error:
             raise StateConflict(
-                f"The state of stack {stack_name(ref)} changed since it was read; nothing was written. "
+                f"The state of stack {format_stack_name(ref)} changed since it was read; "
+                f"nothing was written. "
                 "Run the command again to work on the new state."
             ) from error
         return StateOrigin(bucket=self.bucket.name, key=key, etag=written.etag, version_id=written.version_id)
 
-    def _migrate(self, state: StackState, key: str, body: bytes) -> Written:
+    def _migrate(self, state: StackState, key: str, body: bytes) -> ObjectVersion:
         legacy = self.bucket.get(state.origin.key)
         if legacy is None or legacy.etag != state.origin.etag:
             raise StateConflict("The legacy record changed after it was read.")
@@ -218,7 +220,7 @@ class StateStore:
         return written
 
     def _encode(self, state: StackState, document: Mapping[str, Any]) -> bytes:
-        version = version_to_write(document, state.version)
+        version = choose_write_version(document, state.version)
         stamped = {**document, "lastModified": int(self._clock() * 1000)}
         if version != document.get("version", 1):
             stamped["version"] = version
@@ -226,59 +228,61 @@ class StateStore:
             return orjson.dumps(stamped, option=orjson.OPT_INDENT_2)
         except TypeError as error:
             raise StateError(
-                f"The state of stack {stack_name(state.ref)} cannot be written as JSON ({shown(error)}); "
+                f"The state of stack {format_stack_name(state.ref)} cannot be written as JSON "
+                f"({format_untrusted(error)}); "
                 "nothing was written."
             ) from error
 
-    def _list_one(self, name: str) -> tuple[StackRef, ...]:
-        return tuple(ref for ref in self._list(self._keys.folder(name)) if ref.name == name)
+    def _list_by_name(self, name: str) -> tuple[StackRef, ...]:
+        return tuple(ref for ref in self._list(self._keys.build_stack_prefix(name)) if ref.name == name)
 
     def _list(self, prefix: str) -> tuple[StackRef, ...]:
-        found = {ref for key, _ in self.bucket.entries(prefix) if (ref := self._keys.parse(key))}
-        regional = {ref for ref in found if ref.region}
-        legacy = {StackRef(ref.name, self._legacy_region(ref.name)) for ref in found - regional}
+        refs = {ref for key, _ in self.bucket.list_objects(prefix) if (ref := self._keys.parse(key))}
+        regional = {ref for ref in refs if ref.region}
+        legacy = {StackRef(ref.name, self._read_legacy_region(ref.name)) for ref in refs - regional}
         migrated = {ref.name for ref in regional}
         legacy = {ref for ref in legacy if ref.region or ref.name not in migrated}
         return tuple(sorted(regional | legacy))
 
-    def _legacy_region(self, name: str) -> str:
-        stored = self.bucket.get(self._keys.legacy_state(name))
+    def _read_legacy_region(self, name: str) -> str:
+        stored = self.bucket.get(self._keys.build_legacy_state_key(name))
         if stored is None:
             return ""
         try:
-            return _region_in(decode_document(stored.body, StackRef(name, ""), self._origin(stored)))
+            return _get_region(decode_document(stored.body, StackRef(name, ""), self._build_origin(stored)))
         except StateUnreadable:
             return ""
 
-    def _fetch(self, ref: StackRef) -> tuple[Stored, dict[str, Any]]:
-        stored = self.bucket.get(self._keys.state(ref)) if ref.region else None
+    def _fetch(self, ref: StackRef) -> tuple[StateObject, dict[str, Any]]:
+        stored = self.bucket.get(self._keys.build_state_key(ref)) if ref.region else None
         if stored is None:
             return self._fetch_legacy(ref)
-        return stored, decode_document(stored.body, ref, self._origin(stored))
+        return stored, decode_document(stored.body, ref, self._build_origin(stored))
 
-    def _fetch_legacy(self, ref: StackRef) -> tuple[Stored, dict[str, Any]]:
-        stored = self.bucket.get(self._keys.legacy_state(ref.name))
+    def _fetch_legacy(self, ref: StackRef) -> tuple[StateObject, dict[str, Any]]:
+        stored = self.bucket.get(self._keys.build_legacy_state_key(ref.name))
         if stored is None:
-            raise self._not_found(ref)
-        document = decode_document(stored.body, ref, self._origin(stored))
-        region = _region_in(document)
+            raise self._build_not_found_error(ref)
+        document = decode_document(stored.body, ref, self._build_origin(stored))
+        region = _get_region(document)
         if not region:
             raise StateUnreadable(
-                f"The state of stack {stack_name(ref)} is a legacy record that names no region, so its "
+                f"The state of stack {format_stack_name(ref)} is a legacy record that names no region, "
+                f"so its "
                 "resources cannot be located. Deploy the stack once to migrate the record."
             )
         if region != ref.region:
-            raise self._not_found(ref)
+            raise self._build_not_found_error(ref)
         return stored, document
 
-    def _not_found(self, ref: StackRef) -> StateNotFound:
-        where = s3_uri(self.bucket.name, self._keys.state(ref))
+    def _build_not_found_error(self, ref: StackRef) -> StateNotFound:
+        uri = format_s3_uri(self.bucket.name, self._keys.build_state_key(ref))
         return StateNotFound(
-            f"There is no state for stack {stack_name(ref)} ({where}). "
+            f"There is no state for stack {format_stack_name(ref)} ({uri}). "
             "Check the name, the region, the bucket and the prefix, or deploy the stack."
         )
 
-    def _origin(self, stored: Stored) -> StateOrigin:
+    def _build_origin(self, stored: StateObject) -> StateOrigin:
         return StateOrigin(
             bucket=self.bucket.name,
             key=stored.key,
@@ -288,7 +292,7 @@ class StateStore:
         )
 
 
-def _region_in(document: Mapping[str, Any]) -> str:
+def _get_region(document: Mapping[str, Any]) -> str:
     """Return the document's region, or an empty string if invalid, so that messages never echo it."""
     region = document.get("region")
     return region if isinstance(region, str) and _REGION.fullmatch(region) else ""

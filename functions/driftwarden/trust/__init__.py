@@ -4,7 +4,7 @@ botocore parses an HTML page, invalid JSON or an empty body as an empty result, 
 drift. Clients of a validating session retry such a response like a connection error, then raise it.
 """
 
-from driftwarden.trust.repeats import repeat_anyway
-from driftwarden.trust.session import DamagedAnswer, checked_session
+from driftwarden.trust.repeats import retry_transient_error
+from driftwarden.trust.session import MalformedResponseError, create_validating_session
 
-__all__ = ["DamagedAnswer", "checked_session", "repeat_anyway"]
+__all__ = ["MalformedResponseError", "create_validating_session", "retry_transient_error"]

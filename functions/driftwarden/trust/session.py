@@ -18,58 +18,58 @@ from botocore.utils import parse_timestamp
 
 from driftwarden.trust.faults import MIN_ERROR_STATUS, check_http_response, check_parsed_response
 
-_MODEL: Final = "driftwarden.operation"
-_FAULT: Final = "driftwarden.fault"
+_MODEL_KEY: Final = "driftwarden.operation"
+_MALFORMED_KEY: Final = "driftwarden.fault"
 _BAD_GATEWAY: Final = 502
 
 
-class DamagedAnswer(HTTPClientError):  # type: ignore[misc]
+class MalformedResponseError(HTTPClientError):  # type: ignore[misc]
     """The response is truncated, unparsable or not from AWS. Handle it like a connection error."""
 
-    fmt = "{operation} returned a malformed response: {what}"
+    fmt = "{operation} returned a malformed response: {defect}"
 
     @property
-    def what(self) -> str:
+    def defect(self) -> str:
         """What is wrong with the response, such as "an HTML page"."""
-        return str(self.kwargs["what"])
+        return str(self.kwargs["defect"])
 
 
-def checked_session() -> Session:
+def create_validating_session() -> Session:
     """Create a botocore session whose clients validate every response."""
     session = get_session()
-    session.register_component("response_parser_factory", _Parsers())
-    session.register("before-parse", _name_the_operation)
-    session.register("after-call", _refuse)
+    session.register_component("response_parser_factory", _ValidatingParserFactory())
+    session.register("before-parse", _attach_operation_model)
+    session.register("after-call", _raise_if_malformed)
     return session
 
 
-class _Parsers(ResponseParserFactory):  # type: ignore[misc]
+class _ValidatingParserFactory(ResponseParserFactory):  # type: ignore[misc]
     """Caches one stateless parser per protocol; botocore requests a parser for every response."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.set_parser_defaults(timestamp_parser=_moment)
-        self._made: dict[str, _Parser] = {}
+        self.set_parser_defaults(timestamp_parser=_parse_timestamp)
+        self._parsers: dict[str, _ValidatingParser] = {}
 
-    def create_parser(self, protocol_name: str) -> _Parser:
-        made = self._made.get(protocol_name)
-        if made is None:
-            made = self._made[protocol_name] = _Parser(super().create_parser(protocol_name))
-        return made
+    def create_parser(self, protocol_name: str) -> _ValidatingParser:
+        parser = self._parsers.get(protocol_name)
+        if parser is None:
+            parser = self._parsers[protocol_name] = _ValidatingParser(super().create_parser(protocol_name))
+        return parser
 
 
-def _moment(value: Any) -> datetime:
+def _parse_timestamp(value: Any) -> datetime:
     """Parse a timestamp as botocore does, with a fast path for ISO 8601 in UTC."""
     if isinstance(value, str) and value.endswith("Z"):
         try:
             return datetime.fromisoformat(value)
         except ValueError:
             pass
-    moment: datetime = parse_timestamp(value)
-    return moment
+    timestamp: datetime = parse_timestamp(value)
+    return timestamp
 
 
-class _Parser:
+class _ValidatingParser:
     """Wraps a botocore parser and returns a retryable error for malformed responses."""
 
     __slots__ = ("_parser",)
@@ -78,34 +78,34 @@ class _Parser:
         self._parser = parser
 
     def parse(self, response: dict[str, Any], shape: Shape | None) -> dict[str, Any]:
-        fault, parsed = self._checked(response, shape)
-        if not fault:
+        defect, parsed = self._parse_and_check(response, shape)
+        if not defect:
             return parsed
         return {
-            "Error": {"Code": "RequestTimeout", "Message": fault, _FAULT: True},
+            "Error": {"Code": "RequestTimeout", "Message": defect, _MALFORMED_KEY: True},
             "ResponseMetadata": {"HTTPStatusCode": _BAD_GATEWAY, "HTTPHeaders": {}},
         }
 
-    def _checked(self, response: dict[str, Any], shape: Shape | None) -> tuple[str, dict[str, Any]]:
-        model = response["context"].get(_MODEL)
-        fault = check_http_response(model, response) if model else ""
-        if fault:
-            return fault, {}
+    def _parse_and_check(self, response: dict[str, Any], shape: Shape | None) -> tuple[str, dict[str, Any]]:
+        model = response["context"].get(_MODEL_KEY)
+        defect = check_http_response(model, response) if model else ""
+        if defect:
+            return defect, {}
         try:
             parsed: dict[str, Any] = self._parser.parse(response, shape)
         except Exception as error:  # botocore's parsers raise arbitrary errors on unexpected input
             return f"an unparsable body ({type(error).__name__})", {}
         if model and response["status_code"] < MIN_ERROR_STATUS:
-            fault = check_parsed_response(model, response, parsed)
-        return fault, parsed
+            defect = check_parsed_response(model, response, parsed)
+        return defect, parsed
 
 
-def _name_the_operation(operation_model: OperationModel, response_dict: dict[str, Any], **_: Any) -> None:
-    response_dict["context"][_MODEL] = operation_model
+def _attach_operation_model(operation_model: OperationModel, response_dict: dict[str, Any], **_: Any) -> None:
+    response_dict["context"][_MODEL_KEY] = operation_model
 
 
-def _refuse(parsed: dict[str, Any], model: OperationModel, **_: Any) -> None:
+def _raise_if_malformed(parsed: dict[str, Any], model: OperationModel, **_: Any) -> None:
     error = parsed.get("Error")
-    if isinstance(error, dict) and error.get(_FAULT):
+    if isinstance(error, dict) and error.get(_MALFORMED_KEY):
         operation = f"{model.service_model.service_name}:{model.name}"
-        raise DamagedAnswer(operation=operation, what=error["Message"])
+        raise MalformedResponseError(operation=operation, defect=error["Message"])

@@ -9,16 +9,16 @@ from typing import Any, Final
 
 from driftwarden.clients import Clients
 from driftwarden.errors import PublishError
-from driftwarden.refusals import describe
-from driftwarden.reports_bucket.bucket import AWS_FAILURES
+from driftwarden.refusals import format_aws_error
+from driftwarden.reports_bucket.bucket import AWS_ERRORS
 
-PAUSE: Final = timedelta(minutes=5)
+POSTPONE_DELAY: Final = timedelta(minutes=5)
 """Must not exceed the maximum SQS delay of 15 minutes."""
-POSTPONED: Final = "postponed"
+POSTPONED_KEY: Final = "postponed"
 """The message field that contains the postponed scan request."""
 
 
-def postpone(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
+def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
     """Enqueue a scan request to run after `POSTPONE_DELAY`.
 
     Args:
@@ -29,15 +29,16 @@ def postpone(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
     Raises:
         PublishError: sqs:GetQueueUrl or sqs:SendMessage failed.
     """
-    sqs = clients.reader("sqs")
+    sqs = clients.retrying_client("sqs")
     try:
         sqs.send_message(
             QueueUrl=sqs.get_queue_url(QueueName=queue)["QueueUrl"],
-            MessageBody=json.dumps({POSTPONED: dict(request)}),
-            DelaySeconds=int(PAUSE.total_seconds()),
+            MessageBody=json.dumps({POSTPONED_KEY: dict(request)}),
+            DelaySeconds=int(POSTPONE_DELAY.total_seconds()),
         )
-    except AWS_FAILURES as error:
+    except AWS_ERRORS as error:
         raise PublishError(
-            f"SendMessage to the queue {queue} failed ({describe(error)}), so the change waits for the "
+            f"SendMessage to the queue {queue} failed ({format_aws_error(error)}), "
+            f"so the change waits for the "
             "next scheduled scan. Check that the queue exists, and that the role may use it and its KMS key."
         ) from error

@@ -10,13 +10,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from driftwarden.attribution.events import named, wrote
+from driftwarden.attribution.events import get_resource_references, is_successful_write
 from driftwarden.frozen import dataclass
-from driftwarden.watching.names import Names, mentioned
+from driftwarden.watching.names import ResourceIndex, hash_mentioned_identifiers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
-class Touch:
+class ResourceWrite:
     """A write to a resource at time `at` (ISO 8601). `deployer` is true for a deployment principal."""
 
     logical_id: str
@@ -25,16 +25,16 @@ class Touch:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Principals:
+class KnownPrincipals:
     """ARN patterns of deployment principals, and the ARNs of Driftwarden's revert roles."""
 
     deployers: Sequence[str] = ()
-    own: frozenset[str] = frozenset()
+    revert_roles: frozenset[str] = frozenset()
 
 
-def touched(
-    record: Mapping[str, Any], stacks: Iterable[Names], principals: Principals
-) -> list[tuple[Names, Touch]]:
+def match_writes(
+    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], principals: KnownPrincipals
+) -> list[tuple[ResourceIndex, ResourceWrite]]:
     """Find the indexed resources that a CloudTrail record may have modified.
 
     Matching is by name. A false match only causes an extra scan.
@@ -42,39 +42,43 @@ def touched(
     Returns:
         An `(index, write)` pair per resource; none for reads, failed calls and Driftwarden's own reverts.
     """
-    if not wrote(record) or _issuer(record) in principals.own:
+    if not is_successful_write(record) or _get_issuer_arn(record) in principals.revert_roles:
         return []
-    names, place = mentioned(named(record)), (record.get("eventSource"), record.get("awsRegion"))
-    by_deployer = _by_any(record, principals.deployers)
-    at = _time(record)
+    names, origin = (
+        hash_mentioned_identifiers(get_resource_references(record)),
+        (record.get("eventSource"), record.get("awsRegion")),
+    )
+    by_deployer = _matches_principal(record, principals.deployers)
+    at = _get_event_time(record)
     return [
-        (stack, Touch(logical_id=one.logical_id, at=at, deployer=by_deployer))
+        (stack, ResourceWrite(logical_id=resource.logical_id, at=at, deployer=by_deployer))
         for stack in stacks
         if at and record.get("recipientAccountId") == stack.account
-        for one in stack.resources
-        if (one.source, one.region) == place and any(names.issuperset(name) for name in one.names)
+        for resource in stack.resources
+        if (resource.source, resource.region) == origin
+        and any(names.issuperset(name) for name in resource.names)
     ]
 
 
-def _time(record: Mapping[str, Any]) -> str:
+def _get_event_time(record: Mapping[str, Any]) -> str:
     """Return `eventTime`, or an empty string unless it is a valid timestamp with a time zone."""
-    text = _text(record, "eventTime")
+    text = _get_string(record, "eventTime")
     try:
         return text if datetime.fromisoformat(text).tzinfo else ""
     except ValueError:
         return ""
 
 
-def _issuer(record: Mapping[str, Any]) -> str:
-    return _text(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
+def _get_issuer_arn(record: Mapping[str, Any]) -> str:
+    return _get_string(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
 
 
-def _by_any(record: Mapping[str, Any], patterns: Sequence[str]) -> bool:
-    arns = (_text(record, "userIdentity", "arn"), _issuer(record))
+def _matches_principal(record: Mapping[str, Any], patterns: Sequence[str]) -> bool:
+    arns = (_get_string(record, "userIdentity", "arn"), _get_issuer_arn(record))
     return any(arn and fnmatch.fnmatchcase(arn, pattern) for arn in arns for pattern in patterns)
 
 
-def _text(record: Mapping[str, Any], *steps: str) -> str:
+def _get_string(record: Mapping[str, Any], *steps: str) -> str:
     value: Any = record
     for step in steps:
         value = value.get(step) if isinstance(value, Mapping) else None

@@ -30,10 +30,10 @@ class LenientModel(JsonModel):
 class StoredModel(JsonModel):
     """A model that omits unset fields, so adding a field does not change the JSON of older documents."""
 
-    def json_bytes(self) -> bytes:
+    def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON."""
-        return dumps(self.plain(), indent=True)
+        return dumps(self.to_dict(), indent=True)
 
-    def plain(self) -> dict[str, Any]:
+    def to_dict(self) -> dict[str, Any]:
         """Return the fields that are set as JSON values with camelCase keys."""
         return self.model_dump(mode="json", by_alias=True, exclude_unset=True)

@@ -7,27 +7,27 @@ from typing import Any, Final, Literal, TypeAlias
 
 from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
-from driftwarden.wording.lists import one_sided
+from driftwarden.wording.lists import diff_lists
 from driftwarden.wording.plain_json import dumps
 from driftwarden.wording.plain_text import escape_controls
 
-LONGEST_VALUE: Final = 400
-MOST_LINES: Final = 24
+MAX_VALUE_LENGTH: Final = 400
+MAX_VALUE_LINES: Final = 24
 
 Style: TypeAlias = Literal["", "good", "bad", "warn", "added", "removed", "dim", "title", "critical"]
 
-_SIDES: Final = "          "
+_VALUE_INDENT: Final = "          "
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class StyledLine:
     """A line of terminal output and the name of its style."""
 
     text: str
     style: Style = ""
 
 
-def change_lines(path: str, before: Any, after: Any, width: int = 0) -> Iterator[Line]:
+def format_change_lines(path: str, before: Any, after: Any, width: int = 0) -> Iterator[StyledLine]:
     """Yield the indented diff lines for one property.
 
     Args:
@@ -38,54 +38,58 @@ def change_lines(path: str, before: Any, after: Any, width: int = 0) -> Iterator
     """
     name = escape_controls(path)
     if before is ABSENT:
-        yield from _value_lines(f"      + {name}: ", after, "added", width)
+        yield from _format_value_lines(f"      + {name}: ", after, "added", width)
     elif after is ABSENT:
-        yield from _value_lines(f"      - {name}: ", before, "removed", width)
+        yield from _format_value_lines(f"      - {name}: ", before, "removed", width)
     elif isinstance(before, list) and isinstance(after, list):
-        yield from _list_change(name, before, after, width)
+        yield from _format_list_change(name, before, after, width)
     else:
-        yield from _replacement(name, before, after, width)
+        yield from _format_replacement(name, before, after, width)
 
 
-def _replacement(name: str, before: Any, after: Any, width: int, note: str = "") -> Iterator[Line]:
-    line = f"      +/- {name}: {_value(before)} -> {_value(after)}{note}"
+def _format_replacement(
+    name: str, before: Any, after: Any, width: int, note: str = ""
+) -> Iterator[StyledLine]:
+    line = f"      +/- {name}: {_format_value(before)} -> {_format_value(after)}{note}"
     if not width or len(line) <= width:
-        yield Line(line, "bad")
+        yield StyledLine(line, "bad")
         return
-    yield Line(f"      +/- {name}:{note}", "bad")
-    yield from _value_lines(f"{_SIDES}- ", before, "removed", width)
-    yield from _value_lines(f"{_SIDES}+ ", after, "added", width)
+    yield StyledLine(f"      +/- {name}:{note}", "bad")
+    yield from _format_value_lines(f"{_VALUE_INDENT}- ", before, "removed", width)
+    yield from _format_value_lines(f"{_VALUE_INDENT}+ ", after, "added", width)
 
 
-def _list_change(name: str, before: list[Any], after: list[Any], width: int) -> Iterator[Line]:
+def _format_list_change(name: str, before: list[Any], after: list[Any], width: int) -> Iterator[StyledLine]:
     """Yield the removed and added elements, or both lists if only the order differs."""
-    removed, added = one_sided(before, after)
+    removed, added = diff_lists(before, after)
     if not removed and not added:
-        yield from _replacement(name, before, after, width, " (order)")
+        yield from _format_replacement(name, before, after, width, " (order)")
         return
-    yield Line(f"      +/- {name}:", "bad")
+    yield StyledLine(f"      +/- {name}:", "bad")
     for element in removed:
-        yield from _value_lines(f"{_SIDES}- ", element, "removed", width)
+        yield from _format_value_lines(f"{_VALUE_INDENT}- ", element, "removed", width)
     for element in added:
-        yield from _value_lines(f"{_SIDES}+ ", element, "added", width)
+        yield from _format_value_lines(f"{_VALUE_INDENT}+ ", element, "added", width)
 
 
-def _value_lines(lead: str, value: Any, style: Style, width: int) -> Iterator[Line]:
+def _format_value_lines(prefix: str, value: Any, style: Style, width: int) -> Iterator[StyledLine]:
     """Yield the value after `prefix`, pretty-printing an object or list that exceeds `width`."""
-    compact = lead + _value(value)
+    compact = prefix + _format_value(value)
     if not width or len(compact) <= width or not isinstance(value, dict | list):
-        yield Line(compact, style)
+        yield StyledLine(compact, style)
         return
     first, *rest = dumps(value, indent=True).decode().splitlines()
-    yield Line(lead + first, style)
-    indent = " " * (len(lead) - len(lead.lstrip()) + 2)
-    yield from (Line(indent + text, style) for text in rest[:MOST_LINES])
-    if len(rest) > MOST_LINES:
-        yield Line(f"{indent}… ({len(rest) - MOST_LINES:,} more lines; see the JSON report)", "dim")
+    yield StyledLine(prefix + first, style)
+    indent = " " * (len(prefix) - len(prefix.lstrip()) + 2)
+    yield from (StyledLine(indent + text, style) for text in rest[:MAX_VALUE_LINES])
+    if len(rest) > MAX_VALUE_LINES:
+        yield StyledLine(
+            f"{indent}… ({len(rest) - MAX_VALUE_LINES:,} more lines; see the JSON report)", "dim"
+        )
 
 
-def _value(value: Any) -> str:
+def _format_value(value: Any) -> str:
     text = dumps(value).decode()
-    if len(text) <= LONGEST_VALUE:
+    if len(text) <= MAX_VALUE_LENGTH:
         return text
-    return f"{text[:LONGEST_VALUE]}… ({len(text):,} characters)"
+    return f"{text[:MAX_VALUE_LENGTH]}… ({len(text):,} characters)"

@@ -6,22 +6,22 @@ from collections.abc import Iterable
 from typing import Any
 
 
-def one_sided(state: Iterable[Any], aws: Iterable[Any]) -> tuple[list[Any], list[Any]]:
+def diff_lists(state: Iterable[Any], aws: Iterable[Any]) -> tuple[list[Any], list[Any]]:
     """Compare a recorded list with a live list, counting duplicates and ignoring order.
 
     Returns:
         The `(removed, added)` elements, in their original order.
     """
     state, aws = list(state), list(aws)
-    return _without(state, aws), _without(aws, state)
+    return _subtract(state, aws), _subtract(aws, state)
 
 
-def _without(elements: list[Any], others: list[Any]) -> list[Any]:
-    left = list(others)
-    only = []
+def _subtract(elements: list[Any], others: list[Any]) -> list[Any]:
+    unmatched = list(others)
+    remaining = []
     for element in elements:
-        if element in left:
-            left.remove(element)
+        if element in unmatched:
+            unmatched.remove(element)
         else:
-            only.append(element)
-    return only
+            remaining.append(element)
+    return remaining

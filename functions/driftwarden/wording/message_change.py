@@ -5,14 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.wording.excerpt import excerpt, excerpts, fits, json_text, shorten
-from driftwarden.wording.lists import one_sided
+from driftwarden.wording.excerpt import (
+    fits_in_excerpt,
+    format_excerpt,
+    format_excerpt_pair,
+    format_json,
+    shorten,
+)
+from driftwarden.wording.lists import diff_lists
 
-_PATH: Final = 255
-_ABSENT: Final = "(nothing)"
+_MAX_PATH_LENGTH: Final = 255
+_ABSENT_LABEL: Final = "(nothing)"
 
 
-def change_entry(path: str, sides: Mapping[str, Any], *, most: int) -> dict[str, Any]:
+def summarize_change(path: str, sides: Mapping[str, Any], *, max_elements: int) -> dict[str, Any]:
     """Build a size-limited JSON summary of a change.
 
     Args:
@@ -24,22 +30,26 @@ def change_entry(path: str, sides: Mapping[str, Any], *, most: int) -> dict[str,
         `{path, from, to}`. Long values become JSON excerpts, flagged by `shortened`. Long lists are
         summarized as `removed` and `added`, with `removedMore` and `addedMore` counting the rest.
     """
-    entry = {"path": shorten(path, _PATH)}
-    if all(map(fits, sides.values())):
+    entry = {"path": shorten(path, _MAX_PATH_LENGTH)}
+    if all(map(fits_in_excerpt, sides.values())):
         return {**entry, **sides}
     before, after = sides.get("from"), sides.get("to")
     if isinstance(before, list) and isinstance(after, list):
-        removed, added = one_sided(before, after)
+        removed, added = diff_lists(before, after)
         if removed or added:
-            return {**entry, **_elements("removed", removed, most), **_elements("added", added, most)}
-    shown = dict(zip(("from", "to"), excerpts(before, after), strict=True))
-    return {**entry, "shortened": True, **{name: shown[name] for name in sides}}
+            return {
+                **entry,
+                **_summarize_elements("removed", removed, max_elements),
+                **_summarize_elements("added", added, max_elements),
+            }
+    formatted = dict(zip(("from", "to"), format_excerpt_pair(before, after), strict=True))
+    return {**entry, "shortened": True, **{name: formatted[name] for name in sides}}
 
 
-def change_text(entry: Mapping[str, Any]) -> Iterator[str]:
+def format_change_summary(entry: Mapping[str, Any]) -> Iterator[str]:
     """Yield indented text lines for a summary from `summarize_change`."""
     if not {"removed", "added"} & set(entry):
-        yield f"    {entry['path']}: {_side(entry, 'from')} -> {_side(entry, 'to')}"
+        yield f"    {entry['path']}: {_format_side(entry, 'from')} -> {_format_side(entry, 'to')}"
         return
     yield f"    {entry['path']}:"
     for sign, name in (("-", "removed"), ("+", "added")):
@@ -48,13 +58,13 @@ def change_text(entry: Mapping[str, Any]) -> Iterator[str]:
             yield f"      {sign} and {more:,} more"
 
 
-def _elements(name: str, elements: list[Any], most: int) -> dict[str, Any]:
-    shown = {name: [excerpt(element) for element in elements[:most]]} if elements else {}
-    return {**shown, **({f"{name}More": more} if (more := len(elements) - most) > 0 else {})}
+def _summarize_elements(name: str, elements: list[Any], max_elements: int) -> dict[str, Any]:
+    formatted = {name: [format_excerpt(element) for element in elements[:max_elements]]} if elements else {}
+    return {**formatted, **({f"{name}More": more} if (more := len(elements) - max_elements) > 0 else {})}
 
 
-def _side(entry: Mapping[str, Any], name: str) -> str:
+def _format_side(entry: Mapping[str, Any], name: str) -> str:
     if name not in entry:
-        return _ABSENT
-    text: str = entry[name] if "shortened" in entry else json_text(entry[name])
+        return _ABSENT_LABEL
+    text: str = entry[name] if "shortened" in entry else format_json(entry[name])
     return text

@@ -5,20 +5,24 @@ from __future__ import annotations
 from driftwarden.model import StackRef
 from driftwarden.wording.plain_text import escape_controls
 
-_LONGEST_KEY = 1024
+_MAX_KEY_LENGTH = 1024
 
 
-def shown(value: object, limit: int = 200) -> str:
+def format_untrusted(value: object, limit: int = 200) -> str:
     """Convert a value to a string, truncate it to `limit` characters and escape control characters."""
     text = str(value)
     return escape_controls(text if len(text) <= limit else f"{text[:limit]}...")
 
 
-def stack_name(ref: StackRef) -> str:
+def format_stack_name(ref: StackRef) -> str:
     """Format `name (region)`, or only the name if the region is unknown."""
-    return f"{shown(ref.name)} ({shown(ref.region)})" if ref.region else shown(ref.name)
+    return (
+        f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)})"
+        if ref.region
+        else format_untrusted(ref.name)
+    )
 
 
-def s3_uri(bucket: str, key: str = "") -> str:
+def format_s3_uri(bucket: str, key: str = "") -> str:
     """Format `s3://bucket/key` for display, or `s3://bucket` without a key."""
-    return f"s3://{shown(bucket)}" + (f"/{shown(key, _LONGEST_KEY)}" if key else "")
+    return f"s3://{format_untrusted(bucket)}" + (f"/{format_untrusted(key, _MAX_KEY_LENGTH)}" if key else "")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from driftwarden.model import Path
 
 
-def dotted(path: Path) -> str:
+def format_path(path: Path) -> str:
     """Format `("Tags", 0, "Key")` as `Tags[0].Key`. Not reversible, because keys can contain dots."""
     text = ""
     for segment in path:

@@ -26,47 +26,47 @@ def dumps(value: Any, *, indent: bool = False) -> bytes:
 
     Values that JSON cannot represent are replaced by a descriptive string instead of raising an error.
     """
-    raw: bytes = orjson.dumps(plain(value), option=orjson.OPT_INDENT_2 if indent else 0)
+    raw: bytes = orjson.dumps(to_json_value(value), option=orjson.OPT_INDENT_2 if indent else 0)
     return escape_json(raw.decode()).encode()
 
 
-def array(values: Iterable[Any]) -> Iterator[bytes]:
+def stream_json_array(values: Iterable[Any]) -> Iterator[bytes]:
     """Yield an indented JSON array one element at a time.
 
     Interrupted output is invalid JSON, so it cannot be mistaken for a complete result.
     """
-    lead = b"["
+    separator = b"["
     for value in values:
-        yield lead + b"\n  " + dumps(value, indent=True).replace(b"\n", b"\n  ")
-        lead = b","
-    yield b"[]\n" if lead == b"[" else b"\n]\n"
+        yield separator + b"\n  " + dumps(value, indent=True).replace(b"\n", b"\n  ")
+        separator = b","
+    yield b"[]\n" if separator == b"[" else b"\n]\n"
 
 
-def plain(value: Any, depth: int = 0) -> Any:
+def to_json_value(value: Any, depth: int = 0) -> Any:
     """Convert a value to JSON types. Secrets become `***` and unknown objects become `<TypeName>`."""
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, (Mapping, list, tuple, set, frozenset)):
-        return _plain_container(value, depth + 1)
+        return _convert_container(value, depth + 1)
     if isinstance(value, (str, int, float, Decimal)):
-        return _plain_scalar(value)
+        return _convert_scalar(value)
     if isinstance(value, (bytes, bytearray)):
         return b64encode(value).decode()
     return value.isoformat() if isinstance(value, date) else f"<{type(value).__name__}>"
 
 
-def _plain_container(value: Any, depth: int) -> Any:
+def _convert_container(value: Any, depth: int) -> Any:
     if depth > MAX_DEPTH:
         return f"<nested deeper than {MAX_DEPTH} levels>"
     if isinstance(value, Mapping):
-        return {_key(key): plain(item, depth) for key, item in value.items()}
-    items = [plain(item, depth) for item in value]
+        return {_convert_key(key): to_json_value(item, depth) for key, item in value.items()}
+    items = [to_json_value(item, depth) for item in value]
     return sorted(items, key=orjson.dumps) if isinstance(value, (set, frozenset)) else items
 
 
-def _plain_scalar(value: str | int | float | Decimal) -> str | int | float:
+def _convert_scalar(value: str | int | float | Decimal) -> str | int | float:
     if isinstance(value, str):
-        return _text(value)
+        return _convert_string(value)
     if isinstance(value, int):
         if value.bit_length() <= _MAX_INTEGER_BITS:
             return int(value)
@@ -75,7 +75,7 @@ def _plain_scalar(value: str | int | float | Decimal) -> str | int | float:
     return number if isfinite(number) else str(value)
 
 
-def _text(value: str) -> str:
+def _convert_string(value: str) -> str:
     if isinstance(value, SecretText):
         return _MASK
     text = str(value)
@@ -83,7 +83,7 @@ def _text(value: str) -> str:
     return text if text.isascii() else text.encode("utf-8", "replace").decode()
 
 
-def _key(key: Any) -> str:
+def _convert_key(key: Any) -> str:
     if isinstance(key, str):
-        return _text(key)
+        return _convert_string(key)
     return str(key) if isinstance(key, int) else f"<{type(key).__name__}>"

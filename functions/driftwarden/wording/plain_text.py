@@ -9,7 +9,7 @@ from __future__ import annotations
 import unicodedata
 from typing import Final
 
-_UNSAFE: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
+_UNSAFE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"})
 
 # Invisible letters and marks outside the format category (Unicode Default_Ignorable_Code_Point).
 _INVISIBLE: Final = frozenset(
@@ -20,7 +20,7 @@ _INVISIBLE: Final = frozenset(
 ) | frozenset(map(chr, (*range(0xFE00, 0xFE10), *range(0xE0100, 0xE01F0))))
 
 _ASTRAL: Final = 0x10000
-_FEWEST: Final = 2
+_MIN_ALPHANUMERICS: Final = 2
 """Kept low because two Chinese characters can form a sentence."""
 
 
@@ -33,12 +33,12 @@ def escape_controls(text: str) -> str:
     """
     if text.isprintable() and (text.isascii() or _INVISIBLE.isdisjoint(text)):
         return text
-    return text.translate({ord(char): _escaped(char) for char in set(text)})
+    return text.translate({ord(char): _escape_char(char) for char in set(text)})
 
 
-def says_something(text: str) -> bool:
+def has_readable_text(text: str) -> bool:
     """Return whether the text contains at least two visible letters or digits."""
-    return sum(char.isalnum() and char not in _INVISIBLE for char in text) >= _FEWEST
+    return sum(char.isalnum() and char not in _INVISIBLE for char in text) >= _MIN_ALPHANUMERICS
 
 
 def escape_json(document: str) -> str:
@@ -48,10 +48,10 @@ def escape_json(document: str) -> str:
     return "\n".join(map(escape_controls, document.split("\n")))
 
 
-def _escaped(char: str) -> str:
+def _escape_char(char: str) -> str:
     if " " <= char <= "~":
         return char
-    if char not in _INVISIBLE and unicodedata.category(char) not in _UNSAFE:
+    if char not in _INVISIBLE and unicodedata.category(char) not in _UNSAFE_CATEGORIES:
         return char
     code = ord(char)
     if code < _ASTRAL:

@@ -24,22 +24,22 @@ from tests.step_functions import (
     MACHINES,
     REVERT,
     RUN,
-    Missing,
-    StepFunctions,
-    recorded,
+    FakeServiceError,
+    FakeStepFunctions,
+    make_cloudtrail_event,
 )
 
 LOCK = "cdkd/Shop/us-east-1/lock.json"
 WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
 
 
-class Calls:
+class ApiCallRecorder:
     """Records the API calls of all clients and injects failures."""
 
     def __init__(self) -> None:
         self.recorded: list[tuple[str, dict[str, Any]]] = []
         self.failures: list[tuple[Callable[[str, dict[str, Any]], bool], Exception]] = []
-        self.states = StepFunctions()
+        self.states = FakeStepFunctions()
         self.trail: dict[str, str] = {}
 
     def fail(self, operation: str, code: str = "InternalError", *, key: str = "", times: int = 1000) -> None:
@@ -52,11 +52,11 @@ class Calls:
             left[0] -= 1
             return True
 
-        answer = {
+        response = {
             "Error": {"Code": code, "Message": "not today"},
             "ResponseMetadata": {"HTTPStatusCode": 500},
         }
-        self.failures.append((applies, ClientError(answer, operation)))
+        self.failures.append((applies, ClientError(response, operation)))
 
     def recover(self) -> None:
         """Remove all injected failures."""
@@ -78,7 +78,9 @@ class Calls:
             if applies(operation, arguments):
                 raise error
         if operation == "LookupEvents":
-            return {"Events": [{"CloudTrailEvent": recorded(*each)} for each in self.trail.items()]}
+            return {
+                "Events": [{"CloudTrailEvent": make_cloudtrail_event(*item)} for item in self.trail.items()]
+            }
         return self.states.answer(operation, arguments)
 
     @property
@@ -87,16 +89,16 @@ class Calls:
         return self.states.used
 
 
-class Gate:
+class GateHarness:
     """Invokes the handlers in place of the state machines."""
 
-    def __init__(self, world: Any, calls: Calls) -> None:
+    def __init__(self, world: Any, calls: ApiCallRecorder) -> None:
         self.world = world
         self.calls = calls
         self.milliseconds: list[int] = []
-        self.queues = {name: self._queue(name.lower()) for name in ("Orders", "Returns")}
+        self.queues = {name: self._create_queue(name.lower()) for name in ("Orders", "Returns")}
 
-    def _queue(self, name: str) -> str:
+    def _create_queue(self, name: str) -> str:
         sqs = self.world.sqs
         return str(sqs.create_queue(QueueName=name, Attributes={"VisibilityTimeout": "30"})["QueueUrl"])
 
@@ -131,45 +133,45 @@ class Gate:
 
     def snapshot(self) -> Callable[[], None]:
         """Snapshot the buckets, queues and executions, and return a function that restores them."""
-        documents = {bucket: self._stored(bucket) for bucket in ("state", "reports")}
+        documents = {bucket: self._read_bucket(bucket) for bucket in ("state", "reports")}
         seconds = {name: self.live(name) for name in self.queues}
         states = deepcopy(self.states)
 
-        def go_back() -> None:
-            for bucket, kept in documents.items():
-                self._store_only(bucket, kept)
+        def restore() -> None:
+            for bucket, saved in documents.items():
+                self._restore_bucket(bucket, saved)
             for name, then in seconds.items():
                 self.drift(name, seconds=then)
             self.calls.states = deepcopy(states)
             self.calls.recorded.clear()
 
-        return go_back
+        return restore
 
-    def _stored(self, bucket: str) -> dict[str, Any]:
-        found = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
-        return {one["Key"]: self._object(bucket, one["Key"]) for one in found}
+    def _read_bucket(self, bucket: str) -> dict[str, Any]:
+        objects = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
+        return {item["Key"]: self._read_object(bucket, item["Key"]) for item in objects}
 
-    def _object(self, bucket: str, key: str) -> dict[str, Any]:
-        answer = self.world.s3.get_object(Bucket=bucket, Key=key)
-        kept = {name: answer[name] for name in ("ContentType", "Metadata")}
-        return {**kept, "Body": answer["Body"].read(), "ETag": answer["ETag"]}
+    def _read_object(self, bucket: str, key: str) -> dict[str, Any]:
+        response = self.world.s3.get_object(Bucket=bucket, Key=key)
+        saved = {name: response[name] for name in ("ContentType", "Metadata")}
+        return {**saved, "Body": response["Body"].read(), "ETag": response["ETag"]}
 
-    def _store_only(self, bucket: str, kept: dict[str, Any]) -> None:
-        found = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
-        tags = {one["Key"]: one["ETag"] for one in found}
-        for key in tags.keys() - kept.keys():
+    def _restore_bucket(self, bucket: str, saved: dict[str, Any]) -> None:
+        objects = self.world.s3.list_objects_v2(Bucket=bucket).get("Contents", [])
+        tags = {item["Key"]: item["ETag"] for item in objects}
+        for key in tags.keys() - saved.keys():
             self.world.s3.delete_object(Bucket=bucket, Key=key)
-        for key, object_ in kept.items():
+        for key, object_ in saved.items():
             if tags.get(key) != object_["ETag"]:
                 put = {name: value for name, value in object_.items() if name != "ETag"}
                 self.world.s3.put_object(Bucket=bucket, Key=key, **put)
 
     def live(self, name: str) -> int:
         """Return a queue's live visibility timeout."""
-        answer = self.world.sqs.get_queue_attributes(
+        response = self.world.sqs.get_queue_attributes(
             QueueUrl=self.queues[name], AttributeNames=["VisibilityTimeout"]
         )
-        return int(answer["Attributes"]["VisibilityTimeout"])
+        return int(response["Attributes"]["VisibilityTimeout"])
 
     @property
     def is_locked(self) -> bool:
@@ -183,35 +185,35 @@ class Gate:
             self.world.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps({**left, "expiresAt": 1}))
 
     @property
-    def states(self) -> StepFunctions:
+    def states(self) -> FakeStepFunctions:
         """The fake Step Functions service."""
         return self.calls.states
 
-    def request(self, given: dict[str, Any]) -> str:
+    def request(self, execution_input: dict[str, Any]) -> str:
         """Start a `revert` execution and return its ARN."""
         started = [arn for arn in self.states.executions if arn.startswith(f"{REVERT}:")]
-        return self.states.start(f"{REVERT}:request-{len(started) + 1}", given)
+        return self.states.start(f"{REVERT}:request-{len(started) + 1}", execution_input)
 
     def plan(self, **request: Any) -> dict[str, Any]:
         """Invoke the planner, open a run if approval is needed, and return the planner's response."""
-        given = {"stack": "Shop", "region": "us-east-1", "reason": "undo", **request}
-        execution = self.request(given)
-        answer: dict[str, Any] = self.call(plan_revert.handler, {"step": "plan", "execution": execution})
-        if answer["outcome"] == "planned":
-            self._open(execution, answer)
-        return answer
+        execution_input = {"stack": "Shop", "region": "us-east-1", "reason": "undo", **request}
+        execution = self.request(execution_input)
+        response: dict[str, Any] = self.call(plan_revert.handler, {"step": "plan", "execution": execution})
+        if response["outcome"] == "planned":
+            self._open(execution, response)
+        return response
 
     def run(self, plan: dict[str, Any]) -> dict[str, Any]:
         """Return the input of a plan's run."""
-        own = {"planId": plan["planId"], "number": plan["number"], "requestedBy": plan["requestedBy"]}
-        return {"stack": "Shop", "region": "us-east-1", "reason": "undo", **own}
+        run_fields = {"planId": plan["planId"], "number": plan["number"], "requestedBy": plan["requestedBy"]}
+        return {"stack": "Shop", "region": "us-east-1", "reason": "undo", **run_fields}
 
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""
-        made = {**plan, "number": number, "name": f"{plan['planId']}-{number}"}
+        next_run = {**plan, "number": number, "name": f"{plan['planId']}-{number}"}
         execution = self.request({"stack": "Shop", "region": "us-east-1", "reason": "undo"})
-        self._open(execution, made)
-        return made
+        self._open(execution, next_run)
+        return next_run
 
     def _open(self, request: str, plan: dict[str, Any]) -> None:
         """Start a run, as the `revert` state machine does."""
@@ -228,9 +230,11 @@ class Gate:
             request_approval.handler, {"step": "ask", "execution": execution, "taskToken": token}
         )
 
-    def decide(self, plan: dict[str, Any], decision: str = "approve", *, by: str = "d-1", **more: Any) -> Any:
-        given = {"planId": plan["planId"], "decision": decision, "reason": "looked at it", **more}
-        execution = self.states.start(f"{DECIDE}:{by}", given)
+    def decide(
+        self, plan: dict[str, Any], decision: str = "approve", *, by: str = "d-1", **extra: Any
+    ) -> Any:
+        execution_input = {"planId": plan["planId"], "decision": decision, "reason": "looked at it", **extra}
+        execution = self.states.start(f"{DECIDE}:{by}", execution_input)
         return self.call(record_decision.handler, {"step": "decide", "execution": execution})
 
     def cancel(self, plan: dict[str, Any]) -> Any:
@@ -241,31 +245,33 @@ class Gate:
         event = {"step": "execute", "execution": f"{RUN}:{plan['name']}", **event}
         return self.call(execute_revert.handler, event)
 
-    def identify(self, plan: dict[str, Any], *who: str) -> Any:
+    def identify(self, plan: dict[str, Any], *users: str) -> Any:
         """Run the identify step. `users` are the requester, the last approver, then earlier approvers."""
-        carried = self.states.carried(f"{RUN}:{plan['name']}")
-        asked, decided = carried["request"], carried["decision"]["execution"]
-        known = [one for one in self.list_documents("decisions") if one["execution"] == decided]
-        votes = {vote: None for one in known for vote in one.get("votes", [])}
-        self.calls.trail = dict(zip((asked, decided, *votes), who, strict=False))
-        return self._at("Identify", plan, record_decision.handler, "identify")
+        state_input = self.states.get_state_input(f"{RUN}:{plan['name']}")
+        requested, decided = state_input["request"], state_input["decision"]["execution"]
+        decisions = [
+            document for document in self.list_documents("decisions") if document["execution"] == decided
+        ]
+        votes = {vote: None for decision in decisions for vote in decision.get("votes", [])}
+        self.calls.trail = dict(zip((requested, decided, *votes), users, strict=False))
+        return self._invoke_in_state("Identify", plan, record_decision.handler, "identify")
 
     def verify(self, plan: dict[str, Any]) -> Any:
-        return self._at("Verify", plan, plan_revert.handler, "verify")
+        return self._invoke_in_state("Verify", plan, plan_revert.handler, "verify")
 
-    def notify(self, plan: dict[str, Any], ending: str = "executed", **more: Any) -> Any:
+    def notify(self, plan: dict[str, Any], ending: str = "executed", **extra: Any) -> Any:
         state = "NotifyOutcome" if ending == "executed" else f"Notify{ending.capitalize()}"
-        return self._at(state, plan, request_approval.handler, "tell", **more)
+        return self._invoke_in_state(state, plan, request_approval.handler, "tell", **extra)
 
-    def fail(self, given: dict[str, Any], error: dict[str, Any]) -> Any:
+    def fail(self, execution_input: dict[str, Any], error: dict[str, Any]) -> Any:
         """Report a request that failed before a plan was created."""
-        execution = self.request(given)
+        execution = self.request(execution_input)
         self.states.enter(execution, "NotifyFailed", error=error)
         return self.call(request_approval.handler, {"step": "tell", "execution": execution})
 
-    def stop(self, plan: dict[str, Any], **more: Any) -> Any:
+    def stop(self, plan: dict[str, Any], **extra: Any) -> Any:
         """Abort the run and deliver the EventBridge event."""
-        self.states.end(f"{RUN}:{plan['name']}", "ABORTED", **more)
+        self.states.end(f"{RUN}:{plan['name']}", "ABORTED", **extra)
         return self.send_stop_event(plan)
 
     def send_stop_event(self, plan: dict[str, Any]) -> Any:
@@ -277,11 +283,11 @@ class Gate:
         return self.call(request_approval.handler, event)
 
     def wait(self, plan: dict[str, Any], **locked: Any) -> Any:
-        return self._at("NotifyWaiting", plan, request_approval.handler, "wait", locked=locked)
+        return self._invoke_in_state("NotifyWaiting", plan, request_approval.handler, "wait", locked=locked)
 
-    def _at(self, state: str, plan: dict[str, Any], module: Any, step: str, **more: Any) -> Any:
+    def _invoke_in_state(self, state: str, plan: dict[str, Any], module: Any, step: str, **extra: Any) -> Any:
         execution = f"{RUN}:{plan['name']}"
-        self.states.enter(execution, state, **more)
+        self.states.enter(execution, state, **extra)
         return self.call(module, {"step": step, "execution": execution})
 
     def approved(self, *resources: str) -> dict[str, Any]:
@@ -306,29 +312,29 @@ class Gate:
             aws_request_id="request-1",
             get_remaining_time_in_millis=lambda: self.milliseconds.pop(0) if self.milliseconds else 900_000,
         )
-        answer = module.handler(json.loads(json.dumps(event)), context)
-        assert json.loads(json.dumps(answer)) == answer
-        return answer
+        response = module.handler(json.loads(json.dumps(event)), context)
+        assert json.loads(json.dumps(response)) == response
+        return response
 
 
 @pytest.fixture
-def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[Calls]:
-    watched = Calls()
+def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[ApiCallRecorder]:
+    recorder = ApiCallRecorder()
     real = botocore.client.BaseClient._make_api_call
 
     def call(self: Any, operation: str, arguments: dict[str, Any]) -> Any:
         try:
-            answer = watched.before(operation, arguments)
-        except Missing as missing:
-            raise missing.told_by(self, operation) from None
-        return real(self, operation, arguments) if answer is None else answer
+            response = recorder.before(operation, arguments)
+        except FakeServiceError as missing:
+            raise missing.to_client_error(self, operation) from None
+        return real(self, operation, arguments) if response is None else response
 
     monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", call)
-    yield watched
+    yield recorder
 
 
 @pytest.fixture
-def gate(world: Any, calls: Calls, monkeypatch: pytest.MonkeyPatch) -> Gate:
+def gate(world: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
     variables = {
         "APPROVALS_TOPIC_ARN": world.topic,
         "APPROVAL_SECONDS": "3600",
@@ -338,8 +344,8 @@ def gate(world: Any, calls: Calls, monkeypatch: pytest.MonkeyPatch) -> Gate:
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr("driftwarden.gate.witness._PAUSES", ())
+    monkeypatch.setattr("driftwarden.gate.witness._RETRY_DELAYS", ())
     world.s3.create_bucket(Bucket="state")
-    made = Gate(world, calls)
-    made.record()
-    return made
+    harness = GateHarness(world, calls)
+    harness.record()
+    return harness

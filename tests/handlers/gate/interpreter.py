@@ -28,31 +28,31 @@ from moto.stepfunctions.parser.asl.static_analyser import static_analyser
 from moto.stepfunctions.parser.backend import execution_worker
 
 from infra.revert_machines import (
-    Functions,
-    decide_definition,
-    remind_definition,
-    revert_definition,
-    run_definition,
+    WorkflowTargets,
+    build_decide_definition,
+    build_remind_definition,
+    build_revert_definition,
+    build_run_definition,
 )
 
 ACCOUNT: Final = "123456789012"
 ROLE: Final = f"arn:aws:iam::{ACCOUNT}:role/machines"
 FUNCTIONS: Final = ("plan", "ask", "decide", "execute")
-_PATIENCE: Final = 60.0
+_TIMEOUT_SECONDS: Final = 60.0
 
 Function = Callable[[dict[str, Any]], Any]
 
-_READ_ONCE: Final = SimpleNamespace(parse=cache(AmazonStateLanguageParser.parse))
+_CACHED_PARSER: Final = SimpleNamespace(parse=cache(AmazonStateLanguageParser.parse))
 """Parse cache for moto's read-only consumers, which parse each new definition twice."""
 
 
-def _program(definition: str) -> Any:
+def _build_program(definition: str) -> Any:
     """Build a separate program for one execution from the cached parse tree."""
-    _, tree = _READ_ONCE.parse(definition)
+    _, tree = _CACHED_PARSER.parse(definition)
     return Preprocessor().visit(tree), tree
 
 
-def machine_arn(name: str) -> str:
+def build_machine_arn(name: str) -> str:
     return f"arn:aws:states:us-east-1:{ACCOUNT}:stateMachine:Driftwarden-{name}"
 
 
@@ -66,36 +66,40 @@ class Interpreter:
         monkeypatch.setattr(retrier, "time", SimpleNamespace(sleep=lambda seconds: None))
         monkeypatch.setattr(lambda_eval_utils, "_invoke_lambda_function", self._invoke)
         monkeypatch.setattr(StateTaskServiceSfn, "_eval_service_task", _start_execution)
-        for looking in (models, static_analyser):
-            monkeypatch.setattr(looking, "AmazonStateLanguageParser", _READ_ONCE)
-        monkeypatch.setattr(execution_worker, "AmazonStateLanguageParser", SimpleNamespace(parse=_program))
+        for module in (models, static_analyser):
+            monkeypatch.setattr(module, "AmazonStateLanguageParser", _CACHED_PARSER)
+        monkeypatch.setattr(
+            execution_worker, "AmazonStateLanguageParser", SimpleNamespace(parse=_build_program)
+        )
         self.functions: dict[str, Function] = {}
         self.calls: list[str] = []
         self.client = boto3.client("stepfunctions")
-        for name, definition in _definitions(approval_seconds, four_eyes).items():
+        for name, definition in _build_definitions(approval_seconds, four_eyes).items():
             self.client.create_state_machine(
                 name=f"Driftwarden-{name}", definition=json.dumps(definition), roleArn=ROLE
             )
 
-    def start(self, machine: str, given: dict[str, Any], name: str = "") -> str:
+    def start(self, machine: str, execution_input: dict[str, Any], name: str = "") -> str:
         """Start an execution. moto does not generate names, so one is always passed."""
-        arn, name = machine_arn(machine), name or str(uuid.uuid4())
-        made = self.client.start_execution(stateMachineArn=arn, input=json.dumps(given), name=name)
-        return str(made["executionArn"])
+        arn, name = build_machine_arn(machine), name or str(uuid.uuid4())
+        response = self.client.start_execution(
+            stateMachineArn=arn, input=json.dumps(execution_input), name=name
+        )
+        return str(response["executionArn"])
 
-    def finished(self, execution: str) -> dict[str, Any]:
+    def wait_for_end(self, execution: str) -> dict[str, Any]:
         """Wait for an execution to end and return its description."""
-        found: dict[str, Any] = self.until(lambda: self._over(execution))
-        return found
+        result: dict[str, Any] = self.wait_until(lambda: self._describe_if_ended(execution))
+        return result
 
     def stop(self) -> None:
         """Stop all running executions so that they cannot affect other tests."""
         for machine in self.client.list_state_machines()["stateMachines"]:
-            found = self.client.list_executions(
+            result = self.client.list_executions(
                 stateMachineArn=machine["stateMachineArn"], statusFilter="RUNNING"
             )
-            for execution in found["executions"]:
-                self.until(partial(self._is_stopped, execution["executionArn"]))
+            for execution in result["executions"]:
+                self.wait_until(partial(self._is_stopped, execution["executionArn"]))
 
     def _is_stopped(self, execution: str) -> bool:
         """Try to stop an execution. moto fails until the execution's thread has started."""
@@ -105,22 +109,22 @@ class Interpreter:
             return False
         return True
 
-    def until(self, look: Callable[[], Any]) -> Any:
-        end = time.monotonic() + _PATIENCE
-        while not (found := look()):
+    def wait_until(self, condition: Callable[[], Any]) -> Any:
+        end = time.monotonic() + _TIMEOUT_SECONDS
+        while not (result := condition()):
             if time.monotonic() > end:
                 raise AssertionError(f"Timed out after these steps: {self.calls}")
             time.sleep(0.02)
-        return found
+        return result
 
-    def states(self, execution: str) -> list[str]:
+    def list_states(self, execution: str) -> list[str]:
         """Return the states that an execution entered, in order."""
         events = self.client.get_execution_history(executionArn=execution, maxResults=1000)["events"]
         return [e["stateEnteredEventDetails"]["name"] for e in events if "stateEnteredEventDetails" in e]
 
-    def _over(self, execution: str) -> dict[str, Any] | None:
-        found: dict[str, Any] = self.client.describe_execution(executionArn=execution)
-        return None if found["status"] == "RUNNING" else found
+    def _describe_if_ended(self, execution: str) -> dict[str, Any] | None:
+        result: dict[str, Any] = self.client.describe_execution(executionArn=execution)
+        return None if result["status"] == "RUNNING" else result
 
     def _invoke(self, parameters: dict[str, Any], region: str, state_credentials: Any) -> dict[str, Any]:
         name = parameters["FunctionName"]
@@ -129,8 +133,8 @@ class Interpreter:
         try:
             return {"StatusCode": 200, "Payload": self.functions[name](event)}
         except Exception as error:
-            told = {"errorType": type(error).__name__, "errorMessage": str(error)}
-            return {"StatusCode": 200, "FunctionError": "Unhandled", "Payload": told}
+            payload = {"errorType": type(error).__name__, "errorMessage": str(error)}
+            return {"StatusCode": 200, "FunctionError": "Unhandled", "Payload": payload}
 
 
 def _start_execution(
@@ -142,18 +146,23 @@ def _start_execution(
 ) -> None:
     """Use PascalCase fields as Step Functions does. moto uses boto3's camelCase."""
     client = boto3.client("stepfunctions", region_name=resource_runtime_part.region)
-    given = {name[0].lower() + name[1:]: value for name, value in normalised_parameters.items()}
-    made = client.start_execution(**given)
-    env.stack.append({"ExecutionArn": made["executionArn"], "StartDate": made["startDate"].isoformat()})
+    execution_input = {name[0].lower() + name[1:]: value for name, value in normalised_parameters.items()}
+    response = client.start_execution(**execution_input)
+    env.stack.append(
+        {"ExecutionArn": response["executionArn"], "StartDate": response["startDate"].isoformat()}
+    )
 
 
-def _definitions(approval_seconds: int, four_eyes: bool) -> dict[str, Any]:
-    functions = Functions(
-        partition="aws", run=machine_arn("run"), remind=machine_arn("remind"), **{n: n for n in FUNCTIONS}
+def _build_definitions(approval_seconds: int, four_eyes: bool) -> dict[str, Any]:
+    functions = WorkflowTargets(
+        partition="aws",
+        run=build_machine_arn("run"),
+        remind=build_machine_arn("remind"),
+        **{n: n for n in FUNCTIONS},
     )
     return {
-        "revert": revert_definition(functions),
-        "run": run_definition(functions, approval_seconds=approval_seconds, four_eyes=four_eyes),
-        "remind": remind_definition(functions, approval_seconds=approval_seconds),
-        "decide": decide_definition(functions),
+        "revert": build_revert_definition(functions),
+        "run": build_run_definition(functions, approval_seconds=approval_seconds, four_eyes=four_eyes),
+        "remind": build_remind_definition(functions, approval_seconds=approval_seconds),
+        "decide": build_decide_definition(functions),
     }

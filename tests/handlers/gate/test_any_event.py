@@ -16,10 +16,10 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.errors import ConfigurationError, DriftwardenError, UsageError
-from record_decision.inputs import Cancellation, DecisionInput
-from runtime.function import Environment
-from runtime.gate import RevertRequest, parse
-from scan_stack.event import ScanEvent, named_stack, parse_event
+from record_decision.inputs import CancellationInput, DecisionInput
+from runtime.function import ScannerEnvironment
+from runtime.gate import RevertRequest, parse_input
+from scan_stack.event import ScanEvent, extract_stack_ref, parse_event
 
 SCAN: dict[str, Any] = {
     "stack": "Shop",
@@ -30,7 +30,12 @@ SCAN: dict[str, Any] = {
     "undeclared": "report",
     "scheduledTime": "2025-01-01T00:00:00Z",
 }
-GATE = (execute_revert.handler, plan_revert.handler, record_decision.handler, request_approval.handler)
+GATE_HANDLERS = (
+    execute_revert.handler,
+    plan_revert.handler,
+    record_decision.handler,
+    request_approval.handler,
+)
 STEPS = (
     "plan",
     "verify",
@@ -44,7 +49,7 @@ STEPS = (
     "remind",
     "stopped",
 )
-ENVIRONMENT = Environment.load(
+ENVIRONMENT = ScannerEnvironment.load(
     {"REPORTS_BUCKET": "reports", "ALERTS_TOPIC_ARN": "arn:aws:sns:us-east-1:111122223333:alerts"}
 )
 
@@ -56,24 +61,24 @@ values = st.recursive(
 
 
 @st.composite
-def typed_over(draw: st.DrawFn, event: dict[str, Any]) -> Any:
+def mutate_event(draw: st.DrawFn, event: dict[str, Any]) -> Any:
     """Draw the event with fields replaced, removed or added, or an arbitrary JSON value."""
     if draw(st.integers(0, 9)) == 0:
         return draw(values)
     names = [*event, "unknown"]
-    made = dict(event)
+    mutated = dict(event)
     for name in draw(st.lists(st.sampled_from(names), max_size=3)):
         if draw(st.booleans()):
-            made.pop(name, None)
+            mutated.pop(name, None)
         else:
-            made[name] = draw(values)
-    return made
+            mutated[name] = draw(values)
+    return mutated
 
 
 @settings(max_examples=80, deadline=None)
-@given(typed_over(SCAN))
+@given(mutate_event(SCAN))
 def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
-    named = named_stack(event)
+    named = extract_stack_ref(event)
     try:
         parsed = parse_event(event, ENVIRONMENT)
     except (UsageError, ConfigurationError) as error:
@@ -85,20 +90,22 @@ def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
 
 @settings(max_examples=60, deadline=None)
 @given(
-    st.sampled_from([RevertRequest, DecisionInput, Cancellation]),
-    typed_over({"stack": "Shop", "region": "us-east-1", "reason": "r", "planId": "p", "decision": "approve"}),
+    st.sampled_from([RevertRequest, DecisionInput, CancellationInput]),
+    mutate_event(
+        {"stack": "Shop", "region": "us-east-1", "reason": "r", "planId": "p", "decision": "approve"}
+    ),
 )
 def test_any_gate_input_is_parsed_or_rejected(model: Any, given: Any) -> None:
     try:
-        parse(model, given, "an input")
+        parse_input(model, given, "an input")
     except UsageError as error:
         assert str(error).startswith("The input is not an input")
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(
-    st.sampled_from(GATE),
-    typed_over({"step": "plan", "execution": "arn:aws:states:us-east-1:1:execution:x:y", "taskToken": "t"}),
+    st.sampled_from(GATE_HANDLERS),
+    mutate_event({"step": "plan", "execution": "arn:aws:states:us-east-1:1:execution:x:y", "taskToken": "t"}),
     st.sampled_from(STEPS),
 )
 def test_any_unverified_invocation_is_rejected_without_writes(

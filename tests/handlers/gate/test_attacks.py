@@ -12,7 +12,7 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from driftwarden.errors import ApprovalExpired, ForgedCall, NotAllowed, UnknownPlan, UsageError
+from driftwarden.errors import ApprovalExpired, NotAllowed, UnknownPlan, UnverifiedInvocationError, UsageError
 from tests.step_functions import DECIDE, REVERT, RUN
 
 
@@ -20,13 +20,13 @@ from tests.step_functions import DECIDE, REVERT, RUN
 def plan(gate: Any) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
-    made: dict[str, Any] = gate.plan()
-    gate.request_approval(made)
+    pending: dict[str, Any] = gate.plan()
+    gate.request_approval(pending)
     gate.world.alerts()
-    return made
+    return pending
 
 
-def decision_of(plan: dict[str, Any], *resources: str, by: str = "d-1") -> dict[str, Any]:
+def make_decision(plan: dict[str, Any], *resources: str, by: str = "d-1") -> dict[str, Any]:
     return {
         "schemaVersion": 1,
         "planId": plan["planId"],
@@ -47,18 +47,18 @@ def forge(gate: Any, key: str, document: dict[str, Any]) -> None:
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
 
 
-def told(gate: Any) -> list[str]:
-    return [json.loads(notice["Message"])["kind"] for notice in gate.world.alerts()]
+def receive_notification_kinds(gate: Any) -> list[str]:
+    return [json.loads(notification["Message"])["kind"] for notification in gate.world.alerts()]
 
 
-def nothing_happened(gate: Any) -> bool:
+def is_unmodified(gate: Any) -> bool:
     return not gate.calls.writes and (gate.live("Orders"), gate.live("Returns")) == (120, 120)
 
 
-class TestTheRecorderCalledDirectly:
-    def call(self, gate: Any, plan: dict[str, Any], execution: str, **more: Any) -> Any:
+class TestDirectRecorderInvocation:
+    def call(self, gate: Any, plan: dict[str, Any], execution: str, **extra: Any) -> Any:
         forged = {"planId": plan["planId"], "decision": "approve", "reason": "forged", "decidedBy": "boss"}
-        event = {"step": "decide", "execution": execution, "decision": forged, **more}
+        event = {"step": "decide", "execution": execution, "decision": forged, **extra}
         return gate.call(record_decision.handler, event)
 
     @pytest.mark.parametrize(
@@ -68,22 +68,22 @@ class TestTheRecorderCalledDirectly:
     def test_unknown_execution_is_rejected_and_reported(
         self, gate: Any, plan: dict[str, Any], execution: str
     ) -> None:
-        with pytest.raises(ForgedCall):
+        with pytest.raises(UnverifiedInvocationError):
             self.call(gate, plan, execution)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
-        assert told(gate) == ["callRefused"]
+        assert receive_notification_kinds(gate) == ["callRefused"]
 
     def test_ended_execution_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
-        over = gate.states.start(f"{DECIDE}:old", {"planId": plan["planId"], "decision": "approve"})
-        gate.states.end(over, "SUCCEEDED")
-        with pytest.raises(ForgedCall, match="not running"):
-            self.call(gate, plan, over)
+        ended = gate.states.start(f"{DECIDE}:old", {"planId": plan["planId"], "decision": "approve"})
+        gate.states.end(ended, "SUCCEEDED")
+        with pytest.raises(UnverifiedInvocationError, match="not running"):
+            self.call(gate, plan, ended)
         assert gate.list_documents("decisions") == []
 
     def test_revert_execution_cannot_approve(self, gate: Any, plan: dict[str, Any]) -> None:
-        asking = gate.request({"planId": plan["planId"], "decision": "approve", "reason": "let me"})
-        with pytest.raises(ForgedCall):
-            self.call(gate, plan, asking)
+        request_arn = gate.request({"planId": plan["planId"], "decision": "approve", "reason": "let me"})
+        with pytest.raises(UnverifiedInvocationError):
+            self.call(gate, plan, request_arn)
 
     def test_execution_input_overrides_event(self, gate: Any, plan: dict[str, Any]) -> None:
         running = gate.states.start(
@@ -98,64 +98,72 @@ class TestTheRecorderCalledDirectly:
         )
 
 
-class TestTheExecutorCalledDirectly:
+class TestDirectExecutorInvocation:
     def test_forged_decision_is_rejected_while_run_waits(self, gate: Any, plan: dict[str, Any]) -> None:
-        forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
+        forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         run = {**gate.run(plan), "decision": {"decision": "approve", "execution": "x", "digest": "0" * 64}}
-        with pytest.raises(ForgedCall, match="is not in state Execute"):
+        with pytest.raises(UnverifiedInvocationError, match="is not in state Execute"):
             gate.execute(plan, run=run)
-        assert nothing_happened(gate)
-        assert told(gate) == ["callRefused"]
+        assert is_unmodified(gate)
+        assert receive_notification_kinds(gate) == ["callRefused"]
 
     def test_widened_decision_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "resources": ["Orders", "Returns"]})
-        with pytest.raises(ForgedCall, match="does not match the one that the run received"):
+        with pytest.raises(UnverifiedInvocationError, match="does not match the one that the run received"):
             gate.execute(plan)
-        assert nothing_happened(gate)
-        assert told(gate) == ["callRefused"]
+        assert is_unmodified(gate)
+        assert receive_notification_kinds(gate) == ["callRefused"]
 
     def test_overwritten_rejection_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
-        forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
-        with pytest.raises(ForgedCall):
+        forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
+        with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_matching_digest_without_approver_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         """Simulates a stolen task token."""
-        from driftwarden.remedy.digest import digest_of
+        from driftwarden.remedy.digest import compute_digest
 
-        forged = decision_of(plan, by="d-9")
+        forged = make_decision(plan, by="d-9")
         gate.states.start(f"{DECIDE}:d-9", {"planId": "0" * 64, "decision": "approve", "reason": "another"})
         forge(gate, f"decisions/{plan['planId']}/1.json", forged)
-        handed = {"decision": "approve", "execution": forged["execution"], "digest": digest_of(forged)}
-        gate.states.enter(f"{RUN}:{plan['name']}", "Execute", decision=handed)
-        with pytest.raises(ForgedCall):
+        reference = {
+            "decision": "approve",
+            "execution": forged["execution"],
+            "digest": compute_digest(forged),
+        }
+        gate.states.enter(f"{RUN}:{plan['name']}", "Execute", decision=reference)
+        with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_approval_of_earlier_run_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         (recorded,) = gate.list_documents("decisions")
-        said = gate.states.executions[recorded["execution"]]
-        said["startDate"] -= timedelta(days=1)
-        with pytest.raises(ForgedCall, match="does not match the input of"):
+        description = gate.states.executions[recorded["execution"]]
+        description["startDate"] -= timedelta(days=1)
+        with pytest.raises(UnverifiedInvocationError, match="does not match the input of"):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     @pytest.mark.parametrize("which", ["run", "decision", "request"])
     def test_redriven_execution_is_rejected(self, gate: Any, plan: dict[str, Any], which: str) -> None:
         """A failed or stopped execution can be redriven days later."""
         gate.decide(plan)
         run = f"{RUN}:{plan['name']}"
-        carried = gate.states.carried(run)
-        redriven = {"run": run, "decision": carried["decision"]["execution"], "request": carried["request"]}
+        state_input = gate.states.get_state_input(run)
+        redriven = {
+            "run": run,
+            "decision": state_input["decision"]["execution"],
+            "request": state_input["request"],
+        }
         gate.states.executions[redriven[which]]["redriveCount"] = 1
-        with pytest.raises(ForgedCall, match="was redriven"):
+        with pytest.raises(UnverifiedInvocationError, match="was redriven"):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_executor_enforces_four_eyes(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
@@ -163,40 +171,40 @@ class TestTheExecutorCalledDirectly:
         """An administrator could remove the Identify state from the state machine."""
         monkeypatch.setenv("FOUR_EYES", "true")
         gate.decide(plan)
-        request = gate.states.carried(f"{RUN}:{plan['name']}")["request"]
+        request = gate.states.get_state_input(f"{RUN}:{plan['name']}")["request"]
         gate.calls.trail = {request: "ann", f"{DECIDE}:d-1": "ann"}
         with pytest.raises(NotAllowed, match="may be the same person"):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_after_the_run_was_stopped_nothing_is_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
-        with pytest.raises(ForgedCall, match=r"not running \(ABORTED\)"):
+        with pytest.raises(UnverifiedInvocationError, match=r"not running \(ABORTED\)"):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_after_the_request_expired_nothing_is_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.states.enter(f"{RUN}:{plan['name']}", "NotifyExpired")
-        forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
-        with pytest.raises(ForgedCall):
+        forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
+        with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
         gate.states.end(f"{RUN}:{plan['name']}", "SUCCEEDED")
-        with pytest.raises(ForgedCall):
+        with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
     def test_completed_run_is_not_executed_again(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.verify(plan)
         gate.drift()
-        with pytest.raises(ForgedCall, match="is not in state Execute"):
+        with pytest.raises(UnverifiedInvocationError, match="is not in state Execute"):
             gate.execute(plan)
-        assert nothing_happened(gate)
+        assert is_unmodified(gate)
 
 
-class TestADecisionForARunThatIsOver:
+class TestStaleDecisions:
     def test_after_the_run_was_stopped_nothing_is_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
         with pytest.raises(ApprovalExpired, match=r"has ended \(ABORTED\)"):
@@ -204,8 +212,8 @@ class TestADecisionForARunThatIsOver:
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
     def test_retried_approval_does_not_apply_to_next_run(self, gate: Any, plan: dict[str, Any]) -> None:
-        given = {"planId": plan["planId"], "decision": "approve", "reason": "looked at it"}
-        old = gate.states.start(f"{DECIDE}:old", given)
+        execution_input = {"planId": plan["planId"], "decision": "approve", "reason": "looked at it"}
+        old = gate.states.start(f"{DECIDE}:old", execution_input)
         gate.states.executions[old]["startDate"] -= timedelta(minutes=5)
         with pytest.raises(ApprovalExpired, match="an earlier request"):
             gate.call(record_decision.handler, {"step": "decide", "execution": old})
@@ -218,7 +226,7 @@ class TestADecisionForARunThatIsOver:
         assert gate.plan()["number"] == 2
 
 
-class TestRunsThatNobodyOpened:
+class TestForgedRuns:
     @pytest.mark.parametrize("field", ["planId", "number", "decision", "request", "plan"])
     def test_a_request_with_the_fields_of_a_run_is_refused(self, gate: Any, field: str) -> None:
         gate.drift()
@@ -226,46 +234,46 @@ class TestRunsThatNobodyOpened:
             gate.plan(**{field: "x"})
         assert gate.list_documents("plans") == []
 
-    def own_run(self, gate: Any, plan: dict[str, Any], request: str) -> dict[str, Any]:
+    def start_forged_run(self, gate: Any, plan: dict[str, Any], request: str) -> dict[str, Any]:
         """Start a run of an existing plan directly, bypassing `revert`."""
-        mine = {**plan, "number": 2, "name": f"{plan['planId']}-2"}
+        forged_run = {**plan, "number": 2, "name": f"{plan['planId']}-2"}
         decision = {"decision": "approve", "execution": f"{DECIDE}:d-1", "digest": "0" * 64}
-        given = {**gate.run(mine), "request": request, "decision": decision}
-        gate.states.start(f"{RUN}:{mine['name']}", given)
-        return mine
+        execution_input = {**gate.run(forged_run), "request": request, "decision": decision}
+        gate.states.start(f"{RUN}:{forged_run['name']}", execution_input)
+        return forged_run
 
     @pytest.mark.parametrize("request_", ["", "x", f"{REVERT}:request-1", f"{REVERT}:none", f"{DECIDE}:d-1"])
     def test_forged_run_is_neither_announced_nor_executed(
         self, gate: Any, plan: dict[str, Any], request_: str
     ) -> None:
-        mine = self.own_run(gate, plan, request_)
-        with pytest.raises(ForgedCall):
-            gate.request_approval(mine, token="mine")
-        gate.states.enter(f"{RUN}:{mine['name']}", "Execute")
-        with pytest.raises(ForgedCall):
-            gate.execute(mine)
-        assert nothing_happened(gate)
+        forged_run = self.start_forged_run(gate, plan, request_)
+        with pytest.raises(UnverifiedInvocationError):
+            gate.request_approval(forged_run, token="mine")
+        gate.states.enter(f"{RUN}:{forged_run['name']}", "Execute")
+        with pytest.raises(UnverifiedInvocationError):
+            gate.execute(forged_run)
+        assert is_unmodified(gate)
         assert len(gate.list_documents("approvals")) == 1
-        assert told(gate) == ["callRefused", "callRefused"]
+        assert receive_notification_kinds(gate) == ["callRefused", "callRefused"]
 
     def test_modified_run_input_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         execution = f"{RUN}:{plan['name']}"
-        carried = json.loads(gate.states.executions[execution]["input"])
-        gate.states.executions[execution]["input"] = json.dumps({**carried, "reason": "something else"})
-        with pytest.raises(ForgedCall, match="was not started by"):
+        state_input = json.loads(gate.states.executions[execution]["input"])
+        gate.states.executions[execution]["input"] = json.dumps({**state_input, "reason": "something else"})
+        with pytest.raises(UnverifiedInvocationError, match="was not started by"):
             gate.request_approval(plan)
 
     def test_approval_request_of_forged_run_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
-        (asked,) = gate.list_documents("approvals")
-        mine = self.own_run(gate, plan, "x")
-        forged = {**asked, "number": 2, "execution": f"{RUN}:{mine['name']}", "taskToken": "mine"}
+        (approval,) = gate.list_documents("approvals")
+        forged_run = self.start_forged_run(gate, plan, "x")
+        forged = {**approval, "number": 2, "execution": f"{RUN}:{forged_run['name']}", "taskToken": "mine"}
         forge(gate, f"approvals/{plan['planId']}/2-x.json", forged)
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
     def test_approval_request_with_wrong_execution_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
-        (asked,) = gate.list_documents("approvals")
-        forge(gate, f"approvals/{plan['planId']}/9-x.json", {**asked, "number": 9, "taskToken": "mine"})
+        (approval,) = gate.list_documents("approvals")
+        forge(gate, f"approvals/{plan['planId']}/9-x.json", {**approval, "number": 9, "taskToken": "mine"})
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
@@ -276,21 +284,21 @@ class TestRunsThatNobodyOpened:
             gate.decide(plan)
 
 
-class TestTheOthersCalledDirectly:
+class TestOtherDirectInvocations:
     def test_forged_outcome_is_not_published(self, gate: Any, plan: dict[str, Any]) -> None:
         event = {"step": "tell", "ending": "executed", "execution": f"{RUN}:{plan['name']}"}
-        with pytest.raises(ForgedCall, match="is not in state Notify"):
+        with pytest.raises(UnverifiedInvocationError, match="is not in state Notify"):
             gate.call(request_approval.handler, event)
-        assert (gate.list_documents("outcomes"), told(gate)) == ([], ["callRefused"])
+        assert (gate.list_documents("outcomes"), receive_notification_kinds(gate)) == ([], ["callRefused"])
 
     def test_running_execution_is_not_reported_as_stopped(self, gate: Any, plan: dict[str, Any]) -> None:
-        with pytest.raises(ForgedCall, match="was not stopped"):
+        with pytest.raises(UnverifiedInvocationError, match="was not stopped"):
             gate.send_stop_event(plan)
         assert gate.list_documents("outcomes") == []
 
     def test_early_verification_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
-        with pytest.raises(ForgedCall, match="is not in state Verify"):
+        with pytest.raises(UnverifiedInvocationError, match="is not in state Verify"):
             gate.call(plan_revert.handler, {"step": "verify", "execution": f"{RUN}:{plan['name']}"})
         assert gate.list_documents("verifications") == []
 
@@ -307,7 +315,7 @@ class TestTheOthersCalledDirectly:
                 gate.call(module.handler, event)
 
 
-class TestTheRecordOfWhatHappened:
+class TestAuditIntegrity:
     def test_request_named_like_run_keeps_both_outcomes(self, gate: Any, plan: dict[str, Any]) -> None:
         """Callers choose the names of `revert` executions."""
         gate.notify(plan, "expired")
@@ -315,14 +323,17 @@ class TestTheRecordOfWhatHappened:
         named = gate.states.start(f"{REVERT}:{plan['name']}", request)
         gate.states.enter(named, "NotifyFailed", error={"Error": "GateError", "Cause": "no"})
         gate.call(request_approval.handler, {"step": "tell", "execution": named})
-        assert sorted(one["ending"] for one in gate.list_documents("outcomes")) == ["expired", "failed"]
+        assert sorted(document["ending"] for document in gate.list_documents("outcomes")) == [
+            "expired",
+            "failed",
+        ]
 
     def test_decision_overwritten_after_execution_fails_run(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         gate.execute(plan)
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "decidedBy": "the boss"})
-        with pytest.raises(ForgedCall, match="does not match the one that the run received"):
+        with pytest.raises(UnverifiedInvocationError, match="does not match the one that the run received"):
             gate.verify(plan)
         assert gate.notify(plan)["ending"] == "failed"
         (outcome,) = gate.list_documents("outcomes")
@@ -330,7 +341,7 @@ class TestTheRecordOfWhatHappened:
         assert "was not received by the run" in outcome["error"]
 
     def test_undelivered_decision_is_omitted_from_outcome(self, gate: Any, plan: dict[str, Any]) -> None:
-        forge(gate, f"decisions/{plan['planId']}/1.json", decision_of(plan))
+        forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         gate.notify(plan, "expired")
         (outcome,) = gate.list_documents("outcomes")
         assert (outcome["ending"], outcome["decision"]) == ("expired", None)

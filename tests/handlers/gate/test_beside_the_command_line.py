@@ -11,9 +11,9 @@ import pytest
 
 from driftwarden.cli.main import main
 from driftwarden.errors import LockHeld
-from tests.interleavings.steps import Program, stepping
+from tests.interleavings.steps import SteppedProgram, enable_stepping
 
-Start: TypeAlias = Callable[[Any, dict[str, Any]], Program]
+Start: TypeAlias = Callable[[Any, dict[str, Any]], SteppedProgram]
 
 STATE = "cdkd/Shop/us-east-1/state.json"
 
@@ -23,26 +23,26 @@ def is_shared(operation: str, parameters: Any) -> bool:
     return "QueueUrl" in parameters or parameters.get("Bucket") == "state"
 
 
-def changes_something(operation: str, parameters: Any) -> bool:
+def is_write(operation: str, parameters: Any) -> bool:
     """Select the crash points that matter: crashes between two reads are equivalent."""
     return operation.startswith(("Put", "Delete", "Set"))
 
 
-def execute(gate: Any, plan: dict[str, Any], stops: Callable[[str, Any], bool] = is_shared) -> Program:
-    return Program("execute", lambda: gate.execute(plan), stops)
+def execute(gate: Any, plan: dict[str, Any], stops: Callable[[str, Any], bool] = is_shared) -> SteppedProgram:
+    return SteppedProgram("execute", lambda: gate.execute(plan), stops)
 
 
-def revert(gate: Any, plan: dict[str, Any]) -> Program:
+def revert(gate: Any, plan: dict[str, Any]) -> SteppedProgram:
     return _command("--revert", "--concurrency", "1")
 
 
-def accept(gate: Any, plan: dict[str, Any]) -> Program:
+def accept(gate: Any, plan: dict[str, Any]) -> SteppedProgram:
     return _command("--accept")
 
 
-def _command(*what: str) -> Program:
-    arguments = ("drift", "Shop", "--state-bucket", "state", "--yes", *what)
-    return Program(" ".join(arguments), lambda: main(arguments), is_shared)
+def _command(*options: str) -> SteppedProgram:
+    arguments = ("drift", "Shop", "--state-bucket", "state", "--yes", *options)
+    return SteppedProgram(" ".join(arguments), lambda: main(arguments), is_shared)
 
 
 @pytest.fixture
@@ -52,32 +52,32 @@ def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any
     def approved() -> Iterator[tuple[int, dict[str, Any]]]:
         gate.drift("Orders")
         plan = gate.approved()
-        begin_again = gate.snapshot()
+        restore = gate.snapshot()
         for number in count():
-            begin_again()
+            restore()
             yield number, plan
 
-    with stepping():
+    with enable_stepping():
         yield approved
 
 
-def recorded(gate: Any) -> dict[str, int]:
+def get_recorded_timeouts(gate: Any) -> dict[str, int]:
     document = json.loads(gate.world.s3.get_object(Bucket="state", Key=STATE)["Body"].read())
     return {name: int(row["properties"]["VisibilityTimeout"]) for name, row in document["resources"].items()}
 
 
-def live(gate: Any) -> dict[str, int]:
+def get_live_timeouts(gate: Any) -> dict[str, int]:
     return {name: gate.live(name) for name in gate.queues}
 
 
-def delivered_again(gate: Any, plan: dict[str, Any], *programs: Program) -> None:
+def retry_if_locked(gate: Any, plan: dict[str, Any], *programs: SteppedProgram) -> None:
     """Retry the executor after LockHeld, as Step Functions does."""
-    assert {type(one.error) for one in programs} <= {type(None), SystemExit, LockHeld}
-    if any(isinstance(one.error, LockHeld) for one in programs):
+    assert {type(program.error) for program in programs} <= {type(None), SystemExit, LockHeld}
+    if any(isinstance(program.error, LockHeld) for program in programs):
         gate.execute(plan)
 
 
-def the_result_is_true(gate: Any, plan: dict[str, Any]) -> None:
+def assert_result_matches_live(gate: Any, plan: dict[str, Any]) -> None:
     (result,) = gate.list_documents("results", plan["planId"])
     assert (result["status"] == "reverted") == (gate.live("Orders") == 30), result
     assert result["reason"] or result["status"] == "reverted"
@@ -90,17 +90,17 @@ def test_interleaving_causes_no_lost_or_duplicate_write(
     gate: Any, rounds: Any, first: Start, second: Start
 ) -> None:
     for number, plan in rounds():
-        one = first(gate, plan).go(number)
-        whole = one.over
+        program = first(gate, plan).advance(number)
+        finished = program.finished
         other = second(gate, plan).finish()
-        one.finish()
-        where = f"after {one.made[:number]}"
-        delivered_again(gate, plan, one, other)
-        assert recorded(gate) == live(gate), where
-        assert len(gate.calls.writes) == len({*gate.calls.writes}), where
-        assert not gate.is_locked, where
-        the_result_is_true(gate, plan)
-        if whole:
+        program.finish()
+        context = f"after {program.operations[:number]}"
+        retry_if_locked(gate, plan, program, other)
+        assert get_recorded_timeouts(gate) == get_live_timeouts(gate), context
+        assert len(gate.calls.writes) == len({*gate.calls.writes}), context
+        assert not gate.is_locked, context
+        assert_result_matches_live(gate, plan)
+        if finished:
             return
 
 
@@ -109,15 +109,15 @@ def test_retry_reports_correctly_after_cli_finishes_crashed_revert(
     gate: Any, rounds: Any, other: Start
 ) -> None:
     for number, plan in rounds():
-        dead = execute(gate, plan, changes_something).go(number)
-        if dead.over:
+        dead = execute(gate, plan, is_write).advance(number)
+        if dead.finished:
             return
         dead.kill()
         gate.expire_lock()
-        by_hand = other(gate, plan).finish()
-        assert isinstance(by_hand.error, SystemExit)
-        assert by_hand.error.code == 0, f"after {dead.made}"
+        cli_run = other(gate, plan).finish()
+        assert isinstance(cli_run.error, SystemExit)
+        assert cli_run.error.code == 0, f"after {dead.operations}"
         gate.execute(plan)
-        assert recorded(gate) == live(gate), f"after {dead.made}"
-        assert len(gate.calls.writes) == len({*gate.calls.writes}), f"after {dead.made}"
-        the_result_is_true(gate, plan)
+        assert get_recorded_timeouts(gate) == get_live_timeouts(gate), f"after {dead.operations}"
+        assert len(gate.calls.writes) == len({*gate.calls.writes}), f"after {dead.operations}"
+        assert_result_matches_live(gate, plan)

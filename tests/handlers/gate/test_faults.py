@@ -21,7 +21,7 @@ from driftwarden.errors import (
 LONG_AGO = datetime(2020, 1, 1, tzinfo=UTC)
 
 
-class TestAsking:
+class TestApprovalRequest:
     def test_request_is_idempotent(self, gate: Any) -> None:
         gate.drift()
         plan = gate.plan()
@@ -58,7 +58,7 @@ class TestAsking:
         assert len(gate.list_documents("approvals")) == 1
 
 
-class TestDeciding:
+class TestDecision:
     @pytest.fixture
     def plan(self, gate: Any) -> dict[str, Any]:
         gate.drift()
@@ -78,16 +78,16 @@ class TestDeciding:
     def test_only_one_concurrent_decision_wins(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from driftwarden.gate.archive import Archive
+        from driftwarden.gate.archive import AuditStore
 
         gate.decide(plan, resources=["Orders"])
-        real, blind = Archive.decision, [True]
+        real, stale_reads = AuditStore.get_decision, [True]
 
-        def too_early(self: Archive, plan_id: str, number: int) -> Any:
-            return None if blind.pop() else real(self, plan_id, number)
+        def too_early(self: AuditStore, plan_id: str, number: int) -> Any:
+            return None if stale_reads.pop() else real(self, plan_id, number)
 
-        blind[:] = [False, True]
-        monkeypatch.setattr(Archive, "decision", too_early)
+        stale_reads[:] = [False, True]
+        monkeypatch.setattr(AuditStore, "get_decision", too_early)
         with pytest.raises(AlreadyDecided):
             gate.decide(plan, by="d-2")
         assert gate.calls.tokens == ["token-1"]
@@ -125,13 +125,13 @@ class TestDeciding:
 
     def test_decision_applies_to_latest_run(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
-        again = gate.open_next_run(plan, 2)
-        gate.request_approval(again, token="token-2")
-        gate.decide(again, by="d-2")
+        second_run = gate.open_next_run(plan, 2)
+        gate.request_approval(second_run, token="token-2")
+        gate.decide(second_run, by="d-2")
         assert gate.calls.tokens == ["token-1", "token-2"]
 
 
-class TestExecuting:
+class TestExecution:
     def test_second_execution_writes_nothing(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
@@ -153,7 +153,7 @@ class TestExecuting:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("PutObject", key="results/")
-        gate.calls.failures[:] = [(_final_result, gate.calls.failures[0][1])]
+        gate.calls.failures[:] = [(_is_final_result_write, gate.calls.failures[0][1])]
         with pytest.raises(PublishError):
             gate.execute(plan)
         assert gate.calls.writes == ["SetQueueAttributes orders"]
@@ -239,7 +239,7 @@ class TestExecuting:
         assert "sqs:SetQueueAttributes" in failed["reason"]
 
 
-class TestTelling:
+class TestOutcome:
     def test_outcome_is_stored_if_publish_fails(self, gate: Any) -> None:
         gate.drift()
         plan = gate.approved()
@@ -274,11 +274,11 @@ class TestTelling:
         gate.request_approval(plan)
         gate.world.alerts()
         assert gate.notify(plan, "expired")["ending"] == "expired"
-        (notice,) = gate.world.alerts()
-        assert notice["Subject"] == "[revert] Shop us-east-1: expired, nothing was changed"
+        (notification,) = gate.world.alerts()
+        assert notification["Subject"] == "[revert] Shop us-east-1: expired, nothing was changed"
 
 
-def _final_result(operation: str, arguments: dict[str, Any]) -> bool:
+def _is_final_result_write(operation: str, arguments: dict[str, Any]) -> bool:
     if operation != "PutObject" or not arguments["Key"].startswith("results/"):
         return False
     return bool(json.loads(arguments["Body"])["status"] != "started")

@@ -14,13 +14,13 @@ from botocore.exceptions import ConnectionClosedError
 from driftwarden.errors import DriftwardenError
 from driftwarden.read import pool
 from driftwarden.remedy import order
-from tests.faults.outcomes import outcomes
+from tests.faults.outcomes import load_documented_outcomes
 
-TAKES_EFFECT = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
+WRITE_OPERATIONS = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
 """For all other operations, a lost request and a lost response are equivalent."""
 
 
-REQUESTS = {
+REQUEST_LABELS = {
     "PutObject lock": "takes the lock",
     "PutObject started": "notes that it is about to write a value",
     "SetQueueAttributes": "writes a value",
@@ -30,71 +30,77 @@ REQUESTS = {
 """Labels used in README.md. All other requests are reads."""
 
 
-def called(operation: str, arguments: dict[str, Any]) -> str:
+def get_request_label(operation: str, arguments: dict[str, Any]) -> str:
     lock = " lock" if str(arguments.get("Key", "")).endswith("lock.json") else ""
     body = bytes(arguments.get("Body", b"")).replace(b" ", b"")
     started = " started" if b'"status":"started"' in body else ""
-    return REQUESTS.get(f"{operation}{lock}{started}", "reads")
+    return REQUEST_LABELS.get(f"{operation}{lock}{started}", "reads")
 
 
-class Line:
+class LossyConnection:
     """Drops the nth request or its response."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.asked: list[str] = []
-        self.lost, self.after = 0, False
-        self.met = ""
+        self.operations: list[str] = []
+        self.fail_index, self.after = 0, False
+        self.failed_request = ""
         send = botocore.client.BaseClient._make_api_call
 
         def call(client: Any, operation: str, arguments: dict[str, Any]) -> Any:
-            if not self.after or operation in TAKES_EFFECT:
-                self.asked.append(operation)
-            broken = len(self.asked) == self.lost and self.asked[-1] == operation and not self.met
-            gone = ConnectionClosedError(endpoint_url=f"https://{operation}.invalid")
+            if not self.after or operation in WRITE_OPERATIONS:
+                self.operations.append(operation)
+            broken = (
+                len(self.operations) == self.fail_index
+                and self.operations[-1] == operation
+                and not self.failed_request
+            )
+            error = ConnectionClosedError(endpoint_url=f"https://{operation}.invalid")
             if broken:
-                self.met = called(operation, arguments)
+                self.failed_request = get_request_label(operation, arguments)
             if broken and not self.after:
-                raise gone
-            answer = send(client, operation, arguments)
+                raise error
+            response = send(client, operation, arguments)
             if broken:
-                raise gone
-            return answer
+                raise error
+            return response
 
         monkeypatch.setattr(botocore.client.BaseClient, "_make_api_call", call)
 
-    def breaks(self, number: int, *, after: bool = False) -> None:
+    def fail_at(self, number: int, *, after: bool = False) -> None:
         """Fail the nth request from now on. 0 disables the fault."""
-        self.asked, self.lost, self.after = [], number, after
+        self.operations, self.fail_index, self.after = [], number, after
         if number:
-            self.met = ""
+            self.failed_request = ""
 
 
 @pytest.fixture
-def line(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Line:
+def connection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     # Skip retry delays.
-    monkeypatch.setattr("driftwarden.remedy.revert._pause", lambda stop: lambda seconds: None)
+    monkeypatch.setattr(
+        "driftwarden.remedy.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
+    )
     # Sequential requests have reproducible numbers.
-    monkeypatch.setattr(pool, "THREADS", 1)
-    side_by_side = order._pool
-    monkeypatch.setattr(order, "_pool", lambda _, stop: side_by_side(1, stop))
-    return Line(monkeypatch)
+    monkeypatch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+    create_pool = order._open_pool
+    monkeypatch.setattr(order, "_open_pool", lambda _, stop: create_pool(1, stop))
+    return LossyConnection(monkeypatch)
 
 
-def delivered(gate: Any, step: Callable[[], Any], line: Line) -> str:
+def run_with_retry(gate: Any, step: Callable[[], Any], connection: LossyConnection) -> str:
     """Run a step and retry it once without faults. Return the first error message, if any."""
     try:
         step()
     except DriftwardenError as error:
-        line.breaks(0)
+        connection.fail_at(0)
         gate.expire_lock()
         step()
         return str(error)
-    line.breaks(0)
+    connection.fail_at(0)
     gate.expire_lock()
     return ""
 
 
-def asked_for(gate: Any) -> dict[str, Any]:
+def open_request(gate: Any) -> dict[str, Any]:
     gate.drift()
     plan: dict[str, Any] = gate.plan()
     gate.request_approval(plan)
@@ -102,32 +108,34 @@ def asked_for(gate: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
-def test_retried_decision_is_recorded_once(gate: Any, line: Line, after: bool) -> None:
-    plan = asked_for(gate)
-    begin_again = gate.snapshot()
+def test_retried_decision_is_recorded_once(gate: Any, connection: LossyConnection, after: bool) -> None:
+    plan = open_request(gate)
+    restore = gate.snapshot()
     for number in range(1, 100):
-        begin_again()
-        line.breaks(number, after=after)
-        delivered(gate, partial(gate.decide, plan), line)
+        restore()
+        connection.fail_at(number, after=after)
+        run_with_retry(gate, partial(gate.decide, plan), connection)
         assert len(gate.list_documents("decisions", plan["planId"])) == 1
         assert len(gate.calls.tokens) == 1
         assert gate.calls.writes == []
         assert set(gate.execute(plan)["results"]) == {"reverted"}
-        if not line.met:
+        if not connection.failed_request:
             break
     assert (2 if after else 5) < number < 99
 
 
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
-def test_retried_execution_finishes_without_duplicate_writes(gate: Any, line: Line, after: bool) -> None:
-    came: dict[str, set[str]] = {}
-    plan = asked_for(gate)
+def test_retried_execution_finishes_without_duplicate_writes(
+    gate: Any, connection: LossyConnection, after: bool
+) -> None:
+    observed: dict[str, set[str]] = {}
+    plan = open_request(gate)
     gate.decide(plan)
-    begin_again = gate.snapshot()
+    restore = gate.snapshot()
     for number in range(1, 100):
-        begin_again()
-        line.breaks(number, after=after)
-        failed = delivered(gate, partial(gate.execute, plan), line)
+        restore()
+        connection.fail_at(number, after=after)
+        failed = run_with_retry(gate, partial(gate.execute, plan), connection)
         results = gate.list_documents("results", plan["planId"])
         assert [r["logicalId"] for r in results] == ["Orders", "Returns"]
         for result in results:
@@ -136,14 +144,18 @@ def test_retried_execution_finishes_without_duplicate_writes(gate: Any, line: Li
             assert took_effect <= 1, "nothing is written twice"
             assert result["status"] != "reverted" or gate.live(queue) == 30
             assert result["status"] == "reverted" or result["reason"]
-        if not line.met:
+        if not connection.failed_request:
             break
-        fates = Counter(result["status"] for result in results)
-        told = " and ".join(f"{fates[status]} {status}" for status in sorted(fates))
-        came.setdefault(line.met, set()).add(f"fails, then {told}" if failed else told)
+        statuses = Counter(result["status"] for result in results)
+        summary = " and ".join(f"{statuses[status]} {status}" for status in sorted(statuses))
+        observed.setdefault(connection.failed_request, set()).add(
+            f"fails, then {summary}" if failed else summary
+        )
     assert 2 < number < 99
-    assert {request: " or ".join(sorted(told)) for request, told in came.items()} == {
-        request: told
-        for (request, fault), told in outcomes("An approved revert of two resources").items()
+    assert {request: " or ".join(sorted(summary)) for request, summary in observed.items()} == {
+        request: summary
+        for (request, fault), summary in load_documented_outcomes(
+            "An approved revert of two resources"
+        ).items()
         if fault == ("the answer is lost" if after else "lost before it took effect")
     }

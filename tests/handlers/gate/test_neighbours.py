@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-OTHER = "stack Shed records another value of VisibilityTimeout for the same resource"
+CONFLICT_WARNING = "stack Shed records another value of VisibilityTimeout for the same resource"
 
 
 @pytest.fixture
@@ -20,7 +20,7 @@ def shared(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     return gate
 
 
-def warnings(gate: Any) -> list[str]:
+def get_conflict_warnings(gate: Any) -> list[str]:
     gate.request_approval(gate.plan())
     (plan,) = gate.list_documents("plans")
     (resource,) = plan["plan"]["resources"]
@@ -28,27 +28,27 @@ def warnings(gate: Any) -> list[str]:
 
 
 def test_plan_and_notification_warn_about_other_stack(shared: Any) -> None:
-    (warning,) = warnings(shared)
-    assert warning.startswith(OTHER)
-    (notice,) = shared.world.alerts()
-    assert OTHER in json.dumps(notice)
+    (warning,) = get_conflict_warnings(shared)
+    assert warning.startswith(CONFLICT_WARNING)
+    (notification,) = shared.world.alerts()
+    assert CONFLICT_WARNING in json.dumps(notification)
 
 
 def test_same_value_gives_no_warning(shared: Any) -> None:
     shared.record("Shed")
-    assert warnings(shared) == []
+    assert get_conflict_warnings(shared) == []
 
 
 def test_stack_in_other_account_is_ignored(shared: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    elsewhere = {"roleArn": "arn:aws:iam::444455556666:role/reader"}
-    watched = {"us-east-1/Shop": {}, "us-east-1/Shed": elsewhere}
+    other_account = {"roleArn": "arn:aws:iam::444455556666:role/reader"}
+    watched = {"us-east-1/Shop": {}, "us-east-1/Shed": other_account}
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps(watched))
-    assert warnings(shared) == []
+    assert get_conflict_warnings(shared) == []
 
 
 def test_unreadable_sibling_state_does_not_block_plan(shared: Any) -> None:
     shared.world.s3.put_object(Bucket="state", Key="cdkd/Shed/us-east-1/state.json", Body=b"{")
-    assert warnings(shared) == []
+    assert get_conflict_warnings(shared) == []
 
 
 def test_a_plan_without_drift_reads_no_other_state(shared: Any) -> None:

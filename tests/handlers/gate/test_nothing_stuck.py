@@ -9,12 +9,12 @@ import pytest
 
 from driftwarden.errors import (
     AlreadyDecided,
-    ForgedCall,
+    DeadlineExceededError,
     GateError,
     LockHeld,
-    OutOfTime,
     PublishError,
     UnknownPlan,
+    UnverifiedInvocationError,
 )
 from tests.step_functions import DECIDE, RUN
 
@@ -25,17 +25,17 @@ LOCK = "cdkd/Shop/us-east-1/lock.json"
 def plan(gate: Any) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
-    made: dict[str, Any] = gate.plan()
-    gate.request_approval(made)
+    pending: dict[str, Any] = gate.plan()
+    gate.request_approval(pending)
     gate.world.alerts()
-    return made
+    return pending
 
 
-def notices(gate: Any) -> list[dict[str, Any]]:
-    return [json.loads(notice["Message"]) for notice in gate.world.alerts()]
+def receive_notifications(gate: Any) -> list[dict[str, Any]]:
+    return [json.loads(notification["Message"]) for notification in gate.world.alerts()]
 
 
-class TestADecisionThatWasNotDelivered:
+class TestUndeliveredDecision:
     @pytest.fixture
     def recorded(self, gate: Any, plan: dict[str, Any]) -> dict[str, Any]:
         gate.calls.fail("SendTaskSuccess")
@@ -53,7 +53,10 @@ class TestADecisionThatWasNotDelivered:
     def test_different_decision_delivers_stored_one(self, gate: Any, recorded: dict[str, Any]) -> None:
         with pytest.raises(AlreadyDecided, match="has now been delivered"):
             gate.decide(recorded, "reject", by="d-2")
-        assert gate.states.carried(f"{RUN}:{recorded['name']}")["decision"]["execution"] == f"{DECIDE}:d-1"
+        assert (
+            gate.states.get_state_input(f"{RUN}:{recorded['name']}")["decision"]["execution"]
+            == f"{DECIDE}:d-1"
+        )
 
     @pytest.mark.parametrize(
         "forged",
@@ -68,33 +71,33 @@ class TestADecisionThatWasNotDelivered:
         self, gate: Any, recorded: dict[str, Any], forged: dict[str, Any]
     ) -> None:
         key = f"decisions/{recorded['planId']}/1.json"
-        more = {**gate.world.report(key), **forged}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(more))
+        tampered = {**gate.world.report(key), **forged}
+        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
         gate.world.alerts()
         assert gate.decide(recorded, by="d-2", resources=["Returns"])["decision"] == "approve"
-        (told,) = gate.world.alerts()
-        assert "find who wrote it" in told["Message"].lower()
+        (alert,) = gate.world.alerts()
+        assert "find who wrote it" in alert["Message"].lower()
         assert gate.execute(recorded) == {"results": {"reverted": 1}}
         assert (gate.live("Orders"), gate.live("Returns")) == (120, 30)
 
     def test_forgery_after_delivery_is_kept_as_evidence(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan, resources=["Orders"])
         key = f"decisions/{plan['planId']}/1.json"
-        more = {**gate.world.report(key), "resources": ["Orders", "Returns"]}
-        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(more))
+        tampered = {**gate.world.report(key), "resources": ["Orders", "Returns"]}
+        gate.world.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(tampered))
         gate.states.enter(f"{RUN}:{plan['name']}", "Execute")
-        with pytest.raises(ForgedCall, match="does not match the input of"):
+        with pytest.raises(UnverifiedInvocationError, match="does not match the input of"):
             gate.decide(plan, by="d-2")
-        assert gate.world.report(key) == more
+        assert gate.world.report(key) == tampered
 
 
-class TestTakingBack:
+class TestCancellation:
     def test_a_requester_cancels(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
         assert gate.calls.tokens == ["token-1"]
         assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
-        (notice,) = gate.world.alerts()
-        assert notice["Subject"] == "[revert] Shop us-east-1: cancelled, nothing was changed"
+        (notification,) = gate.world.alerts()
+        assert notification["Subject"] == "[revert] Shop us-east-1: cancelled, nothing was changed"
 
     def test_late_cancellation_reports_existing_decision(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
@@ -103,7 +106,7 @@ class TestTakingBack:
 
     def test_cancelled_run_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
-        with pytest.raises(ForgedCall):
+        with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
         assert gate.calls.writes == []
 
@@ -118,51 +121,54 @@ class TestTakingBack:
         assert gate.decide(plan, "reject", by="d-2")["decision"] == "reject"
 
 
-class TestTelling:
+class TestNotifications:
     def test_reminder_is_sent_while_waiting(self, gate: Any, plan: dict[str, Any]) -> None:
         assert gate.remind(plan) == {"reminded": True}
-        (notice,) = notices(gate)
-        assert (notice["kind"], notice["decide"]["approve"]["planId"]) == ("approvalReminder", plan["planId"])
+        (notification,) = receive_notifications(gate)
+        assert (notification["kind"], notification["decide"]["approve"]["planId"]) == (
+            "approvalReminder",
+            plan["planId"],
+        )
         assert len(gate.list_documents("approvals")) == 1
 
-    @pytest.mark.parametrize("answer", ["approve", "reject"])
-    def test_no_reminder_after_decision(self, gate: Any, plan: dict[str, Any], answer: str) -> None:
-        gate.decide(plan, answer)
+    @pytest.mark.parametrize("response", ["approve", "reject"])
+    def test_no_reminder_after_decision(self, gate: Any, plan: dict[str, Any], response: str) -> None:
+        gate.decide(plan, response)
         assert gate.remind(plan) == {"reminded": False}
-        assert notices(gate) == []
+        assert receive_notifications(gate) == []
 
     def test_lock_wait_is_published(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         cause = json.dumps({"errorMessage": "Stack Shop is locked by deploy."})
         gate.wait(plan, Error="LockHeld", Cause=cause)
-        (notice,) = notices(gate)
-        assert notice["kind"] == "waitingForLock"
-        assert "locked by deploy" in notice["reason"]
+        (notification,) = receive_notifications(gate)
+        assert notification["kind"] == "waitingForLock"
+        assert "locked by deploy" in notification["reason"]
 
     def test_stopped_run_is_published_with_results(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.world.alerts()
         assert gate.stop(plan, cause="wrong stack")["ending"] == "stopped"
-        (notice,) = notices(gate)
-        assert notice["kind"] == "stopped"
-        assert "at Execute; wrong stack" in notice["error"]
-        assert [result["status"] for result in notice["results"]] == ["reverted", "reverted"]
+        (notification,) = receive_notifications(gate)
+        assert notification["kind"] == "stopped"
+        assert "at Execute; wrong stack" in notification["error"]
+        assert [result["status"] for result in notification["results"]] == ["reverted", "reverted"]
 
     def test_changed_values_give_retry_input(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.drift("Orders", seconds=121)
         gate.execute(plan)
         gate.verify(plan)
-        answer = gate.notify(plan)
-        (notice,) = notices(gate)
-        assert notice["again"]["input"] == {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
-        assert "Orders: changedSincePlanned: changed since approval" in answer["cause"]
-        assert answer["outcome"] in answer["cause"]
-        assert "Returns" not in answer["cause"]
+        response = gate.notify(plan)
+        (notification,) = receive_notifications(gate)
+        assert notification["again"]["input"] == {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
+        assert "Orders: changedSincePlanned: changed since approval" in response["cause"]
+        assert response["outcome"] in response["cause"]
+        assert "Returns" not in response["cause"]
 
 
-class TestWorking:
+class TestProgress:
     def test_no_start_is_recorded_while_locked(self, gate: Any, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
@@ -179,7 +185,7 @@ class TestWorking:
 
     @pytest.fixture
     def one_by_one(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("driftwarden.gate.execution.CONCURRENCY", 1)
+        monkeypatch.setattr("driftwarden.gate.execution.DEFAULT_CONCURRENCY", 1)
 
     @pytest.mark.usefixtures("one_by_one")
     def test_deadline_stops_between_resources_and_retry_resumes(
@@ -187,7 +193,7 @@ class TestWorking:
     ) -> None:
         gate.decide(plan)
         gate.milliseconds[:] = [60_000]
-        with pytest.raises(OutOfTime):
+        with pytest.raises(DeadlineExceededError):
             gate.execute(plan)
         assert gate.calls.writes == ["SetQueueAttributes orders"]
         assert gate.execute(plan) == {"results": {"reverted": 2}}
@@ -197,32 +203,32 @@ class TestWorking:
     def test_a_run_that_is_stopped_stops_between_resources(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from driftwarden.gate.archive import Archive
+        from driftwarden.gate.archive import AuditStore
 
         gate.decide(plan)
-        real = Archive.finish
+        real = AuditStore.put_final_result
 
-        def finish(self: Archive, result: Any) -> None:
+        def finish(self: AuditStore, result: Any) -> None:
             real(self, result)
             gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
 
-        monkeypatch.setattr(Archive, "finish", finish)
+        monkeypatch.setattr(AuditStore, "put_final_result", finish)
         with pytest.raises(GateError, match="was stopped"):
             gate.execute(plan)
-        assert notices(gate) == []
+        assert receive_notifications(gate) == []
         assert gate.calls.writes == ["SetQueueAttributes orders"]
 
 
-class TestNothingGreenThatIsNot:
+class TestEmptyPlan:
     def test_unrevertible_drift_is_reported(self, gate: Any) -> None:
         gate.world.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
-        answer = gate.plan()
-        assert answer["outcome"] == "nothingRevertible"
-        assert "Orders (deleted): " in answer["why"]
+        response = gate.plan()
+        assert response["outcome"] == "nothingRevertible"
+        assert "Orders (deleted): " in response["why"]
 
     def test_empty_state_is_not_reported_as_clean(self, gate: Any) -> None:
         gate.queues.clear()
         gate.record()
-        answer = gate.plan()
-        assert answer["outcome"] == "nothingRecorded"
-        assert "records no resource" in answer["why"]
+        response = gate.plan()
+        assert response["outcome"] == "nothingRecorded"
+        assert "records no resource" in response["why"]

@@ -13,20 +13,20 @@ from driftwarden.errors import UnknownPlan
 EVENTS = Path(__file__).parents[3] / "events"
 
 
-def _sample(name: str) -> dict[str, Any]:
+def _load_sample(name: str) -> dict[str, Any]:
     loaded: dict[str, Any] = json.loads((EVENTS / f"{name}.json").read_text(encoding="utf-8"))
     return loaded
 
 
 def test_a_request_for_a_revert_is_planned(gate: Any) -> None:
     gate.drift()
-    request = _sample("revert-request")
+    request = _load_sample("revert-request")
     plan = gate.plan(**request)
     assert (plan["outcome"], plan["requestedBy"]) == ("planned", request["requestedBy"])
 
 
 @pytest.mark.parametrize("name", ["decide-approve", "decide-reject"])
 def test_sample_decision_is_valid(gate: Any, name: str) -> None:
-    given = _sample(name)
-    with pytest.raises(UnknownPlan, match=given["planId"]):
-        gate.decide(given, given["decision"])
+    sample = _load_sample(name)
+    with pytest.raises(UnknownPlan, match=sample["planId"]):
+        gate.decide(sample, sample["decision"])

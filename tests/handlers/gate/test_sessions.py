@@ -10,7 +10,7 @@ import pytest
 from tests.step_functions import ACCOUNT
 
 WRITER = f"arn:aws:iam::{ACCOUNT}:role/writer"
-THEIRS = f"arn:aws:iam::{ACCOUNT}:role/reverter"
+CROSS_ACCOUNT_ROLE = f"arn:aws:iam::{ACCOUNT}:role/reverter"
 
 
 @pytest.fixture
@@ -19,11 +19,11 @@ def writer(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     return gate
 
 
-def assumed(gate: Any) -> list[dict[str, Any]]:
+def list_assume_role_calls(gate: Any) -> list[dict[str, Any]]:
     return [arguments for name, arguments in gate.calls.recorded if name == "AssumeRole"]
 
 
-def granted(arguments: dict[str, Any]) -> dict[str, Any]:
+def get_statement(arguments: dict[str, Any]) -> dict[str, Any]:
     (statement,) = json.loads(arguments["Policy"])["Statement"]
     return dict(statement)
 
@@ -31,21 +31,25 @@ def granted(arguments: dict[str, Any]) -> dict[str, Any]:
 def test_each_resource_gets_a_scoped_session(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved())
-    sessions = assumed(writer)
+    sessions = list_assume_role_calls(writer)
     assert {session["RoleArn"] for session in sessions} == {WRITER}
-    assert sorted(granted(session)["Resource"] for session in sessions) == [
+    assert sorted(get_statement(session)["Resource"] for session in sessions) == [
         f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders",
         f"arn:aws:sqs:us-east-1:{ACCOUNT}:returns",
     ]
     for session in sessions:
-        assert granted(session)["Action"] == ["sqs:SetQueueAttributes", "sqs:TagQueue", "sqs:UntagQueue"]
+        assert get_statement(session)["Action"] == [
+            "sqs:SetQueueAttributes",
+            "sqs:TagQueue",
+            "sqs:UntagQueue",
+        ]
     assert (writer.live("Orders"), writer.live("Returns")) == (30, 30)
 
 
 def test_unapproved_resource_gets_no_session(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
-    assert [granted(session)["Resource"] for session in assumed(writer)] == [
+    assert [get_statement(session)["Resource"] for session in list_assume_role_calls(writer)] == [
         f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders"
     ]
 
@@ -53,28 +57,30 @@ def test_unapproved_resource_gets_no_session(writer: Any) -> None:
 def test_session_name_identifies_stack_and_resource(writer: Any) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
-    assert [session["RoleSessionName"] for session in assumed(writer)] == ["driftwarden-revert-Shop-Orders"]
+    assert [session["RoleSessionName"] for session in list_assume_role_calls(writer)] == [
+        "driftwarden-revert-Shop-Orders"
+    ]
 
 
 def test_plan_and_verify_do_not_assume_writer_role(writer: Any) -> None:
     writer.drift()
     plan = writer.approved()
-    assert assumed(writer) == []
+    assert list_assume_role_calls(writer) == []
     writer.execute(plan)
     writer.calls.recorded.clear()
     writer.verify(plan)
-    assert assumed(writer) == []
+    assert list_assume_role_calls(writer) == []
 
 
 def test_cross_account_session_is_scoped(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"roleArn": THEIRS}}))
+    monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"roleArn": CROSS_ACCOUNT_ROLE}}))
     gate.drift()
     plan = gate.approved("Orders")
     gate.calls.recorded.clear()
     gate.execute(plan)
-    narrowed = [session for session in assumed(gate) if "Policy" in session]
-    assert [(session["RoleArn"], granted(session)["Resource"]) for session in narrowed] == [
-        (THEIRS, f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders")
+    scoped = [session for session in list_assume_role_calls(gate) if "Policy" in session]
+    assert [(session["RoleArn"], get_statement(session)["Resource"]) for session in scoped] == [
+        (CROSS_ACCOUNT_ROLE, f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders")
     ]
 
 

@@ -18,8 +18,8 @@ from driftwarden.errors import (
     PlanMismatch,
     UsageError,
 )
-from driftwarden.life.findings import History, Life, State
-from driftwarden.model import Level
+from driftwarden.life.findings import FindingHistory, FindingState, TrackedFinding
+from driftwarden.model import SeverityLevel
 from tests.step_functions import RUN
 
 SECRET = "correct-horse/battery+staple"
@@ -31,9 +31,9 @@ def test_nothing_drifted_means_nothing_to_revert(gate: Any) -> None:
 
 def test_a_plan_is_stored_under_the_digest_of_its_content(gate: Any) -> None:
     gate.drift()
-    answer = gate.plan()
+    response = gate.plan()
     (stored,) = gate.list_documents("plans")
-    assert stored["planId"] == answer["planId"]
+    assert stored["planId"] == response["planId"]
     assert [r["logicalId"] for r in stored["plan"]["resources"]] == ["Orders", "Returns"]
     assert stored["plan"]["resources"][0]["changes"] == [{"path": "VisibilityTimeout", "from": 120, "to": 30}]
 
@@ -81,8 +81,8 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert (gate.live("Orders"), gate.live("Returns")) == (30, 30)
     assert gate.verify(plan) == {"inSync": 2}
     assert gate.notify(plan)["ending"] == "reverted"
-    (notice,) = gate.world.alerts()
-    assert notice["Subject"] == "[revert] Shop us-east-1: reverted"
+    (notification,) = gate.world.alerts()
+    assert notification["Subject"] == "[revert] Shop us-east-1: reverted"
 
 
 def test_an_approval_of_one_resource_touches_no_other(gate: Any) -> None:
@@ -97,17 +97,17 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan, token="very-secret-token")
-    (notice,) = gate.world.alerts()
-    told = json.loads(notice["Message"])
-    assert told["decide"]["approveSome"] == {
+    (notification,) = gate.world.alerts()
+    payload = json.loads(notification["Message"])
+    assert payload["decide"]["approveSome"] == {
         "planId": plan["planId"],
         "decision": "approve",
         "reason": "...",
         "resources": ["Orders"],
     }
-    assert told["expiresAt"] == "2999-01-01T01:00:00Z"
-    assert notice["MessageAttributes"]["kind"]["Value"] == "approvalWanted"
-    assert "very-secret-token" not in json.dumps(notice) + gate.world.printed() + gate.world.log()
+    assert payload["expiresAt"] == "2999-01-01T01:00:00Z"
+    assert notification["MessageAttributes"]["kind"]["Value"] == "approvalWanted"
+    assert "very-secret-token" not in json.dumps(notification) + gate.world.printed() + gate.world.log()
 
 
 def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
@@ -122,7 +122,7 @@ def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
 
 
 @pytest.mark.parametrize(
-    ("decision", "resources", "error", "says"),
+    ("decision", "resources", "error", "message"),
     [
         ("approve", ["Invoices"], NotInPlan, "does not contain: Invoices"),
         ("approve", [], UsageError, "selects nothing"),
@@ -131,12 +131,12 @@ def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
     ],
 )
 def test_invalid_decision_does_not_block_valid_one(
-    gate: Any, decision: str, resources: Any, error: type[Exception], says: str
+    gate: Any, decision: str, resources: Any, error: type[Exception], message: str
 ) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
-    with pytest.raises(error, match=says):
+    with pytest.raises(error, match=message):
         gate.decide(plan, decision, resources=resources)
     assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
     gate.decide(plan, by="d-2")
@@ -169,9 +169,9 @@ def test_execution_requires_approval(gate: Any, decided: bool) -> None:
 def test_failure_before_planning_is_published(gate: Any) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
-    (notice,) = gate.world.alerts()
-    assert notice["Subject"] == "[revert] Shop us-east-1: the revert failed"
-    assert json.loads(notice["Message"])["error"] == "StateNotFound: There is no state."
+    (notification,) = gate.world.alerts()
+    assert notification["Subject"] == "[revert] Shop us-east-1: the revert failed"
+    assert json.loads(notification["Message"])["error"] == "StateNotFound: There is no state."
 
 
 @pytest.mark.parametrize(
@@ -179,8 +179,8 @@ def test_failure_before_planning_is_published(gate: Any) -> None:
 )
 def test_failure_from_invalid_input_is_published(gate: Any, start: dict[str, Any]) -> None:
     gate.fail(start, {"Error": "UsageError", "Cause": "no request"})
-    (notice,) = gate.world.alerts()
-    assert json.loads(notice["Message"])["error"] == "UsageError: no request"
+    (notification,) = gate.world.alerts()
+    assert json.loads(notification["Message"])["error"] == "UsageError: no request"
 
 
 def test_ignored_drift_is_not_reverted(gate: Any) -> None:
@@ -209,14 +209,14 @@ def test_outcome_includes_verified_identities(gate: Any) -> None:
     gate.notify(plan)
     (outcome,) = gate.list_documents("outcomes")
     assert (outcome["requester"], outcome["approver"]) == (ann, bob)
-    (notice,) = gate.world.alerts()
-    assert json.loads(notice["Message"])["approver"] == bob
+    (notification,) = gate.world.alerts()
+    assert json.loads(notification["Message"])["approver"] == bob
 
 
 def test_identities_are_best_effort_without_four_eyes(gate: Any) -> None:
     gate.drift()
     plan = gate.approved()
-    gate.calls.trail = {gate.states.carried(f"{RUN}:{plan['name']}")["request"]: "ann"}
+    gate.calls.trail = {gate.states.get_state_input(f"{RUN}:{plan['name']}")["request"]: "ann"}
     gate.execute(plan)
     gate.notify(plan)
     (outcome,) = gate.list_documents("outcomes")
@@ -224,17 +224,17 @@ def test_identities_are_best_effort_without_four_eyes(gate: Any) -> None:
 
 
 @pytest.mark.parametrize(
-    ("who", "error"), [(("ann", "ann"), NotAllowed), (("ann",), IdentityUnknown), ((), IdentityUnknown)]
+    ("users", "error"), [(("ann", "ann"), NotAllowed), (("ann",), IdentityUnknown), ((), IdentityUnknown)]
 )
 def test_same_or_unknown_identity_is_rejected(
-    gate: Any, who: tuple[str, ...], error: type[Exception]
+    gate: Any, users: tuple[str, ...], error: type[Exception]
 ) -> None:
     gate.drift()
     plan = gate.plan(requestedBy="ann, honestly")
     gate.request_approval(plan)
     gate.decide(plan, decidedBy="bob, honestly")
     with pytest.raises(error):
-        gate.identify(plan, *who)
+        gate.identify(plan, *users)
 
 
 def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., bool]) -> None:
@@ -245,27 +245,27 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
         gate.world.sqs.tag_queue(QueueUrl=url, Tags={"login": f"old-{SECRET}"})
     plan = gate.plan()
     gate.request_approval(plan)
-    answer = gate.decide(plan)
+    response = gate.decide(plan)
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
     for url in gate.queues.values():
         assert gate.world.sqs.list_queue_tags(QueueUrl=url)["Tags"] == {"login": SECRET}
-    told = [json.dumps(gate.world.report(key)) for key in gate.world.stored()]
-    everything = "".join((*told, json.dumps(gate.world.alerts()), gate.world.log(), gate.world.printed()))
+    payload = [json.dumps(gate.world.report(key)) for key in gate.world.stored()]
+    everything = "".join((*payload, json.dumps(gate.world.alerts()), gate.world.log(), gate.world.printed()))
     assert reference in everything
-    assert not leaks(everything + json.dumps(answer), SECRET)
+    assert not leaks(everything + json.dumps(response), SECRET)
 
 
 def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    from driftwarden.gate.watched import Watched
+    from driftwarden.gate.watched import RevertibleStack
     from runtime.function import redactor
 
-    def fails(self: Watched) -> Any:
+    def fails(self: RevertibleStack) -> Any:
         redactor.add(SECRET)
         raise ValueError(f"bad password {SECRET}")
 
-    monkeypatch.setattr(Watched, "plan", fails)
+    monkeypatch.setattr(RevertibleStack, "create_plan", fails)
     with pytest.raises(DriftwardenError) as raised:
         gate.plan()
     assert SECRET not in str(raised.value) + gate.world.log()
@@ -276,29 +276,29 @@ def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) 
 def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
     gate.drift()
     plan = gate.approved("Orders")
-    places = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
-    lives = [
-        Life(
+    paths = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
+    findings = [
+        TrackedFinding(
             key=f"{name}/{path}",
             logical_id=name,
             type="AWS::SQS::Queue",
             path=path,
-            level=Level.LOW,
+            level=SeverityLevel.LOW,
             digest="d",
-            state=State.PERSISTING,
+            state=FindingState.PERSISTING,
             first_seen="2026-01-01T00:00:00Z",
             last_seen="2026-01-01T00:00:00Z",
             since="2026-01-01T00:00:00Z",
         )
-        for name, path in places
+        for name, path in paths
     ]
     key = "findings/123456789012/us-east-1/Shop.json"
-    body = History(stack="Shop", region="us-east-1", lives=lives).json_bytes()
+    body = FindingHistory(stack="Shop", region="us-east-1", lives=findings).to_json_bytes()
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=body)
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
-    states = [life["state"] for life in gate.world.report(key)["lives"]]
+    states = [finding["state"] for finding in gate.world.report(key)["lives"]]
     assert states == ["reverted", "persisting", "persisting"]
 
 

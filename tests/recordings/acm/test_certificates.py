@@ -6,16 +6,16 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 CERTIFICATE = "AWS::CertificateManager::Certificate"
 ARN = "arn:aws:acm:eu-central-1:111122223333:certificate/1"
 
 
 @pytest.fixture
-def certificate(answers: Any) -> Any:
+def certificate(responses: Any) -> Any:
     options = {"CertificateTransparencyLoggingPreference": "ENABLED", "Export": "DISABLED"}
-    answers["acm:DescribeCertificate"] = {
+    responses["acm:DescribeCertificate"] = {
         "Certificate": {
             "DomainName": "example.com",
             "SubjectAlternativeNames": ["example.com"],
@@ -24,12 +24,12 @@ def certificate(answers: Any) -> Any:
             "Options": options,
         }
     }
-    answers["acm:ListTagsForCertificate"] = {"Tags": [{"Key": "team", "Value": "web"}]}
-    return answers
+    responses["acm:ListTagsForCertificate"] = {"Tags": [{"Key": "team", "Value": "web"}]}
+    return responses
 
 
 def test_reads_certificate(certificate: Any, read: Any) -> None:
-    assert read(CERTIFICATE, ARN) == Live(
+    assert read(CERTIFICATE, ARN) == LiveResource(
         {
             "DomainName": "example.com",
             "SubjectAlternativeNames": ["example.com"],
@@ -42,6 +42,6 @@ def test_reads_certificate(certificate: Any, read: Any) -> None:
 
 
 def test_tags_not_found_is_not_deletion(certificate: Any, read: Any) -> None:
-    certificate.fails("acm:ListTagsForCertificate", "ResourceNotFoundException")
+    certificate.add_error("acm:ListTagsForCertificate", "ResourceNotFoundException")
 
     assert "Tags" not in read(CERTIFICATE, ARN).properties

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable, Unsupported
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 PARENT = {"ApiId": "a1"}
 INTEGRATION = "AWS::ApiGatewayV2::Integration"
@@ -16,15 +16,15 @@ AUTHORIZER = "AWS::ApiGatewayV2::Authorizer"
 KINDS = [(INTEGRATION, "GetIntegration"), (ROUTE, "GetRoute"), (AUTHORIZER, "GetAuthorizer")]
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 @pytest.mark.parametrize("kind", ["AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"])
-def test_an_integration_with_a_backend_has_a_uri(answers: Any, read: Any, kind: str) -> None:
-    answers["apigatewayv2:GetIntegration"] = {"IntegrationType": kind}
-    assert properties(read(INTEGRATION, "i1", PARENT)) == {
+def test_an_integration_with_a_backend_has_a_uri(responses: Any, read: Any, kind: str) -> None:
+    responses["apigatewayv2:GetIntegration"] = {"IntegrationType": kind}
+    assert get_properties(read(INTEGRATION, "i1", PARENT)) == {
         "ApiId": "a1",
         "IntegrationType": kind,
         "IntegrationUri": "",
@@ -33,22 +33,22 @@ def test_an_integration_with_a_backend_has_a_uri(answers: Any, read: Any, kind: 
     }
 
 
-def test_a_mock_integration_has_no_uri(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetIntegration"] = {"IntegrationType": "MOCK", "IntegrationUri": "left-over"}
-    assert "IntegrationUri" not in properties(read(INTEGRATION, "i1", PARENT))
+def test_a_mock_integration_has_no_uri(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetIntegration"] = {"IntegrationType": "MOCK", "IntegrationUri": "left-over"}
+    assert "IntegrationUri" not in get_properties(read(INTEGRATION, "i1", PARENT))
 
 
 FLAT = {"append:header.a": "v", "overwrite:statuscode": "403", "overwrite:header.b": "true"}
 
 
-def response_parameters(answers: Any, read: Any, declared: Any) -> Any:
-    answers["apigatewayv2:GetIntegration"] = {"ResponseParameters": {"200": FLAT}}
+def read_response_parameters(responses: Any, read: Any, declared: Any) -> Any:
+    responses["apigatewayv2:GetIntegration"] = {"ResponseParameters": {"200": FLAT}}
     template = PARENT if declared is None else {**PARENT, "ResponseParameters": {"200": declared}}
-    return properties(read(INTEGRATION, "i1", template))["ResponseParameters"]["200"]
+    return get_properties(read(INTEGRATION, "i1", template))["ResponseParameters"]["200"]
 
 
-def test_response_mappings_are_a_list_in_order_of_destination(answers: Any, read: Any) -> None:
-    assert response_parameters(answers, read, None) == {
+def test_response_mappings_are_a_list_in_order_of_destination(responses: Any, read: Any) -> None:
+    assert read_response_parameters(responses, read, None) == {
         "ResponseParameters": [
             {"Destination": "append:header.a", "Source": "v"},
             {"Destination": "overwrite:header.b", "Source": "true"},
@@ -57,7 +57,7 @@ def test_response_mappings_are_a_list_in_order_of_destination(answers: Any, read
     }
 
 
-def test_response_mappings_keep_the_order_and_types_of_the_template(answers: Any, read: Any) -> None:
+def test_response_mappings_keep_the_order_and_types_of_the_template(responses: Any, read: Any) -> None:
     declared = {
         "ResponseParameters": [
             {"Destination": "overwrite:statuscode", "Source": 403},
@@ -65,7 +65,7 @@ def test_response_mappings_keep_the_order_and_types_of_the_template(answers: Any
             {"Destination": "overwrite:header.b", "Source": True},
         ]
     }
-    assert response_parameters(answers, read, declared) == {
+    assert read_response_parameters(responses, read, declared) == {
         "ResponseParameters": [
             {"Destination": "overwrite:statuscode", "Source": 403},
             {"Destination": "overwrite:header.b", "Source": True},
@@ -74,19 +74,19 @@ def test_response_mappings_keep_the_order_and_types_of_the_template(answers: Any
     }
 
 
-def test_a_changed_source_is_never_hidden_by_the_template(answers: Any, read: Any) -> None:
+def test_a_changed_source_is_never_hidden_by_the_template(responses: Any, read: Any) -> None:
     declared = {"ResponseParameters": [{"Destination": "overwrite:statuscode", "Source": 200}]}
-    first = response_parameters(answers, read, declared)["ResponseParameters"][0]
+    first = read_response_parameters(responses, read, declared)["ResponseParameters"][0]
     assert first == {"Destination": "overwrite:statuscode", "Source": "403"}
 
 
-def test_flat_template_map_stays_flat(answers: Any, read: Any) -> None:
-    assert response_parameters(answers, read, {"overwrite:statuscode": "403"}) == FLAT
+def test_flat_template_map_stays_flat(responses: Any, read: Any) -> None:
+    assert read_response_parameters(responses, read, {"overwrite:statuscode": "403"}) == FLAT
 
 
-def test_an_open_route_has_no_authorizer(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetRoute"] = {"RouteKey": "GET /", "AuthorizerId": "left-over"}
-    assert properties(read(ROUTE, "r1", PARENT)) == {
+def test_an_open_route_has_no_authorizer(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetRoute"] = {"RouteKey": "GET /", "AuthorizerId": "left-over"}
+    assert get_properties(read(ROUTE, "r1", PARENT)) == {
         "ApiId": "a1",
         "RouteKey": "GET /",
         "Target": "",
@@ -95,16 +95,16 @@ def test_an_open_route_has_no_authorizer(answers: Any, read: Any) -> None:
     }
 
 
-def test_an_authorized_route_names_authorizer_and_scopes(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetRoute"] = {"AuthorizationType": "JWT", "AuthorizerId": "auth"}
-    found = properties(read(ROUTE, "r1", PARENT))
-    assert found["AuthorizerId"] == "auth"
-    assert found["AuthorizationScopes"] == []
+def test_an_authorized_route_names_authorizer_and_scopes(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetRoute"] = {"AuthorizationType": "JWT", "AuthorizerId": "auth"}
+    result = get_properties(read(ROUTE, "r1", PARENT))
+    assert result["AuthorizerId"] == "auth"
+    assert result["AuthorizationScopes"] == []
 
 
-def test_jwt_authorizer_omits_request_fields(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetAuthorizer"] = {"AuthorizerType": "JWT", "AuthorizerUri": "left-over"}
-    assert properties(read(AUTHORIZER, "x", PARENT)) == {
+def test_jwt_authorizer_omits_request_fields(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetAuthorizer"] = {"AuthorizerType": "JWT", "AuthorizerUri": "left-over"}
+    assert get_properties(read(AUTHORIZER, "x", PARENT)) == {
         "ApiId": "a1",
         "AuthorizerType": "JWT",
         "Name": "",
@@ -113,14 +113,14 @@ def test_jwt_authorizer_omits_request_fields(answers: Any, read: Any) -> None:
     }
 
 
-def test_request_authorizer_omits_jwt_fields(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetAuthorizer"] = {
+def test_request_authorizer_omits_jwt_fields(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetAuthorizer"] = {
         "AuthorizerType": "REQUEST",
         "Name": "lambda",
         "EnableSimpleResponses": False,
         "JwtConfiguration": {"Issuer": "left-over"},
     }
-    assert properties(read(AUTHORIZER, "x", PARENT)) == {
+    assert get_properties(read(AUTHORIZER, "x", PARENT)) == {
         "ApiId": "a1",
         "AuthorizerType": "REQUEST",
         "Name": "lambda",
@@ -132,19 +132,19 @@ def test_request_authorizer_omits_jwt_fields(answers: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize(("kind", "operation"), KINDS)
-def test_not_found_is_deleted(answers: Any, read: Any, kind: str, operation: str) -> None:
-    answers.fails(f"apigatewayv2:{operation}", "NotFoundException", status=404)
-    assert read(kind, "x", PARENT) == Gone()
+def test_not_found_is_deleted(responses: Any, read: Any, kind: str, operation: str) -> None:
+    responses.add_error(f"apigatewayv2:{operation}", "NotFoundException", status=404)
+    assert read(kind, "x", PARENT) == DeletedResource()
 
 
 @pytest.mark.parametrize(("kind", "operation"), KINDS)
 @pytest.mark.parametrize("code", ["AccessDeniedException", "TooManyRequestsException"])
-def test_a_failed_call_is_unreadable(answers: Any, read: Any, kind: str, operation: str, code: str) -> None:
-    answers.fails(f"apigatewayv2:{operation}", code)
-    assert isinstance(read(kind, "x", PARENT), Unreadable)
+def test_a_failed_call_is_unreadable(responses: Any, read: Any, kind: str, operation: str, code: str) -> None:
+    responses.add_error(f"apigatewayv2:{operation}", code)
+    assert isinstance(read(kind, "x", PARENT), ReadFailure)
 
 
 @pytest.mark.parametrize(("kind", "operation"), KINDS)
-def test_missing_api_id_skips_read(answers: Any, read: Any, kind: str, operation: str) -> None:
-    assert isinstance(read(kind, "x", {}), Unsupported)
-    assert answers.asked(f"apigatewayv2:{operation}") == []
+def test_missing_api_id_skips_read(responses: Any, read: Any, kind: str, operation: str) -> None:
+    assert isinstance(read(kind, "x", {}), UnsupportedResource)
+    assert responses.get_requests(f"apigatewayv2:{operation}") == []

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable, Unsupported
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 API = "AWS::ApiGatewayV2::Api"
 STAGE = "AWS::ApiGatewayV2::Stage"
 
-BOTH = {
+ALL_PROTOCOL_FIELDS = {
     "Name": "shop",
     "CorsConfiguration": {"MaxAge": 1},
     "RouteSelectionExpression": "route",
@@ -20,14 +20,14 @@ BOTH = {
 }
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
-def test_an_http_api_has_no_selection_expressions(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetApi"] = {**BOTH, "ProtocolType": "HTTP"}
-    assert properties(read(API, "a1")) == {
+def test_an_http_api_has_no_selection_expressions(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetApi"] = {**ALL_PROTOCOL_FIELDS, "ProtocolType": "HTTP"}
+    assert get_properties(read(API, "a1")) == {
         "Name": "shop",
         "Description": "",
         "ProtocolType": "HTTP",
@@ -36,9 +36,9 @@ def test_an_http_api_has_no_selection_expressions(answers: Any, read: Any) -> No
     }
 
 
-def test_a_websocket_api_has_no_cors(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetApi"] = {**BOTH, "ProtocolType": "WEBSOCKET"}
-    assert properties(read(API, "a1")) == {
+def test_a_websocket_api_has_no_cors(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetApi"] = {**ALL_PROTOCOL_FIELDS, "ProtocolType": "WEBSOCKET"}
+    assert get_properties(read(API, "a1")) == {
         "Name": "shop",
         "Description": "",
         "ProtocolType": "WEBSOCKET",
@@ -48,49 +48,49 @@ def test_a_websocket_api_has_no_cors(answers: Any, read: Any) -> None:
     }
 
 
-def test_missing_cors_reads_as_empty(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetApi"] = {"ProtocolType": "HTTP"}
-    assert properties(read(API, "a1"))["CorsConfiguration"] == {}
+def test_missing_cors_reads_as_empty(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetApi"] = {"ProtocolType": "HTTP"}
+    assert get_properties(read(API, "a1"))["CorsConfiguration"] == {}
 
 
-def test_a_stage_takes_its_api_from_the_template(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
-    assert properties(read(STAGE, "prod", {"ApiId": "a1"})) == {
+def test_a_stage_takes_its_api_from_the_template(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
+    assert get_properties(read(STAGE, "prod", {"ApiId": "a1"})) == {
         "ApiId": "a1",
         "StageName": "prod",
         "AutoDeploy": False,
         "Description": "",
     }
-    assert answers.asked("apigatewayv2:GetStage") == [{"ApiId": "a1", "StageName": "prod"}]
+    assert responses.get_requests("apigatewayv2:GetStage") == [{"ApiId": "a1", "StageName": "prod"}]
 
 
-def test_reads_deployment_id_only_if_declared(answers: Any, read: Any) -> None:
-    answers["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
-    found = properties(read(STAGE, "prod", {"ApiId": "a1", "DeploymentId": "d1"}))
-    assert found["DeploymentId"] == "d9"
+def test_reads_deployment_id_only_if_declared(responses: Any, read: Any) -> None:
+    responses["apigatewayv2:GetStage"] = {"StageName": "prod", "DeploymentId": "d9"}
+    result = get_properties(read(STAGE, "prod", {"ApiId": "a1", "DeploymentId": "d1"}))
+    assert result["DeploymentId"] == "d9"
 
 
-def test_missing_api_id_skips_read(answers: Any, read: Any) -> None:
-    assert isinstance(read(STAGE, "prod", {}), Unsupported)
-    assert answers.calls == []
+def test_missing_api_id_skips_read(responses: Any, read: Any) -> None:
+    assert isinstance(read(STAGE, "prod", {}), UnsupportedResource)
+    assert responses.calls == []
 
 
 @pytest.mark.parametrize(("operation", "kind"), [("GetApi", API), ("GetStage", STAGE)])
-def test_not_found_is_deleted(answers: Any, read: Any, operation: str, kind: str) -> None:
-    answers.fails(f"apigatewayv2:{operation}", "NotFoundException", status=404)
-    assert read(kind, "x", {"ApiId": "a1"}) == Gone()
+def test_not_found_is_deleted(responses: Any, read: Any, operation: str, kind: str) -> None:
+    responses.add_error(f"apigatewayv2:{operation}", "NotFoundException", status=404)
+    assert read(kind, "x", {"ApiId": "a1"}) == DeletedResource()
 
 
 @pytest.mark.parametrize(("operation", "kind"), [("GetApi", API), ("GetStage", STAGE)])
 def test_a_denied_call_names_the_http_method_permission(
-    answers: Any, read: Any, operation: str, kind: str
+    responses: Any, read: Any, operation: str, kind: str
 ) -> None:
-    answers.fails(f"apigatewayv2:{operation}", "AccessDeniedException", status=403)
+    responses.add_error(f"apigatewayv2:{operation}", "AccessDeniedException", status=403)
     result = read(kind, "x", {"ApiId": "a1"})
-    assert isinstance(result, Unreadable)
+    assert isinstance(result, ReadFailure)
     assert result.action == "apigateway:GET"
 
 
-def test_throttling_is_not_deletion(answers: Any, read: Any) -> None:
-    answers.fails("apigatewayv2:GetApi", "TooManyRequestsException", status=429)
-    assert isinstance(read(API, "a1"), Unreadable)
+def test_throttling_is_not_deletion(responses: Any, read: Any) -> None:
+    responses.add_error("apigatewayv2:GetApi", "TooManyRequestsException", status=429)
+    assert isinstance(read(API, "a1"), ReadFailure)

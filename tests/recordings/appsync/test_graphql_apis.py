@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 API = "AWS::AppSync::GraphQLApi"
 SOURCE = "AWS::AppSync::DataSource"
@@ -15,8 +15,8 @@ KEY = "AWS::AppSync::ApiKey"
 
 
 @pytest.fixture
-def api(answers: Any) -> Any:
-    answers["appsync:GetGraphqlApi"] = {
+def api(responses: Any) -> Any:
+    responses["appsync:GetGraphqlApi"] = {
         "graphqlApi": {
             "name": "shop",
             "authenticationType": "API_KEY",
@@ -24,12 +24,12 @@ def api(answers: Any) -> Any:
             "tags": {"team": "web"},
         }
     }
-    answers["appsync:GetGraphqlApiEnvironmentVariables"] = {"environmentVariables": {"stage": "prod"}}
-    return answers
+    responses["appsync:GetGraphqlApiEnvironmentVariables"] = {"environmentVariables": {"stage": "prod"}}
+    return responses
 
 
 def test_preserves_environment_variable_names(api: Any, read: Any) -> None:
-    assert read(API, "api-1") == Live(
+    assert read(API, "api-1") == LiveResource(
         {
             "Name": "shop",
             "AuthenticationType": "API_KEY",
@@ -43,16 +43,16 @@ def test_preserves_environment_variable_names(api: Any, read: Any) -> None:
 
 
 def test_only_main_call_proves_deletion(api: Any, read: Any) -> None:
-    api.fails("appsync:GetGraphqlApiEnvironmentVariables", "NotFoundException", status=404)
+    api.add_error("appsync:GetGraphqlApiEnvironmentVariables", "NotFoundException", status=404)
     assert "EnvironmentVariables" not in read(API, "api-1").properties
 
-    api.fails("appsync:GetGraphqlApi", "NotFoundException", status=404)
-    assert read(API, "api-1") == Gone()
+    api.add_error("appsync:GetGraphqlApi", "NotFoundException", status=404)
+    assert read(API, "api-1") == DeletedResource()
 
 
-def test_data_source_has_string_ttls_and_no_empty_blocks(answers: Any, read: Any) -> None:
+def test_data_source_has_string_ttls_and_no_empty_blocks(responses: Any, read: Any) -> None:
     dynamodb = {"tableName": "t", "deltaSyncConfig": {"baseTableTTL": 60, "deltaSyncTableName": "d"}}
-    answers["appsync:GetDataSource"] = {
+    responses["appsync:GetDataSource"] = {
         "dataSource": {
             "name": "table",
             "type": "AMAZON_DYNAMODB",
@@ -61,7 +61,7 @@ def test_data_source_has_string_ttls_and_no_empty_blocks(answers: Any, read: Any
             "httpConfig": {},
         }
     }
-    assert read(SOURCE, "api-1|table") == Live(
+    assert read(SOURCE, "api-1|table") == LiveResource(
         {
             "ApiId": "api-1",
             "Name": "table",
@@ -73,19 +73,19 @@ def test_data_source_has_string_ttls_and_no_empty_blocks(answers: Any, read: Any
             },
         }
     )
-    assert answers.asked("appsync:GetDataSource") == [{"apiId": "api-1", "name": "table"}]
+    assert responses.get_requests("appsync:GetDataSource") == [{"apiId": "api-1", "name": "table"}]
 
 
-def resolver(answers: Any, read: Any, **members: Any) -> Any:
-    answers["appsync:GetResolver"] = {"resolver": {"typeName": "Query", "fieldName": "item", **members}}
-    found = dict(read(RESOLVER, "api-1|Query|item").properties)
-    assert [found.pop(name) for name in ("ApiId", "TypeName", "FieldName")] == ["api-1", "Query", "item"]
-    return found
+def read_resolver(responses: Any, read: Any, **fields: Any) -> Any:
+    responses["appsync:GetResolver"] = {"resolver": {"typeName": "Query", "fieldName": "item", **fields}}
+    result = dict(read(RESOLVER, "api-1|Query|item").properties)
+    assert [result.pop(name) for name in ("ApiId", "TypeName", "FieldName")] == ["api-1", "Query", "item"]
+    return result
 
 
-def test_a_resolver_has_mapping_templates_or_code(answers: Any, read: Any) -> None:
+def test_a_resolver_has_mapping_templates_or_code(responses: Any, read: Any) -> None:
     unit = {"kind": "UNIT", "dataSourceName": "table", "pipelineConfig": {"functions": ["f"]}}
-    assert resolver(answers, read, requestMappingTemplate="{}", cachingConfig={}, **unit) == {
+    assert read_resolver(responses, read, requestMappingTemplate="{}", cachingConfig={}, **unit) == {
         "Kind": "UNIT",
         "DataSourceName": "table",
         "RequestMappingTemplate": "{}",
@@ -93,7 +93,7 @@ def test_a_resolver_has_mapping_templates_or_code(answers: Any, read: Any) -> No
     }
 
     runtime = {"name": "APPSYNC_JS", "runtimeVersion": "1.0.0"}
-    assert resolver(answers, read, runtime=runtime, requestMappingTemplate="{}", **unit) == {
+    assert read_resolver(responses, read, runtime=runtime, requestMappingTemplate="{}", **unit) == {
         "Kind": "UNIT",
         "DataSourceName": "table",
         "Runtime": {"Name": "APPSYNC_JS", "RuntimeVersion": "1.0.0"},
@@ -101,24 +101,26 @@ def test_a_resolver_has_mapping_templates_or_code(answers: Any, read: Any) -> No
     }
 
 
-def test_a_pipeline_resolver_has_functions_and_no_data_source(answers: Any, read: Any) -> None:
-    found = resolver(answers, read, kind="PIPELINE", dataSourceName="table")
-    assert found["PipelineConfig"] == {"Functions": []}
-    assert "DataSourceName" not in found
+def test_a_pipeline_resolver_has_functions_and_no_data_source(responses: Any, read: Any) -> None:
+    result = read_resolver(responses, read, kind="PIPELINE", dataSourceName="table")
+    assert result["PipelineConfig"] == {"Functions": []}
+    assert "DataSourceName" not in result
 
 
-def test_api_key_lookup_paginates(answers: Any, read: Any) -> None:
-    answers["appsync:ListApiKeys"] = [
+def test_api_key_lookup_paginates(responses: Any, read: Any) -> None:
+    responses["appsync:ListApiKeys"] = [
         {"apiKeys": [{"id": "da2-other"}], "nextToken": "more"},
         {"apiKeys": [{"id": "da2-mine", "expires": 1700000000}]},
     ]
-    assert read(KEY, "api-1|da2-mine") == Live({"ApiId": "api-1", "Description": "", "Expires": 1700000000})
+    assert read(KEY, "api-1|da2-mine") == LiveResource(
+        {"ApiId": "api-1", "Description": "", "Expires": 1700000000}
+    )
 
 
-def test_unlisted_api_key_is_deleted(answers: Any, read: Any) -> None:
-    answers["appsync:ListApiKeys"] = {"apiKeys": [{"id": "da2-other"}]}
+def test_unlisted_api_key_is_deleted(responses: Any, read: Any) -> None:
+    responses["appsync:ListApiKeys"] = {"apiKeys": [{"id": "da2-other"}]}
 
-    assert read(KEY, "api-1|da2-mine") == Gone()
+    assert read(KEY, "api-1|da2-mine") == DeletedResource()
 
 
 @pytest.mark.parametrize(
@@ -130,12 +132,12 @@ def test_unlisted_api_key_is_deleted(answers: Any, read: Any) -> None:
     ],
 )
 def test_not_found_is_deleted_and_denied_is_unreadable(
-    answers: Any, read: Any, kind: str, physical_id: str, operation: str
+    responses: Any, read: Any, kind: str, physical_id: str, operation: str
 ) -> None:
-    answers.fails(f"appsync:{operation}", "NotFoundException", status=404)
-    assert read(kind, physical_id) == Gone()
+    responses.add_error(f"appsync:{operation}", "NotFoundException", status=404)
+    assert read(kind, physical_id) == DeletedResource()
 
-    answers.fails(f"appsync:{operation}", "AccessDeniedException", status=403)
-    found = read(kind, physical_id)
-    assert isinstance(found, Unreadable)
-    assert found.action == f"appsync:{operation}"
+    responses.add_error(f"appsync:{operation}", "AccessDeniedException", status=403)
+    result = read(kind, physical_id)
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"appsync:{operation}"

@@ -7,33 +7,33 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 SCHEMA = "AWS::AppSync::GraphQLSchema"
-ANSWERED = "type Query { item(id: ID!): Item }\ntype Item { id: ID! }\n"
-LAID_OUT = "type Query {\n  item(id: ID!): Item\n}\n\ntype Item {\n  id: ID!\n}"
+RAW_SCHEMA = "type Query { item(id: ID!): Item }\ntype Item { id: ID! }\n"
+FORMATTED_SCHEMA = "type Query {\n  item(id: ID!): Item\n}\n\ntype Item {\n  id: ID!\n}"
 
 
 @pytest.fixture
-def schema(answers: Any) -> Any:
-    def holds(text: str) -> None:
-        answers["appsync:GetIntrospectionSchema"] = lambda _: {"schema": io.BytesIO(text.encode())}
+def schema(responses: Any) -> Any:
+    def set_schema(text: str) -> None:
+        responses["appsync:GetIntrospectionSchema"] = lambda _: {"schema": io.BytesIO(text.encode())}
 
-    return holds
+    return set_schema
 
 
 def test_formats_live_schema(schema: Any, read: Any) -> None:
-    schema(ANSWERED)
-    assert read(SCHEMA, "api-1") == Live({"ApiId": "api-1", "Definition": LAID_OUT})
+    schema(RAW_SCHEMA)
+    assert read(SCHEMA, "api-1") == LiveResource({"ApiId": "api-1", "Definition": FORMATTED_SCHEMA})
 
 
 def test_equivalent_schema_keeps_template_formatting(schema: Any, read: Any) -> None:
-    schema(ANSWERED)
-    for declared, found in (
-        (f"# ours\n{ANSWERED}", f"# ours\n{ANSWERED}"),
-        ("type Query { a: Int }", LAID_OUT),
+    schema(RAW_SCHEMA)
+    for declared, result in (
+        (f"# ours\n{RAW_SCHEMA}", f"# ours\n{RAW_SCHEMA}"),
+        ("type Query { a: Int }", FORMATTED_SCHEMA),
     ):
-        assert read(SCHEMA, "api-1", {"Definition": declared}).properties["Definition"] == found
+        assert read(SCHEMA, "api-1", {"Definition": declared}).properties["Definition"] == result
 
 
 def test_invalid_schema_is_returned_verbatim(schema: Any, read: Any) -> None:
@@ -41,10 +41,10 @@ def test_invalid_schema_is_returned_verbatim(schema: Any, read: Any) -> None:
     assert read(SCHEMA, "api-1").properties["Definition"] == "type Query {"
 
 
-def test_missing_schema_is_deleted(schema: Any, answers: Any, read: Any) -> None:
+def test_missing_schema_is_deleted(schema: Any, responses: Any, read: Any) -> None:
     schema("")
-    assert read(SCHEMA, "api-1") == Gone()
-    answers.fails("appsync:GetIntrospectionSchema", "NotFoundException", status=404)
-    assert read(SCHEMA, "api-1") == Gone()
-    answers.fails("appsync:GetIntrospectionSchema", "AccessDeniedException", status=403)
-    assert isinstance(read(SCHEMA, "api-1"), Unreadable)
+    assert read(SCHEMA, "api-1") == DeletedResource()
+    responses.add_error("appsync:GetIntrospectionSchema", "NotFoundException", status=404)
+    assert read(SCHEMA, "api-1") == DeletedResource()
+    responses.add_error("appsync:GetIntrospectionSchema", "AccessDeniedException", status=403)
+    assert isinstance(read(SCHEMA, "api-1"), ReadFailure)

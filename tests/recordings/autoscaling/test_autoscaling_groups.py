@@ -6,30 +6,30 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 
 @pytest.fixture
-def group(answers: Any) -> Any:
-    answers["autoscaling:DescribeAutoScalingGroups"] = {
+def group(responses: Any) -> Any:
+    responses["autoscaling:DescribeAutoScalingGroups"] = {
         "AutoScalingGroups": [
             {"AutoScalingGroupName": "g", "MinSize": 1, "MaxSize": 3, "DefaultCooldown": 300}
         ]
     }
-    answers["autoscaling:DescribeLifecycleHooks"] = {"LifecycleHooks": []}
-    answers["autoscaling:DescribeTrafficSources"] = {"TrafficSources": []}
-    answers["autoscaling:DescribeNotificationConfigurations"] = {"NotificationConfigurations": []}
-    return answers
+    responses["autoscaling:DescribeLifecycleHooks"] = {"LifecycleHooks": []}
+    responses["autoscaling:DescribeTrafficSources"] = {"TrafficSources": []}
+    responses["autoscaling:DescribeNotificationConfigurations"] = {"NotificationConfigurations": []}
+    return responses
 
 
-def properties(read: Any) -> Any:
-    found = read("AWS::AutoScaling::AutoScalingGroup", "g")
-    assert isinstance(found, Live)
-    return found.properties
+def get_properties(read: Any) -> Any:
+    result = read("AWS::AutoScaling::AutoScalingGroup", "g")
+    assert isinstance(result, LiveResource)
+    return result.properties
 
 
 def test_a_plain_group_has_placeholders(group: Any, read: Any) -> None:
-    assert properties(read) == {
+    assert get_properties(read) == {
         "AutoScalingGroupName": "g",
         "MinSize": 1,
         "MaxSize": 3,
@@ -59,23 +59,23 @@ def test_converts_subnets_metrics_and_tags(group: Any, read: Any) -> None:
         ],
         Tags=[{"Key": "team", "Value": "a", "PropagateAtLaunch": True, "ResourceId": "g"}],
     )
-    found = properties(read)
+    result = get_properties(read)
 
-    assert found["VPCZoneIdentifier"] == ["subnet-2", "subnet-1"]
-    assert found["MetricsCollection"] == [
+    assert result["VPCZoneIdentifier"] == ["subnet-2", "subnet-1"]
+    assert result["MetricsCollection"] == [
         {"Granularity": "1Minute", "Metrics": ["GroupMaxSize", "GroupMinSize"]}
     ]
-    assert found["Tags"] == [{"Key": "team", "Value": "a"}]
+    assert result["Tags"] == [{"Key": "team", "Value": "a"}]
 
 
 def test_reads_propagate_at_launch_only_if_declared(group: Any, read: Any) -> None:
     tag, other = {"Key": "team", "Value": "a"}, {"Key": "by-hand", "Value": "b"}
     group["autoscaling:DescribeAutoScalingGroups"]["AutoScalingGroups"][0]["Tags"] = [
-        {**one, "PropagateAtLaunch": False} for one in (tag, other)
+        {**item, "PropagateAtLaunch": False} for item in (tag, other)
     ]
-    found = read("AWS::AutoScaling::AutoScalingGroup", "g", {"Tags": [{**tag, "PropagateAtLaunch": True}]})
-    assert isinstance(found, Live)
-    assert found.properties["Tags"] == [other, {**tag, "PropagateAtLaunch": False}]
+    result = read("AWS::AutoScaling::AutoScalingGroup", "g", {"Tags": [{**tag, "PropagateAtLaunch": True}]})
+    assert isinstance(result, LiveResource)
+    assert result.properties["Tags"] == [other, {**tag, "PropagateAtLaunch": False}]
 
 
 def test_sorts_hooks_by_name(group: Any, read: Any) -> None:
@@ -85,7 +85,7 @@ def test_sorts_hooks_by_name(group: Any, read: Any) -> None:
             {"LifecycleHookName": "A"},
         ]
     }
-    assert properties(read)["LifecycleHookSpecificationList"] == [
+    assert get_properties(read)["LifecycleHookSpecificationList"] == [
         {"LifecycleHookName": "A"},
         {"LifecycleHookName": "b"},
     ]
@@ -99,7 +99,7 @@ def test_traffic_sources_exclude_load_balancers(group: Any, read: Any) -> None:
     ]
     group["autoscaling:DescribeTrafficSources"] = {"TrafficSources": sources}
 
-    assert properties(read)["TrafficSources"] == [{"Identifier": "z", "Type": "vpc-lattice"}]
+    assert get_properties(read)["TrafficSources"] == [{"Identifier": "z", "Type": "vpc-lattice"}]
 
 
 def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any, read: Any) -> None:
@@ -111,10 +111,10 @@ def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any,
         {"NotificationConfigurations": [{"TopicARN": "t", "NotificationType": "z"}], "NextToken": "next"},
         {"NotificationConfigurations": [{"TopicARN": "t", "NotificationType": "a"}]},
     ]
-    found = properties(read)
+    result = get_properties(read)
 
-    assert found["TrafficSources"] == [{"Identifier": "a"}, {"Identifier": "b"}]
-    assert found["NotificationConfigurations"] == [{"TopicARN": "t", "NotificationTypes": ["a", "z"]}]
+    assert result["TrafficSources"] == [{"Identifier": "a"}, {"Identifier": "b"}]
+    assert result["NotificationConfigurations"] == [{"TopicARN": "t", "NotificationTypes": ["a", "z"]}]
 
 
 @pytest.mark.parametrize(
@@ -122,9 +122,9 @@ def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any,
     [("AutoScalingGroup name not found - g", True), ("1 validation error detected", False)],
 )
 def test_validation_error_message_decides_deletion(group: Any, read: Any, message: str, gone: bool) -> None:
-    group.fails("autoscaling:DescribeAutoScalingGroups", "ValidationError")
+    group.add_error("autoscaling:DescribeAutoScalingGroups", "ValidationError")
     group["autoscaling:DescribeAutoScalingGroups"].response["Error"]["Message"] = message
 
-    found = read("AWS::AutoScaling::AutoScalingGroup", "g")
+    result = read("AWS::AutoScaling::AutoScalingGroup", "g")
 
-    assert found == Gone() if gone else isinstance(found, Unreadable)
+    assert result == DeletedResource() if gone else isinstance(result, ReadFailure)

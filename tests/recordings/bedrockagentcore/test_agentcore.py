@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 RUNTIME = "AWS::BedrockAgentCore::Runtime"
 EVALUATOR = "AWS::BedrockAgentCore::Evaluator"
@@ -15,8 +15,8 @@ SERVICE = "bedrock-agentcore-control"
 
 
 @pytest.fixture
-def agentcore(answers: Any) -> Any:
-    answers[f"{SERVICE}:GetAgentRuntime"] = {
+def agentcore(responses: Any) -> Any:
+    responses[f"{SERVICE}:GetAgentRuntime"] = {
         "agentRuntimeName": "agent",
         "roleArn": "arn:role",
         "networkConfiguration": {"networkMode": "PUBLIC"},
@@ -25,17 +25,17 @@ def agentcore(answers: Any) -> Any:
         "status": "READY",
     }
     fields = {"additionalModelRequestFields": {"topK": 5}}
-    answers[f"{SERVICE}:GetEvaluator"] = {
+    responses[f"{SERVICE}:GetEvaluator"] = {
         "evaluatorName": "judge",
         "level": "TRACE",
         "evaluatorConfig": {"llmAsAJudge": {"modelConfig": {"bedrockEvaluatorModelConfig": fields}}},
     }
-    answers[f"{SERVICE}:ListTagsForResource"] = {"tags": {"team": "web"}}
-    return answers
+    responses[f"{SERVICE}:ListTagsForResource"] = {"tags": {"team": "web"}}
+    return responses
 
 
 def test_preserves_environment_variable_names(agentcore: Any, read: Any) -> None:
-    assert read(RUNTIME, "agent-1") == Live(
+    assert read(RUNTIME, "agent-1") == LiveResource(
         {
             "AgentRuntimeName": "agent",
             "RoleArn": "arn:role",
@@ -48,17 +48,17 @@ def test_preserves_environment_variable_names(agentcore: Any, read: Any) -> None
 
 
 def test_preserves_model_request_field_names(agentcore: Any, read: Any) -> None:
-    found = {"AdditionalModelRequestFields": {"topK": 5}}
-    assert read(EVALUATOR, EVALUATOR_ARN) == Live(
+    result = {"AdditionalModelRequestFields": {"topK": 5}}
+    assert read(EVALUATOR, EVALUATOR_ARN) == LiveResource(
         {
             "EvaluatorName": "judge",
             "Level": "TRACE",
             "Description": "",
-            "EvaluatorConfig": {"LlmAsAJudge": {"ModelConfig": {"BedrockEvaluatorModelConfig": found}}},
+            "EvaluatorConfig": {"LlmAsAJudge": {"ModelConfig": {"BedrockEvaluatorModelConfig": result}}},
             "Tags": [{"Key": "team", "Value": "web"}],
         }
     )
-    assert agentcore.asked(f"{SERVICE}:GetEvaluator") == [{"evaluatorId": "judge-1"}]
+    assert agentcore.get_requests(f"{SERVICE}:GetEvaluator") == [{"evaluatorId": "judge-1"}]
 
 
 @pytest.mark.parametrize(
@@ -68,24 +68,24 @@ def test_preserves_model_request_field_names(agentcore: Any, read: Any) -> None:
 def test_not_found_is_deleted_and_denied_is_unreadable(
     agentcore: Any, read: Any, kind: str, physical_id: str, operation: str
 ) -> None:
-    agentcore.fails(f"{SERVICE}:{operation}", "ResourceNotFoundException", status=404)
-    assert read(kind, physical_id) == Gone()
+    agentcore.add_error(f"{SERVICE}:{operation}", "ResourceNotFoundException", status=404)
+    assert read(kind, physical_id) == DeletedResource()
 
-    agentcore.fails(f"{SERVICE}:{operation}", "AccessDeniedException", status=403)
-    found = read(kind, physical_id)
-    assert isinstance(found, Unreadable)
-    assert found.action == f"bedrock-agentcore:{operation}"
+    agentcore.add_error(f"{SERVICE}:{operation}", "AccessDeniedException", status=403)
+    result = read(kind, physical_id)
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"bedrock-agentcore:{operation}"
 
 
 def test_denied_tags_of_an_evaluator_name_the_permission(agentcore: Any, read: Any) -> None:
-    agentcore.fails(f"{SERVICE}:ListTagsForResource", "AccessDeniedException", status=403)
+    agentcore.add_error(f"{SERVICE}:ListTagsForResource", "AccessDeniedException", status=403)
 
-    found = read(EVALUATOR, EVALUATOR_ARN)
-    assert isinstance(found, Unreadable)
-    assert found.action == "bedrock-agentcore:ListTagsForResource"
+    result = read(EVALUATOR, EVALUATOR_ARN)
+    assert isinstance(result, ReadFailure)
+    assert result.action == "bedrock-agentcore:ListTagsForResource"
 
 
 @pytest.mark.parametrize("kind", ["Browser", "CodeInterpreter"])
-def test_types_without_schema_have_no_properties(answers: Any, read: Any, kind: str) -> None:
-    assert read(f"AWS::BedrockAgentCore::{kind}", "x-1") == Live({})
-    assert answers.calls == []
+def test_types_without_schema_have_no_properties(responses: Any, read: Any, kind: str) -> None:
+    assert read(f"AWS::BedrockAgentCore::{kind}", "x-1") == LiveResource({})
+    assert responses.calls == []

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 
-def test_wait_condition_handle_needs_no_api_call(answers: Any, read: Any) -> None:
-    assert read("AWS::CloudFormation::WaitConditionHandle", "handle") == Live({})
-    assert answers.calls == []
+def test_wait_condition_handle_needs_no_api_call(responses: Any, read: Any) -> None:
+    assert read("AWS::CloudFormation::WaitConditionHandle", "handle") == LiveResource({})
+    assert responses.calls == []

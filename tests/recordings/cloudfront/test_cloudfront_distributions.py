@@ -6,52 +6,52 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 ID = "E1EXAMPLE"
 ARN = f"arn:aws:cloudfront::111122223333:distribution/{ID}"
 
 
-def wrapped(*items: Any) -> dict[str, Any]:
+def wrap_items(*items: Any) -> dict[str, Any]:
     return {"Quantity": len(items), "Items": list(items)}
 
 
 @pytest.fixture
-def distribution(answers: Any) -> Any:
-    answers["cloudfront:GetDistributionConfig"] = {
+def distribution(responses: Any) -> Any:
+    responses["cloudfront:GetDistributionConfig"] = {
         "DistributionConfig": {"CallerReference": "r", "Comment": "c"}
     }
-    answers["cloudfront:GetDistribution"] = {"Distribution": {"ARN": ARN}}
-    answers["cloudfront:ListTagsForResource"] = {"Tags": {}}
-    return answers
+    responses["cloudfront:GetDistribution"] = {"Distribution": {"ARN": ARN}}
+    responses["cloudfront:ListTagsForResource"] = {"Tags": {}}
+    return responses
 
 
-def config_of(distribution: Any, read: Any, **config: Any) -> Any:
+def read_config(distribution: Any, read: Any, **config: Any) -> Any:
     distribution["cloudfront:GetDistributionConfig"] = {"DistributionConfig": config}
-    found = read("AWS::CloudFront::Distribution", ID)
-    assert isinstance(found, Live)
-    return found.properties["DistributionConfig"]
+    result = read("AWS::CloudFront::Distribution", ID)
+    assert isinstance(result, LiveResource)
+    return result.properties["DistributionConfig"]
 
 
 def test_omits_caller_reference(distribution: Any, read: Any) -> None:
-    assert read("AWS::CloudFront::Distribution", ID) == Live({"DistributionConfig": {"Comment": "c"}})
+    assert read("AWS::CloudFront::Distribution", ID) == LiveResource({"DistributionConfig": {"Comment": "c"}})
 
 
 def test_top_level_wrappers_and_names(distribution: Any, read: Any) -> None:
-    made = config_of(
+    result = read_config(
         distribution,
         read,
-        Aliases=wrapped("www.example.com"),
-        CustomErrorResponses=wrapped({"ErrorCode": 404}),
+        Aliases=wrap_items("www.example.com"),
+        CustomErrorResponses=wrap_items({"ErrorCode": 404}),
         IsIPV6Enabled=True,
         ViewerCertificate={
             "ACMCertificateArn": "arn",
             "SSLSupportMethod": "sni-only",
             "IAMCertificateId": "i",
         },
-        Restrictions={"GeoRestriction": {"RestrictionType": "whitelist", **wrapped("CH", "AT")}},
+        Restrictions={"GeoRestriction": {"RestrictionType": "whitelist", **wrap_items("CH", "AT")}},
     )
-    assert made == {
+    assert result == {
         "Aliases": ["www.example.com"],
         "CustomErrorResponses": [{"ErrorCode": 404}],
         "IPV6Enabled": True,
@@ -66,13 +66,16 @@ def test_top_level_wrappers_and_names(distribution: Any, read: Any) -> None:
 
 def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: Any) -> None:
     behavior = {
-        "AllowedMethods": {**wrapped("GET", "HEAD", "OPTIONS"), "CachedMethods": wrapped("GET", "HEAD")},
+        "AllowedMethods": {
+            **wrap_items("GET", "HEAD", "OPTIONS"),
+            "CachedMethods": wrap_items("GET", "HEAD"),
+        },
         "TrustedSigners": {"Enabled": False, "Quantity": 0},
-        "FunctionAssociations": wrapped({"EventType": "viewer-request", "FunctionARN": "f"}),
+        "FunctionAssociations": wrap_items({"EventType": "viewer-request", "FunctionARN": "f"}),
         "ForwardedValues": {
             "QueryString": True,
-            "Cookies": {"Forward": "whitelist", "WhitelistedNames": wrapped("session")},
-            "Headers": wrapped("Host"),
+            "Cookies": {"Forward": "whitelist", "WhitelistedNames": wrap_items("session")},
+            "Headers": wrap_items("Host"),
         },
     }
     expected = {
@@ -86,20 +89,22 @@ def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: An
             "Headers": ["Host"],
         },
     }
-    made = config_of(distribution, read, DefaultCacheBehavior=behavior, CacheBehaviors=wrapped(behavior))
+    result = read_config(
+        distribution, read, DefaultCacheBehavior=behavior, CacheBehaviors=wrap_items(behavior)
+    )
 
-    assert made == {"DefaultCacheBehavior": expected, "CacheBehaviors": [expected]}
+    assert result == {"DefaultCacheBehavior": expected, "CacheBehaviors": [expected]}
 
 
 def test_origins_have_cloudformation_names_and_groups_stay_wrapped(distribution: Any, read: Any) -> None:
     origin = {
         "Id": "web",
-        "CustomHeaders": wrapped({"HeaderName": "x", "HeaderValue": "1"}),
-        "CustomOriginConfig": {"HTTPPort": 80, "OriginSslProtocols": wrapped("TLSv1.2")},
+        "CustomHeaders": wrap_items({"HeaderName": "x", "HeaderValue": "1"}),
+        "CustomOriginConfig": {"HTTPPort": 80, "OriginSslProtocols": wrap_items("TLSv1.2")},
     }
-    made = config_of(distribution, read, Origins=wrapped(origin), OriginGroups=wrapped({"Id": "g"}))
+    result = read_config(distribution, read, Origins=wrap_items(origin), OriginGroups=wrap_items({"Id": "g"}))
 
-    assert made == {
+    assert result == {
         "Origins": [
             {
                 "Id": "web",
@@ -107,7 +112,7 @@ def test_origins_have_cloudformation_names_and_groups_stay_wrapped(distribution:
                 "CustomOriginConfig": {"HTTPPort": 80, "OriginSSLProtocols": ["TLSv1.2"]},
             }
         ],
-        "OriginGroups": wrapped({"Id": "g"}),
+        "OriginGroups": wrap_items({"Id": "g"}),
     }
 
 
@@ -115,46 +120,46 @@ def test_omits_only_cdk_tags(distribution: Any, read: Any) -> None:
     tags = [{"Key": "z", "Value": "1"}, {"Key": "aws:cdk:path", "Value": "p"}, {"Key": "a"}]
     distribution["cloudfront:ListTagsForResource"] = {"Tags": {"Items": tags}}
 
-    found = read("AWS::CloudFront::Distribution", ID)
+    result = read("AWS::CloudFront::Distribution", ID)
 
-    assert isinstance(found, Live)
-    assert found.properties["Tags"] == [{"Key": "z", "Value": "1"}, {"Key": "a", "Value": ""}]
-    assert distribution.asked("cloudfront:ListTagsForResource") == [{"Resource": ARN}]
+    assert isinstance(result, LiveResource)
+    assert result.properties["Tags"] == [{"Key": "z", "Value": "1"}, {"Key": "a", "Value": ""}]
+    assert distribution.get_requests("cloudfront:ListTagsForResource") == [{"Resource": ARN}]
 
 
 def test_only_main_call_proves_deletion(distribution: Any, read: Any) -> None:
-    distribution.fails("cloudfront:GetDistribution", "NoSuchDistribution", status=404)
-    assert read("AWS::CloudFront::Distribution", ID) == Live({"DistributionConfig": {"Comment": "c"}})
+    distribution.add_error("cloudfront:GetDistribution", "NoSuchDistribution", status=404)
+    assert read("AWS::CloudFront::Distribution", ID) == LiveResource({"DistributionConfig": {"Comment": "c"}})
 
-    distribution.fails("cloudfront:GetDistributionConfig", "NoSuchDistribution", status=404)
-    assert read("AWS::CloudFront::Distribution", ID) == Gone()
+    distribution.add_error("cloudfront:GetDistributionConfig", "NoSuchDistribution", status=404)
+    assert read("AWS::CloudFront::Distribution", ID) == DeletedResource()
 
 
 def test_response_without_config_is_unreadable(distribution: Any, read: Any) -> None:
     distribution["cloudfront:GetDistributionConfig"] = {}
 
-    found = read("AWS::CloudFront::Distribution", ID)
+    result = read("AWS::CloudFront::Distribution", ID)
 
-    assert isinstance(found, Unreadable)
-    assert found.empty_answer
+    assert isinstance(result, ReadFailure)
+    assert result.empty_response
 
 
-def test_an_origin_access_identity_has_its_comment_only(answers: Any, read: Any) -> None:
+def test_an_origin_access_identity_has_its_comment_only(responses: Any, read: Any) -> None:
     config = {"CallerReference": "r", "Comment": "c"}
-    answers["cloudfront:GetCloudFrontOriginAccessIdentity"] = {
+    responses["cloudfront:GetCloudFrontOriginAccessIdentity"] = {
         "CloudFrontOriginAccessIdentity": {"Id": "E1", "CloudFrontOriginAccessIdentityConfig": config}
     }
-    assert read("AWS::CloudFront::CloudFrontOriginAccessIdentity", "E1") == Live(
+    assert read("AWS::CloudFront::CloudFrontOriginAccessIdentity", "E1") == LiveResource(
         {"CloudFrontOriginAccessIdentityConfig": {"Comment": "c"}}
     )
 
 
-def test_origin_access_control_has_all_fields(answers: Any, read: Any) -> None:
+def test_origin_access_control_has_all_fields(responses: Any, read: Any) -> None:
     config = {"Name": "n", "SigningBehavior": "always"}
-    answers["cloudfront:GetOriginAccessControl"] = {
+    responses["cloudfront:GetOriginAccessControl"] = {
         "OriginAccessControl": {"Id": "E1", "OriginAccessControlConfig": config}
     }
-    assert read("AWS::CloudFront::OriginAccessControl", "E1") == Live(
+    assert read("AWS::CloudFront::OriginAccessControl", "E1") == LiveResource(
         {
             "OriginAccessControlConfig": {
                 "Name": "n",

@@ -6,25 +6,25 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 TRAIL = "AWS::CloudTrail::Trail"
 
 
 @pytest.fixture
-def trail(answers: Any) -> Any:
-    answers["cloudtrail:GetTrail"] = {
+def trail(responses: Any) -> Any:
+    responses["cloudtrail:GetTrail"] = {
         "Trail": {"Name": "audit", "S3BucketName": "logs", "KmsKeyId": "arn:key", "TrailARN": "arn:trail"}
     }
-    answers["cloudtrail:GetTrailStatus"] = {"IsLogging": True}
-    answers["cloudtrail:GetEventSelectors"] = {"EventSelectors": [{"ReadWriteType": "All"}]}
-    answers.fails("cloudtrail:GetInsightSelectors", "InsightNotEnabledException")
-    answers["cloudtrail:ListTags"] = {"ResourceTagList": [{"TagsList": [{"Key": "team", "Value": "web"}]}]}
-    return answers
+    responses["cloudtrail:GetTrailStatus"] = {"IsLogging": True}
+    responses["cloudtrail:GetEventSelectors"] = {"EventSelectors": [{"ReadWriteType": "All"}]}
+    responses.add_error("cloudtrail:GetInsightSelectors", "InsightNotEnabledException")
+    responses["cloudtrail:ListTags"] = {"ResourceTagList": [{"TagsList": [{"Key": "team", "Value": "web"}]}]}
+    return responses
 
 
 def test_reads_trail_without_insights(trail: Any, read: Any) -> None:
-    assert read(TRAIL, "audit") == Live(
+    assert read(TRAIL, "audit") == LiveResource(
         {
             "TrailName": "audit",
             "S3BucketName": "logs",
@@ -65,9 +65,9 @@ def test_stopped_trail_is_not_logging(trail: Any, read: Any) -> None:
 
 
 def test_invalid_insights_parameter_is_unreadable(trail: Any, read: Any) -> None:
-    trail.fails("cloudtrail:GetInsightSelectors", "InvalidParameterException")
+    trail.add_error("cloudtrail:GetInsightSelectors", "InvalidParameterException")
 
-    assert isinstance(read(TRAIL, "audit"), Unreadable)
+    assert isinstance(read(TRAIL, "audit"), ReadFailure)
 
 
 def test_reads_declared_insight_categories(trail: Any, read: Any) -> None:
@@ -89,6 +89,6 @@ def test_reads_aggregations_only_if_declared(trail: Any, read: Any) -> None:
     aggregations = [{"Templates": ["API_ACTIVITY"], "EventCategory": "Data"}]
     trail["cloudtrail:GetEventConfiguration"] = {"AggregationConfigurations": aggregations}
 
-    found = read(TRAIL, "audit", {"AggregationConfigurations": aggregations}).properties
-    assert found["AggregationConfigurations"] == aggregations
+    result = read(TRAIL, "audit", {"AggregationConfigurations": aggregations}).properties
+    assert result["AggregationConfigurations"] == aggregations
     assert "AggregationConfigurations" not in read(TRAIL, "audit").properties

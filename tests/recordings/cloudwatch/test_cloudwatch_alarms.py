@@ -6,30 +6,30 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "errors"
 ALARM = "AWS::CloudWatch::Alarm"
 
 
 @pytest.fixture
-def alarm(answers: Any) -> Any:
-    answers["cloudwatch:DescribeAlarms"] = {
+def alarm(responses: Any) -> Any:
+    responses["cloudwatch:DescribeAlarms"] = {
         "MetricAlarms": [
             {"AlarmName": NAME, "AlarmArn": "arn:alarm", "Threshold": 1.5, "StateValue": "ALARM"}
         ]
     }
-    answers["cloudwatch:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
-    return answers
+    responses["cloudwatch:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: Any) -> None:
-    assert properties(read(ALARM, NAME)) == {
+    assert get_properties(read(ALARM, NAME)) == {
         "AlarmName": NAME,
         "AlarmDescription": "",
         "ActionsEnabled": True,
@@ -50,25 +50,27 @@ def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: Any) -> N
 
 def test_requests_only_metric_alarms(alarm: Any, read: Any) -> None:
     read(ALARM, NAME)
-    assert alarm.asked("cloudwatch:DescribeAlarms") == [{"AlarmNames": [NAME], "AlarmTypes": ["MetricAlarm"]}]
+    assert alarm.get_requests("cloudwatch:DescribeAlarms") == [
+        {"AlarmNames": [NAME], "AlarmTypes": ["MetricAlarm"]}
+    ]
 
 
-def test_unlisted_alarm_is_deleted(answers: Any, read: Any) -> None:
-    answers["cloudwatch:DescribeAlarms"] = {"MetricAlarms": []}
-    assert read(ALARM, NAME) == Gone()
+def test_unlisted_alarm_is_deleted(responses: Any, read: Any) -> None:
+    responses["cloudwatch:DescribeAlarms"] = {"MetricAlarms": []}
+    assert read(ALARM, NAME) == DeletedResource()
 
 
-def test_response_without_list_is_unreadable(answers: Any, read: Any) -> None:
-    answers["cloudwatch:DescribeAlarms"] = {}
-    assert isinstance(read(ALARM, NAME), Unreadable)
+def test_response_without_list_is_unreadable(responses: Any, read: Any) -> None:
+    responses["cloudwatch:DescribeAlarms"] = {}
+    assert isinstance(read(ALARM, NAME), ReadFailure)
 
 
 @pytest.mark.parametrize("code", ["ResourceNotFoundException", "ResourceNotFound"])
 def test_tags_that_are_not_found_are_left_out(alarm: Any, read: Any, code: str) -> None:
-    alarm.fails("cloudwatch:ListTagsForResource", code)
-    assert "Tags" not in properties(read(ALARM, NAME))
+    alarm.add_error("cloudwatch:ListTagsForResource", code)
+    assert "Tags" not in get_properties(read(ALARM, NAME))
 
 
 def test_throttled_tag_call_is_unreadable(alarm: Any, read: Any) -> None:
-    alarm.fails("cloudwatch:ListTagsForResource", "Throttling")
-    assert isinstance(read(ALARM, NAME), Unreadable)
+    alarm.add_error("cloudwatch:ListTagsForResource", "Throttling")
+    assert isinstance(read(ALARM, NAME), ReadFailure)

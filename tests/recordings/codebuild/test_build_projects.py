@@ -6,18 +6,18 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 PROJECT = "AWS::CodeBuild::Project"
 
 
-def project_of(answers: Any, read: Any, **members: Any) -> Any:
-    answers["codebuild:BatchGetProjects"] = {"projects": [{"name": "build", **members}]}
+def read_project(responses: Any, read: Any, **fields: Any) -> Any:
+    responses["codebuild:BatchGetProjects"] = {"projects": [{"name": "build", **fields}]}
     return read(PROJECT, "build").properties
 
 
-def test_unconfigured_project_has_empty_values(answers: Any, read: Any) -> None:
-    assert project_of(answers, read) == {
+def test_unconfigured_project_has_empty_values(responses: Any, read: Any) -> None:
+    assert read_project(responses, read) == {
         "Name": "build",
         "Description": "",
         "ServiceRole": "",
@@ -40,73 +40,73 @@ def test_unconfigured_project_has_empty_values(answers: Any, read: Any) -> None:
     }
 
 
-def test_a_source_has_cloudformation_spelling_and_no_credentials(answers: Any, read: Any) -> None:
+def test_a_source_has_cloudformation_spelling_and_no_credentials(responses: Any, read: Any) -> None:
     source = {
         "type": "GITHUB",
         "buildspec": "version: 0.2",
         "auth": {"type": "OAUTH", "resource": "arn"},
         "gitSubmodulesConfig": {"fetchSubmodules": True},
     }
-    assert project_of(answers, read, source=source)["Source"] == {
+    assert read_project(responses, read, source=source)["Source"] == {
         "Type": "GITHUB",
         "BuildSpec": "version: 0.2",
         "GitSubmodulesConfig": {"FetchSubmodules": True},
     }
 
 
-def test_environment_omits_status_fields(answers: Any, read: Any) -> None:
+def test_environment_omits_status_fields(responses: Any, read: Any) -> None:
     environment = {
         "image": "aws/codebuild/standard:7.0",
         "environmentVariables": [{"name": "STAGE", "value": "prod", "type": "PLAINTEXT"}],
         "dockerServer": {"computeType": "BUILD_GENERAL1_SMALL", "status": {"status": "ACTIVE"}},
     }
-    assert project_of(answers, read, environment=environment)["Environment"] == {
+    assert read_project(responses, read, environment=environment)["Environment"] == {
         "Image": "aws/codebuild/standard:7.0",
         "EnvironmentVariables": [{"Name": "STAGE", "Value": "prod", "Type": "PLAINTEXT"}],
         "DockerServer": {"ComputeType": "BUILD_GENERAL1_SMALL"},
     }
 
 
-def test_vpc_config_requires_vpc_id(answers: Any, read: Any) -> None:
-    assert project_of(answers, read, vpcConfig={"subnets": ["subnet-1"]})["VpcConfig"] == {}
+def test_vpc_config_requires_vpc_id(responses: Any, read: Any) -> None:
+    assert read_project(responses, read, vpcConfig={"subnets": ["subnet-1"]})["VpcConfig"] == {}
 
     inside = {"vpcId": "vpc-1", "subnets": ["subnet-1"]}
-    found = project_of(answers, read, vpcConfig=inside)["VpcConfig"]
-    assert found == {"VpcId": "vpc-1", "Subnets": ["subnet-1"], "SecurityGroupIds": []}
+    result = read_project(responses, read, vpcConfig=inside)["VpcConfig"]
+    assert result == {"VpcId": "vpc-1", "Subnets": ["subnet-1"], "SecurityGroupIds": []}
 
 
-def test_unlisted_project_is_deleted(answers: Any, read: Any) -> None:
-    answers["codebuild:BatchGetProjects"] = {"projects": [], "projectsNotFound": ["build"]}
+def test_unlisted_project_is_deleted(responses: Any, read: Any) -> None:
+    responses["codebuild:BatchGetProjects"] = {"projects": [], "projectsNotFound": ["build"]}
 
-    assert read(PROJECT, "build") == Gone()
+    assert read(PROJECT, "build") == DeletedResource()
 
 
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_failed_read_is_not_deletion(answers: Any, read: Any, code: str) -> None:
-    answers.fails("codebuild:BatchGetProjects", code)
+def test_failed_read_is_not_deletion(responses: Any, read: Any, code: str) -> None:
+    responses.add_error("codebuild:BatchGetProjects", code)
 
-    found = read(PROJECT, "build")
-    assert not isinstance(found, Live)
-    assert isinstance(found, Unreadable)
-    assert found.code == code
+    result = read(PROJECT, "build")
+    assert not isinstance(result, LiveResource)
+    assert isinstance(result, ReadFailure)
+    assert result.code == code
 
 
-def test_reads_webhook_and_visibility(answers: Any, read: Any) -> None:
+def test_reads_webhook_and_visibility(responses: Any, read: Any) -> None:
     event = {"type": "EVENT", "pattern": "PUSH", "excludeMatchedPattern": False}
     webhook = {"url": "https://example.com", "buildType": "BUILD", "filterGroups": [[event]]}
-    found = project_of(answers, read, webhook=webhook, projectVisibility="PUBLIC_READ")
-    assert found["Visibility"] == "PUBLIC_READ"
-    assert found["Triggers"] == {
+    result = read_project(responses, read, webhook=webhook, projectVisibility="PUBLIC_READ")
+    assert result["Visibility"] == "PUBLIC_READ"
+    assert result["Triggers"] == {
         "Webhook": True,
         "BuildType": "BUILD",
         "FilterGroups": [[{"Type": "EVENT", "Pattern": "PUSH", "ExcludeMatchedPattern": False}]],
     }
 
 
-def test_reads_registry_credential(answers: Any, read: Any) -> None:
+def test_reads_registry_credential(responses: Any, read: Any) -> None:
     credential = {"credential": "registry", "credentialProvider": "SECRETS_MANAGER"}
-    found = project_of(answers, read, environment={"registryCredential": credential})
-    assert found["Environment"]["RegistryCredential"] == {
+    result = read_project(responses, read, environment={"registryCredential": credential})
+    assert result["Environment"]["RegistryCredential"] == {
         "Credential": "registry",
         "CredentialProvider": "SECRETS_MANAGER",
     }

@@ -6,22 +6,22 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 REPOSITORY = "AWS::CodeCommit::Repository"
 
 
 @pytest.fixture
-def repository(answers: Any) -> Any:
-    answers["codecommit:GetRepository"] = {
+def repository(responses: Any) -> Any:
+    responses["codecommit:GetRepository"] = {
         "repositoryMetadata": {"repositoryName": "shop", "Arn": "arn:repo", "defaultBranch": "main"}
     }
-    answers["codecommit:ListTagsForResource"] = {"tags": {"team": "web"}}
-    return answers
+    responses["codecommit:ListTagsForResource"] = {"tags": {"team": "web"}}
+    return responses
 
 
 def test_reads_repository(repository: Any, read: Any) -> None:
-    assert read(REPOSITORY, "shop") == Live(
+    assert read(REPOSITORY, "shop") == LiveResource(
         {
             "RepositoryName": "shop",
             "RepositoryDescription": "",
@@ -29,12 +29,12 @@ def test_reads_repository(repository: Any, read: Any) -> None:
             "Tags": [{"Key": "team", "Value": "web"}],
         }
     )
-    assert repository.asked("codecommit:ListTagsForResource") == [{"resourceArn": "arn:repo"}]
+    assert repository.get_requests("codecommit:ListTagsForResource") == [{"resourceArn": "arn:repo"}]
 
 
 def test_tags_not_found_is_not_deletion(repository: Any, read: Any) -> None:
-    repository.fails("codecommit:ListTagsForResource", "RepositoryDoesNotExistException")
+    repository.add_error("codecommit:ListTagsForResource", "RepositoryDoesNotExistException")
 
-    found = read(REPOSITORY, "shop")
-    assert isinstance(found, Unreadable)
-    assert found.operation == "codecommit:ListTagsForResource"
+    result = read(REPOSITORY, "shop")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "codecommit:ListTagsForResource"

@@ -6,42 +6,42 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 POLICY = "AWS::DLM::LifecyclePolicy"
 
 
-def test_omits_empty_policy_details(answers: Any, read: Any) -> None:
-    answers["dlm:GetLifecyclePolicy"] = {
+def test_omits_empty_policy_details(responses: Any, read: Any) -> None:
+    responses["dlm:GetLifecyclePolicy"] = {
         "Policy": {"Description": "daily", "State": "ENABLED", "PolicyDetails": {}, "Tags": {"team": "web"}}
     }
-    assert read(POLICY, "policy-1") == Live(
+    assert read(POLICY, "policy-1") == LiveResource(
         {"Description": "daily", "State": "ENABLED", "Tags": [{"Key": "team", "Value": "web"}]}
     )
 
 
-def test_reads_default_policy_settings(answers: Any, read: Any) -> None:
+def test_reads_default_policy_settings(responses: Any, read: Any) -> None:
     details = {"ResourceType": "VOLUME", "CreateInterval": 1, "RetainInterval": 7, "CopyTags": True}
-    answers["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": True, "PolicyDetails": details}}
+    responses["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": True, "PolicyDetails": details}}
 
-    shown = read(POLICY, "policy-1").properties
-    assert (shown["DefaultPolicy"], shown["CreateInterval"], shown["RetainInterval"]) == ("VOLUME", 1, 7)
-    assert shown["CopyTags"] is True
+    live = read(POLICY, "policy-1").properties
+    assert (live["DefaultPolicy"], live["CreateInterval"], live["RetainInterval"]) == ("VOLUME", 1, 7)
+    assert live["CopyTags"] is True
 
 
-def test_reads_custom_policy_schedules(answers: Any, read: Any) -> None:
+def test_reads_custom_policy_schedules(responses: Any, read: Any) -> None:
     details = {"ResourceTypes": ["VOLUME"], "Schedules": [{"Name": "daily", "RetainRule": {"Count": 7}}]}
-    answers["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": False, "PolicyDetails": details}}
+    responses["dlm:GetLifecyclePolicy"] = {"Policy": {"DefaultPolicy": False, "PolicyDetails": details}}
 
-    shown = read(POLICY, "policy-1").properties
-    assert shown["PolicyDetails"] == details
-    assert "DefaultPolicy" not in shown
+    live = read(POLICY, "policy-1").properties
+    assert live["PolicyDetails"] == details
+    assert "DefaultPolicy" not in live
 
 
 @pytest.mark.parametrize("code", ["AccessDeniedException", "LimitExceededException"])
-def test_failed_read_is_not_deletion(answers: Any, read: Any, code: str) -> None:
-    answers.fails("dlm:GetLifecyclePolicy", code)
+def test_failed_read_is_not_deletion(responses: Any, read: Any, code: str) -> None:
+    responses.add_error("dlm:GetLifecyclePolicy", code)
 
-    found = read(POLICY, "policy-1")
-    assert isinstance(found, Unreadable)
-    assert found.code == code
+    result = read(POLICY, "policy-1")
+    assert isinstance(result, ReadFailure)
+    assert result.code == code

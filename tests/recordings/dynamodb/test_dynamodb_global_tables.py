@@ -7,21 +7,21 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
 TABLE = "AWS::DynamoDB::GlobalTable"
 
-HERE = "eu-central-1"
-THERE = "eu-west-1"
+LOCAL_REGION = "eu-central-1"
+REMOTE_REGION = "eu-west-1"
 
 
 @pytest.fixture
-def table(answers: Any) -> Any:
+def table(responses: Any) -> Any:
     """Stub a table with a local and a remote replica. The stubs distinguish regions only by ARN."""
-    replicas = [{"RegionName": HERE}, {"RegionName": THERE, "KMSMasterKeyId": "alias/there"}]
-    answers["dynamodb:DescribeTable"] = {
+    replicas = [{"RegionName": LOCAL_REGION}, {"RegionName": REMOTE_REGION, "KMSMasterKeyId": "alias/there"}]
+    responses["dynamodb:DescribeTable"] = {
         "Table": {
             "TableName": NAME,
             "TableArn": ARN,
@@ -37,14 +37,14 @@ def table(answers: Any) -> Any:
             "ProvisionedThroughput": {"ReadCapacityUnits": 7, "WriteCapacityUnits": 8},
         }
     }
-    answers["dynamodb:DescribeTimeToLive"] = {}
-    answers["dynamodb:DescribeContributorInsights"] = {"ContributorInsightsStatus": "DISABLED"}
-    answers["dynamodb:DescribeContinuousBackups"] = {}
-    answers["dynamodb:DescribeKinesisStreamingDestination"] = {}
-    answers["dynamodb:ListTagsOfResource"] = lambda params: {
+    responses["dynamodb:DescribeTimeToLive"] = {}
+    responses["dynamodb:DescribeContributorInsights"] = {"ContributorInsightsStatus": "DISABLED"}
+    responses["dynamodb:DescribeContinuousBackups"] = {}
+    responses["dynamodb:DescribeKinesisStreamingDestination"] = {}
+    responses["dynamodb:ListTagsOfResource"] = lambda params: {
         "Tags": [{"Key": "region", "Value": params["ResourceArn"].split(":")[3]}]
     }
-    return answers
+    return responses
 
 
 @pytest.fixture
@@ -55,13 +55,13 @@ def provisioned_table(table: Any) -> Any:
     return table
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_on_demand_limits_are_divided_between_table_index_and_replica(table: Any, read: Any) -> None:
-    assert properties(read(TABLE, NAME)) == {
+    assert get_properties(read(TABLE, NAME)) == {
         "TableName": NAME,
         "WriteOnDemandThroughputSettings": {"MaxWriteRequestUnits": 6},
         "WriteProvisionedThroughputSettings": {},
@@ -70,31 +70,31 @@ def test_on_demand_limits_are_divided_between_table_index_and_replica(table: Any
         ],
         "Replicas": [
             {
-                "Region": HERE,
+                "Region": LOCAL_REGION,
                 "ContributorInsightsSpecification": {"Enabled": False},
-                "Tags": [{"Key": "region", "Value": HERE}],
+                "Tags": [{"Key": "region", "Value": LOCAL_REGION}],
                 "ReadOnDemandThroughputSettings": {"MaxReadRequestUnits": 5},
                 "GlobalSecondaryIndexes": [
                     {"IndexName": "by-date", "ReadOnDemandThroughputSettings": {"MaxReadRequestUnits": 1}}
                 ],
             },
             {
-                "Region": THERE,
+                "Region": REMOTE_REGION,
                 "KMSMasterKeyId": "alias/there",
                 "ContributorInsightsSpecification": {"Enabled": False},
-                "Tags": [{"Key": "region", "Value": THERE}],
+                "Tags": [{"Key": "region", "Value": REMOTE_REGION}],
             },
         ],
     }
 
 
-def declared(region: str, **settings: Any) -> dict[str, Any]:
+def build_replica_template(region: str, **settings: Any) -> dict[str, Any]:
     return {"Replicas": [{"Region": region, **settings}]}
 
 
-@pytest.mark.parametrize("region", [HERE, THERE])
+@pytest.mark.parametrize("region", [LOCAL_REGION, REMOTE_REGION])
 @pytest.mark.parametrize(
-    ("setting", "answer", "value"),
+    ("setting", "response", "value"),
     [
         ("DeletionProtectionEnabled", {"DeletionProtectionEnabled": False}, False),
         ("TableClass", {"TableClassSummary": {"TableClass": "OTHER"}}, "OTHER"),
@@ -105,28 +105,32 @@ def declared(region: str, **settings: Any) -> dict[str, Any]:
     ],
 )
 def test_reads_uncaptured_replica_setting_if_declared(
-    table: Any, read: Any, region: str, setting: str, answer: dict[str, Any], value: Any
+    table: Any, read: Any, region: str, setting: str, response: dict[str, Any], value: Any
 ) -> None:
-    table["dynamodb:DescribeTable"]["Table"] |= answer
+    table["dynamodb:DescribeTable"]["Table"] |= response
 
-    replicas = properties(read(TABLE, NAME, declared(region, **{setting: "x"})))["Replicas"]
+    replicas = get_properties(read(TABLE, NAME, build_replica_template(region, **{setting: "x"})))["Replicas"]
 
-    assert [(one["Region"], one[setting]) for one in replicas if setting in one] == [(region, value)]
+    assert [(replica["Region"], replica[setting]) for replica in replicas if setting in replica] == [
+        (region, value)
+    ]
 
 
 def test_missing_declared_policy_reads_as_none(table: Any, read: Any) -> None:
     policy: dict[str, Any] = {"PolicyDocument": {"Statement": []}}
-    asked = declared(THERE, ResourcePolicy=policy, ReplicaStreamSpecification={"ResourcePolicy": policy})
+    requested = build_replica_template(
+        REMOTE_REGION, ResourcePolicy=policy, ReplicaStreamSpecification={"ResourcePolicy": policy}
+    )
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
     table["dynamodb:GetResourcePolicy"] = {"Policy": '{"Statement": []}'}
-    found = properties(read(TABLE, NAME, asked))["Replicas"][1]
-    assert found["ResourcePolicy"] == policy
-    assert found["ReplicaStreamSpecification"] == {"ResourcePolicy": policy}
+    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    assert result["ResourcePolicy"] == policy
+    assert result["ReplicaStreamSpecification"] == {"ResourcePolicy": policy}
 
-    table.fails("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
-    found = properties(read(TABLE, NAME, asked))["Replicas"][1]
-    assert found["ResourcePolicy"] is None
-    assert found["ReplicaStreamSpecification"] == {"ResourcePolicy": None}
+    table.add_error("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
+    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    assert result["ResourcePolicy"] is None
+    assert result["ReplicaStreamSpecification"] == {"ResourcePolicy": None}
 
 
 def test_reads_nested_fields_only_if_declared(table: Any, read: Any) -> None:
@@ -141,34 +145,36 @@ def test_reads_nested_fields_only_if_declared(table: Any, read: Any) -> None:
         "ContributorInsightsStatus": "ENABLED",
         "ContributorInsightsMode": "THROTTLED_KEYS",
     }
-    asked = declared(
-        HERE,
+    requested = build_replica_template(
+        LOCAL_REGION,
         PointInTimeRecoverySpecification={"RecoveryPeriodInDays": 9},
         ContributorInsightsSpecification={"Mode": "x"},
     )
-    here, there = properties(read(TABLE, NAME, asked))["Replicas"]
-    assert here["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 7
-    assert here["ContributorInsightsSpecification"]["Mode"] == "THROTTLED_KEYS"
-    assert there["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": True}
-    assert there["ContributorInsightsSpecification"] == {"Enabled": True}
+    local, remote = get_properties(read(TABLE, NAME, requested))["Replicas"]
+    assert local["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 7
+    assert local["ContributorInsightsSpecification"]["Mode"] == "THROTTLED_KEYS"
+    assert remote["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": True}
+    assert remote["ContributorInsightsSpecification"] == {"Enabled": True}
 
 
-@pytest.mark.parametrize("region", [HERE, THERE])
+@pytest.mark.parametrize("region", [LOCAL_REGION, REMOTE_REGION])
 def test_reads_index_insights_only_if_declared(table: Any, read: Any, region: str) -> None:
     index = {"IndexName": "by-date", "ContributorInsightsSpecification": {"Enabled": True}}
-    found = properties(read(TABLE, NAME, declared(region, GlobalSecondaryIndexes=[index])))["Replicas"]
-    replica = next(one for one in found if one["Region"] == region)
-    assert [one["ContributorInsightsSpecification"] for one in replica["GlobalSecondaryIndexes"]] == [
+    result = get_properties(
+        read(TABLE, NAME, build_replica_template(region, GlobalSecondaryIndexes=[index]))
+    )["Replicas"]
+    replica = next(item for item in result if item["Region"] == region)
+    assert [index["ContributorInsightsSpecification"] for index in replica["GlobalSecondaryIndexes"]] == [
         {"Enabled": False}
     ]
-    asked = table.asked("dynamodb:DescribeContributorInsights")
-    assert [params.get("IndexName") for params in asked] == [None, None, "by-date"]
+    requested = table.get_requests("dynamodb:DescribeContributorInsights")
+    assert [params.get("IndexName") for params in requested] == [None, None, "by-date"]
 
 
 def test_uncaptured_table_includes_local_replica(table: Any, read: Any) -> None:
-    table["dynamodb:DescribeTable"]["Table"]["Replicas"] = [{"RegionName": THERE}]
-    found = properties(read(TABLE, NAME, captured=False))["Replicas"]
-    assert [replica["Region"] for replica in found] == [THERE, HERE]
+    table["dynamodb:DescribeTable"]["Table"]["Replicas"] = [{"RegionName": REMOTE_REGION}]
+    result = get_properties(read(TABLE, NAME, captured=False))["Replicas"]
+    assert [replica["Region"] for replica in result] == [REMOTE_REGION, LOCAL_REGION]
 
 
 def test_remote_replica_not_found_is_not_deletion(table: Any, read: Any) -> None:
@@ -177,21 +183,23 @@ def test_remote_replica_not_found_is_not_deletion(table: Any, read: Any) -> None
         described,
         ClientError({"Error": {"Code": "ResourceNotFoundException", "Message": "no"}}, "DescribeTable"),
     ]
-    assert isinstance(read(TABLE, NAME, declared(THERE, TableClass="STANDARD")), Unreadable)
+    assert isinstance(
+        read(TABLE, NAME, build_replica_template(REMOTE_REGION, TableClass="STANDARD")), ReadFailure
+    )
 
 
 def test_table_without_replicas_has_local_replica(table: Any, read: Any) -> None:
     del table["dynamodb:DescribeTable"]["Table"]["Replicas"]
-    assert [replica["Region"] for replica in properties(read(TABLE, NAME))["Replicas"]] == [HERE]
+    assert [replica["Region"] for replica in get_properties(read(TABLE, NAME))["Replicas"]] == [LOCAL_REGION]
 
 
 def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read: Any) -> None:
-    found = properties(read(TABLE, NAME))
-    assert found["WriteProvisionedThroughputSettings"] == {"WriteCapacityUnits": 8}
-    assert found["GlobalSecondaryIndexes"] == [
+    result = get_properties(read(TABLE, NAME))
+    assert result["WriteProvisionedThroughputSettings"] == {"WriteCapacityUnits": 8}
+    assert result["GlobalSecondaryIndexes"] == [
         {"IndexName": "by-date", "WriteProvisionedThroughputSettings": {"WriteCapacityUnits": 4}}
     ]
-    assert found["Replicas"][0]["GlobalSecondaryIndexes"] == [
+    assert result["Replicas"][0]["GlobalSecondaryIndexes"] == [
         {"IndexName": "by-date", "ReadProvisionedThroughputSettings": {"ReadCapacityUnits": 3}}
     ]
 
@@ -218,11 +226,11 @@ def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, 
         "TargetTrackingScalingPolicyConfiguration": {"TargetValue": 70.0},
     }
 
-    found = properties(read(TABLE, NAME))
+    result = get_properties(read(TABLE, NAME))
 
-    assert found["WriteProvisionedThroughputSettings"] == {"WriteCapacityAutoScalingSettings": scaling}
+    assert result["WriteProvisionedThroughputSettings"] == {"WriteCapacityAutoScalingSettings": scaling}
     reads = {"ReadCapacityAutoScalingSettings": scaling}
-    assert [replica["ReadProvisionedThroughputSettings"] for replica in found["Replicas"]] == [reads, reads]
+    assert [replica["ReadProvisionedThroughputSettings"] for replica in result["Replicas"]] == [reads, reads]
 
 
 @pytest.mark.parametrize(
@@ -230,27 +238,27 @@ def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, 
     ["DescribeContributorInsights", "DescribeContinuousBackups", "DescribeKinesisStreamingDestination"],
 )
 def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
-    table.fails(f"dynamodb:{operation}", "ResourceNotFoundException")
-    assert properties(read(TABLE, NAME))["TableName"] == NAME
+    table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
+    assert get_properties(read(TABLE, NAME))["TableName"] == NAME
 
 
 def test_remote_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
-    replica = [{"RegionName": THERE}]
+    replica = [{"RegionName": REMOTE_REGION}]
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = replica
-    table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
-    assert properties(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
+    table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
+    assert get_properties(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
 
 
 def test_local_table_not_found_is_deleted(table: Any, read: Any) -> None:
-    table.fails("dynamodb:DescribeTable", "ResourceNotFoundException")
-    assert read(TABLE, NAME) == Gone()
+    table.add_error("dynamodb:DescribeTable", "ResourceNotFoundException")
+    assert read(TABLE, NAME) == DeletedResource()
 
 
 def test_local_tags_not_found_is_unreadable(table: Any, read: Any) -> None:
-    table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
-    found = read(TABLE, NAME)
-    assert isinstance(found, Unreadable)
-    assert found.operation == "dynamodb:ListTagsOfResource"
+    table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
+    result = read(TABLE, NAME)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "dynamodb:ListTagsOfResource"
 
 
 @pytest.mark.parametrize("operation", ["DescribeScalableTargets", "DescribeScalingPolicies"])
@@ -258,19 +266,21 @@ def test_denied_auto_scaling_call_is_unreadable(provisioned_table: Any, read: An
     provisioned_table["application-autoscaling:DescribeScalableTargets"] = {
         "ScalableTargets": [{"MinCapacity": 0, "MaxCapacity": 9}]
     }
-    provisioned_table.fails(f"application-autoscaling:{operation}", "AccessDeniedException")
+    provisioned_table.add_error(f"application-autoscaling:{operation}", "AccessDeniedException")
     result = read(TABLE, NAME)
-    assert isinstance(result, Unreadable)
+    assert isinstance(result, ReadFailure)
     assert result.action == f"application-autoscaling:{operation}"
 
 
 def test_reads_replica_stream_tags(table: Any, read: Any) -> None:
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
-    own = {"Key": "of", "Value": "the stream"}
+    stream_tag = {"Key": "of", "Value": "the stream"}
     table["dynamodb:ListTagsOfResource"] = lambda params: {
-        "Tags": [own] if params["ResourceArn"].endswith("/stream/1") else []
+        "Tags": [stream_tag] if params["ResourceArn"].endswith("/stream/1") else []
     }
-    asked = declared(THERE, ReplicaStreamSpecification={"Tags": [{"Key": "of", "Value": "another"}]})
-    found = properties(read(TABLE, NAME, asked))["Replicas"][1]
-    assert found["ReplicaStreamSpecification"] == {"Tags": [own]}
-    assert found["Tags"] == []
+    requested = build_replica_template(
+        REMOTE_REGION, ReplicaStreamSpecification={"Tags": [{"Key": "of", "Value": "another"}]}
+    )
+    result = get_properties(read(TABLE, NAME, requested))["Replicas"][1]
+    assert result["ReplicaStreamSpecification"] == {"Tags": [stream_tag]}
+    assert result["Tags"] == []

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
@@ -18,8 +18,8 @@ ALL = {"ProjectionType": "ALL"}
 
 
 @pytest.fixture
-def table(answers: Any) -> Any:
-    answers["dynamodb:DescribeTable"] = {
+def table(responses: Any) -> Any:
+    responses["dynamodb:DescribeTable"] = {
         "Table": {
             "TableName": NAME,
             "TableArn": ARN,
@@ -32,24 +32,24 @@ def table(answers: Any) -> Any:
             },
         }
     }
-    answers["dynamodb:ListTagsOfResource"] = {"Tags": []}
-    answers["dynamodb:DescribeContinuousBackups"] = {
+    responses["dynamodb:ListTagsOfResource"] = {"Tags": []}
+    responses["dynamodb:DescribeContinuousBackups"] = {
         "ContinuousBackupsDescription": {"ContinuousBackupsStatus": "ENABLED"}
     }
-    answers["dynamodb:DescribeTimeToLive"] = {"TimeToLiveDescription": {"TimeToLiveStatus": "DISABLED"}}
-    answers.fails("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
-    answers["dynamodb:DescribeKinesisStreamingDestination"] = {"KinesisDataStreamDestinations": []}
-    answers["dynamodb:DescribeContributorInsights"] = {"TableName": NAME}
-    return answers
+    responses["dynamodb:DescribeTimeToLive"] = {"TimeToLiveDescription": {"TimeToLiveStatus": "DISABLED"}}
+    responses.add_error("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
+    responses["dynamodb:DescribeKinesisStreamingDestination"] = {"KinesisDataStreamDestinations": []}
+    responses["dynamodb:DescribeContributorInsights"] = {"TableName": NAME}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_reads_minimal_table(table: Any, read: Any) -> None:
-    assert properties(read(TABLE, NAME)) == {
+    assert get_properties(read(TABLE, NAME)) == {
         "TableName": NAME,
         "KeySchema": KEY,
         "AttributeDefinitions": ATTRIBUTES,
@@ -83,16 +83,16 @@ def test_reads_settings_from_secondary_calls(table: Any, read: Any) -> None:
         "ContributorInsightsMode": "THROTTLED_KEYS",
     }
 
-    found = properties(read(TABLE, NAME))
+    result = get_properties(read(TABLE, NAME))
 
-    assert found["PointInTimeRecoverySpecification"] == {
+    assert result["PointInTimeRecoverySpecification"] == {
         "PointInTimeRecoveryEnabled": True,
         "RecoveryPeriodInDays": 7,
     }
-    assert found["TimeToLiveSpecification"] == {"Enabled": True, "AttributeName": "expires"}
-    assert found["ResourcePolicy"] == {"PolicyDocument": {"Statement": []}}
-    assert found["KinesisStreamSpecification"] == {"StreamArn": "new"}
-    assert found["ContributorInsightsSpecification"] == {"Enabled": True, "Mode": "THROTTLED_KEYS"}
+    assert result["TimeToLiveSpecification"] == {"Enabled": True, "AttributeName": "expires"}
+    assert result["ResourcePolicy"] == {"PolicyDocument": {"Statement": []}}
+    assert result["KinesisStreamSpecification"] == {"StreamArn": "new"}
+    assert result["ContributorInsightsSpecification"] == {"Enabled": True, "Mode": "THROTTLED_KEYS"}
 
 
 def test_disabled_settings_omit_details(table: Any, read: Any) -> None:
@@ -107,11 +107,11 @@ def test_disabled_settings_omit_details(table: Any, read: Any) -> None:
         StreamSpecification={"StreamEnabled": False}, SSEDescription={"Status": "UPDATING"}
     )
 
-    found = properties(read(TABLE, NAME))
+    result = get_properties(read(TABLE, NAME))
 
-    assert found["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": False}
-    assert found["ContributorInsightsSpecification"] == {"Enabled": False}
-    assert not {"StreamSpecification", "SSESpecification", "KinesisStreamSpecification"} & set(found)
+    assert result["PointInTimeRecoverySpecification"] == {"PointInTimeRecoveryEnabled": False}
+    assert result["ContributorInsightsSpecification"] == {"Enabled": False}
+    assert not {"StreamSpecification", "SSESpecification", "KinesisStreamSpecification"} & set(result)
 
 
 def test_encryption_and_streams_have_cloudformation_names(table: Any, read: Any) -> None:
@@ -122,16 +122,16 @@ def test_encryption_and_streams_have_cloudformation_names(table: Any, read: Any)
         StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
     )
 
-    found = properties(read(TABLE, NAME))
+    result = get_properties(read(TABLE, NAME))
 
-    assert found["BillingMode"] == "PAY_PER_REQUEST"
-    assert found["TableClass"] == "STANDARD"
-    assert found["SSESpecification"] == {
+    assert result["BillingMode"] == "PAY_PER_REQUEST"
+    assert result["TableClass"] == "STANDARD"
+    assert result["SSESpecification"] == {
         "SSEEnabled": True,
         "SSEType": "KMS",
         "KMSMasterKeyId": "arn:aws:kms:::key/1",
     }
-    assert found["StreamSpecification"] == {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
+    assert result["StreamSpecification"] == {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 
 
 @pytest.fixture
@@ -157,35 +157,35 @@ INDEX = {"IndexName": "by-date", "KeySchema": KEY, "Projection": ALL}
 
 
 def test_indexes_omit_status_fields(indexed_table: Any, read: Any) -> None:
-    found = properties(read(TABLE, NAME, {"TableName": NAME}))
-    assert found["GlobalSecondaryIndexes"] == [INDEX]
-    assert found["LocalSecondaryIndexes"] == [{"IndexName": "local", "KeySchema": KEY, "Projection": ALL}]
+    result = get_properties(read(TABLE, NAME, {"TableName": NAME}))
+    assert result["GlobalSecondaryIndexes"] == [INDEX]
+    assert result["LocalSecondaryIndexes"] == [{"IndexName": "local", "KeySchema": KEY, "Projection": ALL}]
 
 
 def test_reads_throughput_only_if_declared(indexed_table: Any, read: Any) -> None:
     declared = {"IndexName": "by-date", "ProvisionedThroughput": {"ReadCapacityUnits": 1}}
-    found = properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
-    assert found["GlobalSecondaryIndexes"] == [
+    result = get_properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
+    assert result["GlobalSecondaryIndexes"] == [
         {**INDEX, "ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 2}}
     ]
-    assert "WarmThroughput" not in found
+    assert "WarmThroughput" not in result
 
 
 def test_a_warm_throughput_without_a_number_is_not_declared(indexed_table: Any, read: Any) -> None:
     declared = {"IndexName": "by-date", "WarmThroughput": {}}
     template = {"GlobalSecondaryIndexes": [declared], "WarmThroughput": {"ReadUnitsPerSecond": 1}}
-    found = properties(read(TABLE, NAME, template))
-    assert found["GlobalSecondaryIndexes"] == [INDEX]
-    assert found["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
+    result = get_properties(read(TABLE, NAME, template))
+    assert result["GlobalSecondaryIndexes"] == [INDEX]
+    assert result["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
 
 
 def test_without_a_template_every_throughput_is_read(indexed_table: Any, read: Any) -> None:
-    found = properties(read(TABLE, NAME))
-    assert found["GlobalSecondaryIndexes"][0]["WarmThroughput"] == {
+    result = get_properties(read(TABLE, NAME))
+    assert result["GlobalSecondaryIndexes"][0]["WarmThroughput"] == {
         "ReadUnitsPerSecond": 3,
         "WriteUnitsPerSecond": 4,
     }
-    assert found["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
+    assert result["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
 
 
 def test_tags_are_read_to_the_last_page(table: Any, read: Any) -> None:
@@ -193,14 +193,17 @@ def test_tags_are_read_to_the_last_page(table: Any, read: Any) -> None:
         {"Tags": [{"Key": "b", "Value": "1"}], "NextToken": "more"},
         {"Tags": [{"Key": "a", "Value": "2"}, {"Key": "aws:x", "Value": "3"}]},
     ]
-    assert properties(read(TABLE, NAME))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
+    assert get_properties(read(TABLE, NAME))["Tags"] == [
+        {"Key": "a", "Value": "2"},
+        {"Key": "b", "Value": "1"},
+    ]
 
 
 def test_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
-    table.fails("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
-    found = read(TABLE, NAME)
-    assert isinstance(found, Unreadable)
-    assert found.operation == "dynamodb:ListTagsOfResource"
+    table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
+    result = read(TABLE, NAME)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "dynamodb:ListTagsOfResource"
 
 
 SUB_CALLS = [
@@ -214,20 +217,20 @@ SUB_CALLS = [
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
 def test_throttled_secondary_call_is_unreadable(table: Any, read: Any, operation: str) -> None:
-    table.fails(f"dynamodb:{operation}", "ThrottlingException")
-    assert isinstance(read(TABLE, NAME), Unreadable)
+    table.add_error(f"dynamodb:{operation}", "ThrottlingException")
+    assert isinstance(read(TABLE, NAME), ReadFailure)
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
 def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
-    table.fails(f"dynamodb:{operation}", "ResourceNotFoundException")
-    assert properties(read(TABLE, NAME))["TableName"] == NAME
+    table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
+    assert get_properties(read(TABLE, NAME))["TableName"] == NAME
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
 def test_empty_secondary_response_omits_setting(table: Any, read: Any, operation: str) -> None:
     table[f"dynamodb:{operation}"] = {}
-    assert not any(name.endswith("Specification") for name in properties(read(TABLE, NAME)))
+    assert not any(name.endswith("Specification") for name in get_properties(read(TABLE, NAME)))
 
 
 def test_reads_stream_policy_only_if_declared(table: Any, read: Any) -> None:
@@ -240,12 +243,12 @@ def test_reads_stream_policy_only_if_declared(table: Any, read: Any) -> None:
     table["dynamodb:GetResourcePolicy"] = lambda params: {"Policy": policies[params["ResourceArn"]]}
     declared = {"StreamSpecification": {**view, "ResourcePolicy": {"PolicyDocument": {}}}}
 
-    found = properties(read(TABLE, NAME, declared))["StreamSpecification"]
-    assert found == {**view, "ResourcePolicy": {"PolicyDocument": {"Statement": [{"Effect": "Deny"}]}}}
-    assert properties(read(TABLE, NAME))["StreamSpecification"] == view
+    result = get_properties(read(TABLE, NAME, declared))["StreamSpecification"]
+    assert result == {**view, "ResourcePolicy": {"PolicyDocument": {"Statement": [{"Effect": "Deny"}]}}}
+    assert get_properties(read(TABLE, NAME))["StreamSpecification"] == view
 
-    table.fails("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
-    assert properties(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
+    table.add_error("dynamodb:GetResourcePolicy", "PolicyNotFoundException")
+    assert get_properties(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
 
 
 def test_reads_declared_index_insights(indexed_table: Any, read: Any) -> None:
@@ -257,10 +260,10 @@ def test_reads_declared_index_insights(indexed_table: Any, read: Any) -> None:
     name = indexed_table["dynamodb:DescribeTable"]["Table"]["GlobalSecondaryIndexes"][0]["IndexName"]
     index = {"IndexName": name, "ContributorInsightsSpecification": {"Enabled": False}}
 
-    found = properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [index]}))["GlobalSecondaryIndexes"]
+    result = get_properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [index]}))["GlobalSecondaryIndexes"]
 
-    assert found[0]["ContributorInsightsSpecification"] == insights
-    assert {"TableName": NAME, "IndexName": name} in indexed_table.asked(
+    assert result[0]["ContributorInsightsSpecification"] == insights
+    assert {"TableName": NAME, "IndexName": name} in indexed_table.get_requests(
         "dynamodb:DescribeContributorInsights"
     )
 
@@ -275,7 +278,7 @@ def test_reads_stream_tags_only_if_declared(table: Any, read: Any) -> None:
     table["dynamodb:ListTagsOfResource"] = lambda params: {"Tags": tags[params["ResourceArn"]]}
     declared = {"StreamSpecification": {**view, "Tags": [{"Key": "team", "Value": "other"}]}}
 
-    found = properties(read(TABLE, NAME, declared))
-    assert found["StreamSpecification"] == {**view, "Tags": [{"Key": "team", "Value": "shop"}]}
-    assert found["Tags"] == []
-    assert properties(read(TABLE, NAME))["StreamSpecification"] == view
+    result = get_properties(read(TABLE, NAME, declared))
+    assert result["StreamSpecification"] == {**view, "Tags": [{"Key": "team", "Value": "shop"}]}
+    assert result["Tags"] == []
+    assert get_properties(read(TABLE, NAME))["StreamSpecification"] == view

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import UNKNOWN, Gone, Live, Unreadable
+from driftwarden.model import UNKNOWN, DeletedResource, LiveResource, ReadFailure
 
 ID = "i-0123456789abcdef0"
 
 
 @pytest.fixture
-def instance(answers: Any) -> Any:
+def instance(responses: Any) -> Any:
     described = {
         "InstanceId": ID,
         "InstanceType": "t3.micro",
@@ -22,27 +22,27 @@ def instance(answers: Any) -> Any:
             {"DeviceName": "/dev/xvda", "Ebs": {"VolumeId": "vol-1", "DeleteOnTermination": True}}
         ],
     }
-    answers["ec2:DescribeInstances"] = {"Reservations": [{"Instances": [described]}]}
-    answers["ec2:DescribeVolumes"] = {"Volumes": [{"VolumeId": "vol-1", "Size": 8, "VolumeType": "gp3"}]}
-    answers["ec2:DescribeInstanceAttribute"] = {"DisableApiTermination": {"Value": False}}
-    answers["ec2:DescribeInstanceCreditSpecifications"] = {
+    responses["ec2:DescribeInstances"] = {"Reservations": [{"Instances": [described]}]}
+    responses["ec2:DescribeVolumes"] = {"Volumes": [{"VolumeId": "vol-1", "Size": 8, "VolumeType": "gp3"}]}
+    responses["ec2:DescribeInstanceAttribute"] = {"DisableApiTermination": {"Value": False}}
+    responses["ec2:DescribeInstanceCreditSpecifications"] = {
         "InstanceCreditSpecifications": [{"CpuCredits": "standard"}]
     }
-    return answers
+    return responses
 
 
-def described(instance: Any) -> Any:
+def get_description(instance: Any) -> Any:
     return instance["ec2:DescribeInstances"]["Reservations"][0]["Instances"][0]
 
 
 def test_reads_volumes_protection_and_credits(instance: Any, read: Any) -> None:
-    described(instance).update(
+    get_description(instance).update(
         Placement={"AvailabilityZone": "eu-central-1a", "Tenancy": "default"},
         IamInstanceProfile={"Arn": "arn:aws:iam::111122223333:instance-profile/web"},
         Monitoring={"State": "pending"},
         MetadataOptions={"State": "applied", "HttpTokens": "required"},
     )
-    assert read("AWS::EC2::Instance", ID) == Live(
+    assert read("AWS::EC2::Instance", ID) == LiveResource(
         {
             "InstanceType": "t3.micro",
             "AvailabilityZone": "eu-central-1a",
@@ -66,29 +66,29 @@ def test_reads_volumes_protection_and_credits(instance: Any, read: Any) -> None:
 
 
 def test_skips_volume_call_without_volumes(instance: Any, read: Any) -> None:
-    described(instance)["BlockDeviceMappings"] = []
+    get_description(instance)["BlockDeviceMappings"] = []
 
-    found = read("AWS::EC2::Instance", ID)
+    result = read("AWS::EC2::Instance", ID)
 
-    assert isinstance(found, Live)
-    assert found.properties["BlockDeviceMappings"] == []
-    assert instance.asked("ec2:DescribeVolumes") == []
+    assert isinstance(result, LiveResource)
+    assert result.properties["BlockDeviceMappings"] == []
+    assert instance.get_requests("ec2:DescribeVolumes") == []
 
 
 @pytest.mark.parametrize("state", ["shutting-down", "terminated"])
 def test_terminated_instance_is_deleted(instance: Any, read: Any, state: str) -> None:
-    described(instance)["State"] = {"Name": state}
+    get_description(instance)["State"] = {"Name": state}
 
-    assert read("AWS::EC2::Instance", ID) == Gone()
+    assert read("AWS::EC2::Instance", ID) == DeletedResource()
 
 
 def test_an_instance_type_without_credits_has_no_credit_specification(instance: Any, read: Any) -> None:
-    instance.fails("ec2:DescribeInstanceCreditSpecifications", "InvalidParameterCombination")
+    instance.add_error("ec2:DescribeInstanceCreditSpecifications", "InvalidParameterCombination")
 
-    found = read("AWS::EC2::Instance", ID)
+    result = read("AWS::EC2::Instance", ID)
 
-    assert isinstance(found, Live)
-    assert "CreditSpecification" not in found.properties
+    assert isinstance(result, LiveResource)
+    assert "CreditSpecification" not in result.properties
 
 
 @pytest.mark.parametrize(
@@ -98,30 +98,30 @@ def test_an_instance_type_without_credits_has_no_credit_specification(instance: 
 def test_a_denied_sub_call_is_unreadable_and_names_the_action(
     instance: Any, read: Any, operation: str
 ) -> None:
-    instance.fails(f"ec2:{operation}", "UnauthorizedOperation", status=403)
+    instance.add_error(f"ec2:{operation}", "UnauthorizedOperation", status=403)
 
-    found = read("AWS::EC2::Instance", ID)
+    result = read("AWS::EC2::Instance", ID)
 
-    assert isinstance(found, Unreadable)
-    assert found.action == f"ec2:{operation}"
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"ec2:{operation}"
 
 
 def test_reads_placement_and_options(instance: Any, read: Any) -> None:
-    described(instance).update(
+    get_description(instance).update(
         Placement={"Affinity": "host", "HostId": "h-1", "GroupName": ""},
         CpuOptions={"CoreCount": 2, "ThreadsPerCore": 1},
         EnclaveOptions={"Enabled": True},
         HibernationOptions={"Configured": False},
         PrivateDnsNameOptions={"HostnameType": "ip-name", "EnableResourceNameDnsARecord": True},
     )
-    shown = read("AWS::EC2::Instance", ID).properties
+    live = read("AWS::EC2::Instance", ID).properties
 
-    assert shown["Affinity"] == "host" and shown["HostId"] == "h-1"
-    assert shown["CpuOptions"] == {"CoreCount": 2, "ThreadsPerCore": 1}
-    assert shown["EnclaveOptions"] == {"Enabled": True}
-    assert shown["HibernationOptions"] == {"Configured": False}
-    assert shown["PrivateDnsNameOptions"] == {"HostnameType": "ip-name", "EnableResourceNameDnsARecord": True}
-    assert "PlacementGroupName" not in shown
+    assert live["Affinity"] == "host" and live["HostId"] == "h-1"
+    assert live["CpuOptions"] == {"CoreCount": 2, "ThreadsPerCore": 1}
+    assert live["EnclaveOptions"] == {"Enabled": True}
+    assert live["HibernationOptions"] == {"Configured": False}
+    assert live["PrivateDnsNameOptions"] == {"HostnameType": "ip-name", "EnableResourceNameDnsARecord": True}
+    assert "PlacementGroupName" not in live
 
 
 @pytest.mark.parametrize(
@@ -144,35 +144,35 @@ def test_infers_public_ip_setting_only_when_known(
         "PrivateIpAddresses": [{"Primary": True, "PrivateIpAddress": "10.0.0.4"}, {"Primary": False}],
         **({"Association": association} if association else {}),
     }
-    described(instance).update(State={"Name": state}, NetworkInterfaces=[interface])
+    get_description(instance).update(State={"Name": state}, NetworkInterfaces=[interface])
 
-    (shown,) = read("AWS::EC2::Instance", ID).properties["NetworkInterfaces"]
-    assert shown["AssociatePublicIpAddress"] is public
-    assert (shown["DeviceIndex"], shown["GroupSet"]) == ("0", ["sg-1"])
-    assert shown["SecondaryPrivateIpAddressCount"] == 1
+    (live,) = read("AWS::EC2::Instance", ID).properties["NetworkInterfaces"]
+    assert live["AssociatePublicIpAddress"] is public
+    assert (live["DeviceIndex"], live["GroupSet"]) == ("0", ["sg-1"])
+    assert live["SecondaryPrivateIpAddressCount"] == 1
 
 
 def test_reads_extra_attributes_only_if_declared(instance: Any, read: Any) -> None:
-    told = {
+    attribute_responses = {
         "disableApiTermination": {"DisableApiTermination": {"Value": False}},
         "userData": {"UserData": {"Value": "ZWNobw=="}},
         "instanceInitiatedShutdownBehavior": {"InstanceInitiatedShutdownBehavior": {"Value": "terminate"}},
     }
-    instance["ec2:DescribeInstanceAttribute"] = lambda request: told[request["Attribute"]]
+    instance["ec2:DescribeInstanceAttribute"] = lambda request: attribute_responses[request["Attribute"]]
     instance["ssm:ListAssociations"] = {"Associations": [{"Name": "Patch", "AssociationId": "a-1"}]}
     instance["ssm:DescribeAssociation"] = {"AssociationDescription": {"Parameters": {"Reboot": ["no"]}}}
 
     read("AWS::EC2::Instance", ID)
-    assert len(instance.asked("ec2:DescribeInstanceAttribute")) == 1
+    assert len(instance.get_requests("ec2:DescribeInstanceAttribute")) == 1
 
     declared = {
         "UserData": "ZWNobyAx",
         "InstanceInitiatedShutdownBehavior": "stop",
         "SsmAssociations": [{"DocumentName": "Patch"}],
     }
-    shown = read("AWS::EC2::Instance", ID, declared).properties
-    assert shown["UserData"] == "ZWNobw=="
-    assert shown["InstanceInitiatedShutdownBehavior"] == "terminate"
-    assert shown["SsmAssociations"] == [
+    live = read("AWS::EC2::Instance", ID, declared).properties
+    assert live["UserData"] == "ZWNobw=="
+    assert live["InstanceInitiatedShutdownBehavior"] == "terminate"
+    assert live["SsmAssociations"] == [
         {"DocumentName": "Patch", "AssociationParameters": [{"Key": "Reboot", "Value": ["no"]}]}
     ]

@@ -6,25 +6,25 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable, Unsupported
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 VPC = "vpc-0123456789abcdef0"
 TABLE = "rtb-0123456789abcdef0"
 TAGS = [{"Key": "team", "Value": "net"}, {"Key": "aws:cloudformation:stack-name", "Value": "s"}]
 
 
-def attribute(params: dict[str, Any]) -> dict[str, Any]:
+def stub_vpc_attribute(params: dict[str, Any]) -> dict[str, Any]:
     if params["Attribute"] == "enableDnsHostnames":
         return {"EnableDnsHostnames": {"Value": False}}
     return {"EnableDnsSupport": {"Value": True}}
 
 
-def test_reads_vpc_dns_attributes_and_user_tags(answers: Any, read: Any) -> None:
+def test_reads_vpc_dns_attributes_and_user_tags(responses: Any, read: Any) -> None:
     vpc = {"VpcId": VPC, "CidrBlock": "10.0.0.0/16", "InstanceTenancy": "default", "Tags": TAGS}
-    answers["ec2:DescribeVpcs"] = {"Vpcs": [vpc]}
-    answers["ec2:DescribeVpcAttribute"] = attribute
+    responses["ec2:DescribeVpcs"] = {"Vpcs": [vpc]}
+    responses["ec2:DescribeVpcAttribute"] = stub_vpc_attribute
 
-    assert read("AWS::EC2::VPC", VPC) == Live(
+    assert read("AWS::EC2::VPC", VPC) == LiveResource(
         {
             "CidrBlock": "10.0.0.0/16",
             "InstanceTenancy": "default",
@@ -35,30 +35,30 @@ def test_reads_vpc_dns_attributes_and_user_tags(answers: Any, read: Any) -> None
     )
 
 
-def test_a_vpc_deleted_between_two_calls_lacks_the_attribute_only(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
-    answers.fails("ec2:DescribeVpcAttribute", "InvalidVpcID.NotFound")
+def test_a_vpc_deleted_between_two_calls_lacks_the_attribute_only(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
+    responses.add_error("ec2:DescribeVpcAttribute", "InvalidVpcID.NotFound")
 
-    assert read("AWS::EC2::VPC", VPC) == Live({"CidrBlock": "10.0.0.0/16"})
-
-
-def test_a_denied_vpc_attribute_is_unreadable_and_names_the_action(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
-    answers.fails("ec2:DescribeVpcAttribute", "UnauthorizedOperation", status=403)
-
-    found = read("AWS::EC2::VPC", VPC)
-
-    assert isinstance(found, Unreadable)
-    assert (found.operation, found.action) == ("ec2:DescribeVpcAttribute", "ec2:DescribeVpcAttribute")
+    assert read("AWS::EC2::VPC", VPC) == LiveResource({"CidrBlock": "10.0.0.0/16"})
 
 
-def test_a_throttled_read_is_unreadable(answers: Any, read: Any) -> None:
-    answers.fails("ec2:DescribeVpcs", "RequestLimitExceeded", status=503)
+def test_a_denied_vpc_attribute_is_unreadable_and_names_the_action(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
+    responses.add_error("ec2:DescribeVpcAttribute", "UnauthorizedOperation", status=403)
 
-    found = read("AWS::EC2::VPC", VPC)
+    result = read("AWS::EC2::VPC", VPC)
 
-    assert isinstance(found, Unreadable)
-    assert (found.code, found.action) == ("RequestLimitExceeded", "")
+    assert isinstance(result, ReadFailure)
+    assert (result.operation, result.action) == ("ec2:DescribeVpcAttribute", "ec2:DescribeVpcAttribute")
+
+
+def test_a_throttled_read_is_unreadable(responses: Any, read: Any) -> None:
+    responses.add_error("ec2:DescribeVpcs", "RequestLimitExceeded", status=503)
+
+    result = read("AWS::EC2::VPC", VPC)
+
+    assert isinstance(result, ReadFailure)
+    assert (result.code, result.action) == ("RequestLimitExceeded", "")
 
 
 @pytest.mark.parametrize(
@@ -73,66 +73,70 @@ def test_a_throttled_read_is_unreadable(answers: Any, read: Any) -> None:
     ],
 )
 def test_only_exact_not_found_code_is_deletion(
-    answers: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
-    answers.fails(f"ec2:{operation}", code)
-    assert read(resource_type, "x-1") == Gone()
+    responses.add_error(f"ec2:{operation}", code)
+    assert read(resource_type, "x-1") == DeletedResource()
 
-    answers.fails(f"ec2:{operation}", "InvalidParameterValue")
-    assert isinstance(read(resource_type, "x-1"), Unreadable)
-
-
-def test_empty_list_is_deleted_and_missing_list_is_unreadable(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSubnets"] = {"Subnets": []}
-    assert read("AWS::EC2::Subnet", "subnet-1") == Gone()
-
-    answers["ec2:DescribeSubnets"] = {}
-    found = read("AWS::EC2::Subnet", "subnet-1")
-    assert isinstance(found, Unreadable)
-    assert found.empty_answer
+    responses.add_error(f"ec2:{operation}", "InvalidParameterValue")
+    assert isinstance(read(resource_type, "x-1"), ReadFailure)
 
 
-def test_subnet_omits_missing_fields(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSubnets"] = {"Subnets": [{"VpcId": VPC, "MapPublicIpOnLaunch": False, "Tags": TAGS}]}
+def test_empty_list_is_deleted_and_missing_list_is_unreadable(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSubnets"] = {"Subnets": []}
+    assert read("AWS::EC2::Subnet", "subnet-1") == DeletedResource()
 
-    assert read("AWS::EC2::Subnet", "subnet-1") == Live(
+    responses["ec2:DescribeSubnets"] = {}
+    result = read("AWS::EC2::Subnet", "subnet-1")
+    assert isinstance(result, ReadFailure)
+    assert result.empty_response
+
+
+def test_subnet_omits_missing_fields(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSubnets"] = {
+        "Subnets": [{"VpcId": VPC, "MapPublicIpOnLaunch": False, "Tags": TAGS}]
+    }
+
+    assert read("AWS::EC2::Subnet", "subnet-1") == LiveResource(
         {"VpcId": VPC, "MapPublicIpOnLaunch": False, "Tags": [{"Key": "team", "Value": "net"}]}
     )
 
 
-def test_an_internet_gateway_has_nothing_but_tags(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeInternetGateways"] = {
+def test_an_internet_gateway_has_nothing_but_tags(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeInternetGateways"] = {
         "InternetGateways": [{"OwnerId": "111122223333", "Tags": TAGS}]
     }
 
-    assert read("AWS::EC2::InternetGateway", "igw-1") == Live({"Tags": [{"Key": "team", "Value": "net"}]})
+    assert read("AWS::EC2::InternetGateway", "igw-1") == LiveResource(
+        {"Tags": [{"Key": "team", "Value": "net"}]}
+    )
 
 
 @pytest.mark.parametrize(
     ("gateway", "expected"),
     [
-        ({"Attachments": [{"VpcId": VPC}]}, Live({"InternetGatewayId": "igw-1", "VpcId": VPC})),
-        ({"Attachments": [{"VpcId": "vpc-other"}]}, Gone()),
-        ({"Attachments": []}, Gone()),
-        ({}, Gone()),
+        ({"Attachments": [{"VpcId": VPC}]}, LiveResource({"InternetGatewayId": "igw-1", "VpcId": VPC})),
+        ({"Attachments": [{"VpcId": "vpc-other"}]}, DeletedResource()),
+        ({"Attachments": []}, DeletedResource()),
+        ({}, DeletedResource()),
     ],
 )
 def test_detached_gateway_attachment_is_deleted(
-    answers: Any, read: Any, gateway: dict[str, Any], expected: Any
+    responses: Any, read: Any, gateway: dict[str, Any], expected: Any
 ) -> None:
-    answers["ec2:DescribeInternetGateways"] = {"InternetGateways": [gateway]}
+    responses["ec2:DescribeInternetGateways"] = {"InternetGateways": [gateway]}
 
     assert read("AWS::EC2::VPCGatewayAttachment", f"igw-1|{VPC}") == expected
 
 
 @pytest.mark.parametrize("state", ["deleting", "deleted"])
-def test_nat_gateway_in_deleted_state_is_deleted(answers: Any, read: Any, state: str) -> None:
-    answers["ec2:DescribeNatGateways"] = {"NatGateways": [{"NatGatewayId": "nat-1", "State": state}]}
+def test_nat_gateway_in_deleted_state_is_deleted(responses: Any, read: Any, state: str) -> None:
+    responses["ec2:DescribeNatGateways"] = {"NatGateways": [{"NatGatewayId": "nat-1", "State": state}]}
 
-    assert read("AWS::EC2::NatGateway", "nat-1") == Gone()
+    assert read("AWS::EC2::NatGateway", "nat-1") == DeletedResource()
 
 
-def test_reads_primary_and_secondary_nat_addresses(answers: Any, read: Any) -> None:
+def test_reads_primary_and_secondary_nat_addresses(responses: Any, read: Any) -> None:
     addresses = [{"AllocationId": "eipalloc-1", "PrivateIp": "10.0.0.4"}, {"AllocationId": "eipalloc-2"}]
     gateway = {
         "State": "available",
@@ -140,9 +144,9 @@ def test_reads_primary_and_secondary_nat_addresses(answers: Any, read: Any) -> N
         "ConnectivityType": "public",
         "NatGatewayAddresses": addresses,
     }
-    answers["ec2:DescribeNatGateways"] = {"NatGateways": [gateway]}
+    responses["ec2:DescribeNatGateways"] = {"NatGateways": [gateway]}
 
-    assert read("AWS::EC2::NatGateway", "nat-1") == Live(
+    assert read("AWS::EC2::NatGateway", "nat-1") == LiveResource(
         {
             "SubnetId": "subnet-1",
             "ConnectivityType": "public",
@@ -154,7 +158,7 @@ def test_reads_primary_and_secondary_nat_addresses(answers: Any, read: Any) -> N
     )
 
 
-def table(*routes: dict[str, Any]) -> dict[str, Any]:
+def build_route_table_response(*routes: dict[str, Any]) -> dict[str, Any]:
     local = {"DestinationCidrBlock": "10.0.0.0/16", "GatewayId": "local"}
     return {"RouteTables": [{"RouteTableId": TABLE, "VpcId": VPC, "Routes": [local, *routes]}]}
 
@@ -180,48 +184,50 @@ def table(*routes: dict[str, Any]) -> dict[str, Any]:
     ],
 )
 def test_a_route_has_its_destination_and_its_target(
-    answers: Any, read: Any, destination: str, route: dict[str, Any], expected: dict[str, Any]
+    responses: Any, read: Any, destination: str, route: dict[str, Any], expected: dict[str, Any]
 ) -> None:
-    answers["ec2:DescribeRouteTables"] = table(route)
+    responses["ec2:DescribeRouteTables"] = build_route_table_response(route)
 
-    assert read("AWS::EC2::Route", f"{TABLE}|{destination}") == Live({"RouteTableId": TABLE, **expected})
+    assert read("AWS::EC2::Route", f"{TABLE}|{destination}") == LiveResource(
+        {"RouteTableId": TABLE, **expected}
+    )
 
 
-def test_normalized_route_keeps_template_cidr(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeRouteTables"] = table(
+def test_normalized_route_keeps_template_cidr(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeRouteTables"] = build_route_table_response(
         {"DestinationCidrBlock": "100.68.0.0/18", "NatGatewayId": "nat-1"}
     )
 
-    assert read("AWS::EC2::Route", f"{TABLE}|100.68.0.18/18") == Live(
+    assert read("AWS::EC2::Route", f"{TABLE}|100.68.0.18/18") == LiveResource(
         {"RouteTableId": TABLE, "DestinationCidrBlock": "100.68.0.18/18", "NatGatewayId": "nat-1"}
     )
 
 
-def test_unlisted_route_is_deleted(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeRouteTables"] = table()
-    assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == Gone()
+def test_unlisted_route_is_deleted(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeRouteTables"] = build_route_table_response()
+    assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == DeletedResource()
 
-    answers["ec2:DescribeRouteTables"] = {"RouteTables": []}
-    assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == Gone()
-
-
-def test_route_id_without_destination_is_unsupported(answers: Any, read: Any) -> None:
-    assert isinstance(read("AWS::EC2::Route", TABLE), Unsupported)
-    assert answers.calls == []
+    responses["ec2:DescribeRouteTables"] = {"RouteTables": []}
+    assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == DeletedResource()
 
 
-def test_a_subnet_association_is_found_by_its_own_id(answers: Any, read: Any) -> None:
-    mine = {"RouteTableAssociationId": "rtbassoc-1", "RouteTableId": TABLE, "SubnetId": "subnet-1"}
+def test_route_id_without_destination_is_unsupported(responses: Any, read: Any) -> None:
+    assert isinstance(read("AWS::EC2::Route", TABLE), UnsupportedResource)
+    assert responses.calls == []
+
+
+def test_a_subnet_association_is_found_by_its_own_id(responses: Any, read: Any) -> None:
+    association = {"RouteTableAssociationId": "rtbassoc-1", "RouteTableId": TABLE, "SubnetId": "subnet-1"}
     other = {"RouteTableAssociationId": "rtbassoc-2", "RouteTableId": TABLE, "SubnetId": "subnet-2"}
-    answers["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [other, mine]}]}
+    responses["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [other, association]}]}
 
-    found = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1")
+    result = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1")
 
-    assert found == Live({"SubnetId": "subnet-1", "RouteTableId": TABLE})
-    assert read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-3") == Gone()
+    assert result == LiveResource({"SubnetId": "subnet-1", "RouteTableId": TABLE})
+    assert read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-3") == DeletedResource()
 
 
-def test_a_regional_nat_gateway_shows_its_addresses_by_zone(answers: Any, read: Any) -> None:
+def test_a_regional_nat_gateway_shows_its_addresses_by_zone(responses: Any, read: Any) -> None:
     gateway = {
         "State": "available",
         "VpcId": VPC,
@@ -231,33 +237,33 @@ def test_a_regional_nat_gateway_shows_its_addresses_by_zone(answers: Any, read: 
             {"AllocationId": "eipalloc-2", "AvailabilityZone": "eu-central-1b"},
         ],
     }
-    answers["ec2:DescribeNatGateways"] = {"NatGateways": [gateway]}
+    responses["ec2:DescribeNatGateways"] = {"NatGateways": [gateway]}
 
-    shown = read("AWS::EC2::NatGateway", "nat-1").properties
-    assert shown["AvailabilityZoneAddresses"] == [
+    live = read("AWS::EC2::NatGateway", "nat-1").properties
+    assert live["AvailabilityZoneAddresses"] == [
         {"AllocationIds": ["eipalloc-1"], "AvailabilityZone": "eu-central-1a"},
         {"AllocationIds": ["eipalloc-2"], "AvailabilityZone": "eu-central-1b"},
     ]
-    assert "SecondaryAllocationIds" not in shown
+    assert "SecondaryAllocationIds" not in live
 
 
-def test_a_subnet_shows_the_ipv6_block_in_use(answers: Any, read: Any) -> None:
+def test_a_subnet_shows_the_ipv6_block_in_use(responses: Any, read: Any) -> None:
     blocks = [
         {"Ipv6CidrBlock": "2001:db8::/64", "Ipv6CidrBlockState": {"State": "disassociated"}},
         {"Ipv6CidrBlock": "2001:db8:1::/64", "Ipv6CidrBlockState": {"State": "associated"}},
     ]
     subnet = {"SubnetId": "subnet-1", "Ipv6CidrBlockAssociationSet": blocks, "EnableDns64": True}
-    answers["ec2:DescribeSubnets"] = {"Subnets": [subnet]}
+    responses["ec2:DescribeSubnets"] = {"Subnets": [subnet]}
 
-    shown = read("AWS::EC2::Subnet", "subnet-1").properties
-    assert (shown["Ipv6CidrBlock"], shown["EnableDns64"]) == ("2001:db8:1::/64", True)
+    live = read("AWS::EC2::Subnet", "subnet-1").properties
+    assert (live["Ipv6CidrBlock"], live["EnableDns64"]) == ("2001:db8:1::/64", True)
 
 
-def test_reads_vpc_encryption_exclusions(answers: Any, read: Any) -> None:
+def test_reads_vpc_encryption_exclusions(responses: Any, read: Any) -> None:
     exclusions = {"NatGateway": {"State": "enabling"}, "Lambda": {"State": "disabled"}}
     control = {"Mode": "enforce", "State": "available", "ResourceExclusions": exclusions}
-    answers["ec2:DescribeVpcs"] = {"Vpcs": [{"VpcId": VPC, "EncryptionControl": control}]}
-    answers["ec2:DescribeVpcAttribute"] = {}
+    responses["ec2:DescribeVpcs"] = {"Vpcs": [{"VpcId": VPC, "EncryptionControl": control}]}
+    responses["ec2:DescribeVpcAttribute"] = {}
 
     assert read("AWS::EC2::VPC", VPC).properties["VpcEncryptionControl"] == {
         "Mode": "enforce",

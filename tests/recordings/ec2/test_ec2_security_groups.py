@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 GROUP = "sg-0123456789abcdef0"
 ALLOW_ALL = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
 
 
-def described(**members: Any) -> dict[str, Any]:
+def build_group_response(**fields: Any) -> dict[str, Any]:
     return {
-        "SecurityGroups": [{"GroupId": GROUP, "GroupName": "web", "Description": "web servers", **members}]
+        "SecurityGroups": [{"GroupId": GROUP, "GroupName": "web", "Description": "web servers", **fields}]
     }
 
 
-def rules(found: Any, direction: str) -> list[dict[str, Any]]:
-    assert isinstance(found, Live)
-    listed: list[dict[str, Any]] = found.properties[direction]
+def get_rules(result: Any, direction: str) -> list[dict[str, Any]]:
+    assert isinstance(result, LiveResource)
+    listed: list[dict[str, Any]] = result.properties[direction]
     return listed
 
 
-def test_flattens_permission_to_one_rule_per_source(answers: Any, read: Any) -> None:
+def test_flattens_permission_to_one_rule_per_source(responses: Any, read: Any) -> None:
     permission = {
         "IpProtocol": "tcp",
         "FromPort": 443,
@@ -32,19 +32,19 @@ def test_flattens_permission_to_one_rule_per_source(answers: Any, read: Any) -> 
         "Ipv6Ranges": [{"CidrIpv6": "::/0"}],
         "IpRanges": [{"CidrIp": "10.0.0.0/8", "Description": "office"}],
     }
-    answers["ec2:DescribeSecurityGroups"] = described(
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(
         IpPermissions=[permission], IpPermissionsEgress=[permission]
     )
-    found = read("AWS::EC2::SecurityGroup", GROUP)
+    result = read("AWS::EC2::SecurityGroup", GROUP)
 
     port = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443}
-    assert rules(found, "SecurityGroupIngress") == [
+    assert get_rules(result, "SecurityGroupIngress") == [
         {**port, "CidrIp": "10.0.0.0/8", "Description": "office"},
         {**port, "CidrIpv6": "::/0"},
         {**port, "SourceSecurityGroupId": "sg-peer", "SourceSecurityGroupOwnerId": "111122223333"},
         {**port, "SourcePrefixListId": "pl-1"},
     ]
-    assert rules(found, "SecurityGroupEgress") == [
+    assert get_rules(result, "SecurityGroupEgress") == [
         {**port, "CidrIp": "10.0.0.0/8", "Description": "office"},
         {**port, "CidrIpv6": "::/0"},
         {**port, "DestinationSecurityGroupId": "sg-peer"},
@@ -52,8 +52,8 @@ def test_flattens_permission_to_one_rule_per_source(answers: Any, read: Any) -> 
     ]
 
 
-def test_declared_rules_sort_first_after_normalization(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSecurityGroups"] = described(
+def test_declared_rules_sort_first_after_normalization(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(
         IpPermissions=[
             {"IpProtocol": "udp", "FromPort": 53, "ToPort": 53, "IpRanges": [{"CidrIp": "10.0.0.0/8"}]},
             {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]},
@@ -61,34 +61,36 @@ def test_declared_rules_sort_first_after_normalization(answers: Any, read: Any) 
         ]
     )
     declared = {"IpProtocol": "6", "FromPort": "443", "ToPort": "443", "CidrIp": "10.1.2.3/16"}
-    found = read("AWS::EC2::SecurityGroup", GROUP, {"SecurityGroupIngress": [declared]})
+    result = read("AWS::EC2::SecurityGroup", GROUP, {"SecurityGroupIngress": [declared]})
 
-    assert [r["FromPort"] for r in rules(found, "SecurityGroupIngress")] == [443, 53, 22]
+    assert [r["FromPort"] for r in get_rules(result, "SecurityGroupIngress")] == [443, 53, 22]
 
 
-def test_reads_default_egress_only_if_egress_is_declared(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSecurityGroups"] = described(IpPermissionsEgress=[ALLOW_ALL])
+def test_reads_default_egress_only_if_egress_is_declared(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(IpPermissionsEgress=[ALLOW_ALL])
 
-    assert rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == []
+    assert get_rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == []
     closed = read("AWS::EC2::SecurityGroup", GROUP, {"SecurityGroupEgress": []})
-    assert rules(closed, "SecurityGroupEgress") == [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]
+    assert get_rules(closed, "SecurityGroupEgress") == [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]
 
 
-def test_reads_non_default_open_egress(answers: Any, read: Any) -> None:
+def test_reads_non_default_open_egress(responses: Any, read: Any) -> None:
     tcp = {"IpProtocol": "tcp", "FromPort": 0, "ToPort": 65535, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
     described_as = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0", "Description": "mine"}]}
-    answers["ec2:DescribeSecurityGroups"] = described(IpPermissionsEgress=[ALLOW_ALL, tcp, described_as])
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(
+        IpPermissionsEgress=[ALLOW_ALL, tcp, described_as]
+    )
 
-    assert rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == [
+    assert get_rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == [
         {"IpProtocol": "tcp", "FromPort": 0, "ToPort": 65535, "CidrIp": "0.0.0.0/0"},
         {"IpProtocol": "-1", "CidrIp": "0.0.0.0/0", "Description": "mine"},
     ]
 
 
-def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSecurityGroups"] = described(Tags=[{"Key": "aws:x", "Value": "1"}])
+def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(Tags=[{"Key": "aws:x", "Value": "1"}])
 
-    assert read("AWS::EC2::SecurityGroup", GROUP) == Live(
+    assert read("AWS::EC2::SecurityGroup", GROUP) == LiveResource(
         {
             "GroupName": "web",
             "GroupDescription": "web servers",
@@ -98,9 +100,11 @@ def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(answers:
     )
 
 
-def test_a_permission_without_a_source_is_one_rule_without_a_source(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSecurityGroups"] = described(IpPermissions=[{"IpProtocol": "tcp", "FromPort": 80}])
+def test_a_permission_without_a_source_is_one_rule_without_a_source(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSecurityGroups"] = build_group_response(
+        IpPermissions=[{"IpProtocol": "tcp", "FromPort": 80}]
+    )
 
-    assert rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupIngress") == [
+    assert get_rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupIngress") == [
         {"IpProtocol": "tcp", "FromPort": 80}
     ]

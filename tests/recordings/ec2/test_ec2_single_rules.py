@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from driftwarden.clients import Clients
-from driftwarden.model import Gone, Live, Record, Unreadable, Unsupported
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ResourceState, UnsupportedResource
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 
 GROUP = "sg-0123456789abcdef0"
 ID = f"{GROUP}|tcp|443|443"
@@ -18,21 +18,21 @@ HTTPS = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443}
 
 
 @pytest.fixture
-def group(answers: Any) -> Any:
+def group(responses: Any) -> Any:
     https = {
         **HTTPS,
         "IpRanges": [{"CidrIp": "10.0.0.0/8"}, {"CidrIp": "192.168.0.0/16", "Description": "office"}],
         "UserIdGroupPairs": [{"GroupId": "sg-peer", "UserId": "111122223333"}],
     }
     everything = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "10.1.0.0/16"}]}
-    answers["ec2:DescribeSecurityGroups"] = {"SecurityGroups": [{"IpPermissions": [https, everything]}]}
-    return answers
+    responses["ec2:DescribeSecurityGroups"] = {"SecurityGroups": [{"IpPermissions": [https, everything]}]}
+    return responses
 
 
 def test_reads_declared_rule(group: Any, read: Any) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "office"}
 
-    assert read("AWS::EC2::SecurityGroupIngress", ID, template) == Live(
+    assert read("AWS::EC2::SecurityGroupIngress", ID, template) == LiveResource(
         {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "office"}
     )
 
@@ -40,16 +40,16 @@ def test_reads_declared_rule(group: Any, read: Any) -> None:
 def test_changed_description_is_not_deletion(group: Any, read: Any) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "home"}
 
-    found = read("AWS::EC2::SecurityGroupIngress", ID, template)
+    result = read("AWS::EC2::SecurityGroupIngress", ID, template)
 
-    assert isinstance(found, Live)
-    assert found.properties["Description"] == "office"
+    assert isinstance(result, LiveResource)
+    assert result.properties["Description"] == "office"
 
 
 def test_the_owner_of_a_peer_need_not_be_declared(group: Any, read: Any) -> None:
     template = {"IpProtocol": "6", "FromPort": "443", "ToPort": "443", "SourceSecurityGroupId": "sg-peer"}
 
-    assert read("AWS::EC2::SecurityGroupIngress", ID, template) == Live(
+    assert read("AWS::EC2::SecurityGroupIngress", ID, template) == LiveResource(
         {
             **HTTPS,
             "GroupId": GROUP,
@@ -62,7 +62,7 @@ def test_the_owner_of_a_peer_need_not_be_declared(group: Any, read: Any) -> None
 def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: Any) -> None:
     template = {"IpProtocol": -1, "CidrIp": "10.1.0.0/16"}
 
-    assert read("AWS::EC2::SecurityGroupIngress", f"{GROUP}|-1|-1|-1", template) == Live(
+    assert read("AWS::EC2::SecurityGroupIngress", f"{GROUP}|-1|-1|-1", template) == LiveResource(
         {"GroupId": GROUP, "IpProtocol": "-1", "CidrIp": "10.1.0.0/16"}
     )
 
@@ -72,11 +72,13 @@ def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: Any) -> None:
     [(ID, "172.16.0.0/12"), (f"{GROUP}|tcp|22|22", "10.0.0.0/8"), (f"{GROUP}|udp|443|443", "10.0.0.0/8")],
 )
 def test_revoked_rule_is_deleted(group: Any, read: Any, physical_id: str, source: str) -> None:
-    assert read("AWS::EC2::SecurityGroupIngress", physical_id, {**HTTPS, "CidrIp": source}) == Gone()
+    assert (
+        read("AWS::EC2::SecurityGroupIngress", physical_id, {**HTTPS, "CidrIp": source}) == DeletedResource()
+    )
 
 
 def test_without_a_template_the_first_rule_with_the_ports_is_read(group: Any, read: Any) -> None:
-    assert read("AWS::EC2::SecurityGroupIngress", ID) == Live(
+    assert read("AWS::EC2::SecurityGroupIngress", ID) == LiveResource(
         {**HTTPS, "GroupId": GROUP, "CidrIp": "10.0.0.0/8"}
     )
 
@@ -94,38 +96,38 @@ def test_without_a_template_the_first_rule_with_the_ports_is_read(group: Any, re
 def test_matches_captured_source_when_template_has_none(
     group: Any, captured: dict[str, str], found: str | None, template: dict[str, str]
 ) -> None:
-    record = Record(
+    record = ResourceState(
         logical_id="It",
         resource_type="AWS::EC2::SecurityGroupIngress",
         physical_id=ID,
         properties={**HTTPS, "GroupId": GROUP, **template},
         observed={**HTTPS, "GroupId": GROUP, **captured},
     )
-    access = Access(region="eu-west-1", clients=Clients(region="eu-west-1"), limits=Limits())
-    result = read_record(record, access, {})
+    access = ReadAccess(region="eu-west-1", clients=Clients(region="eu-west-1"), rate_limiter=RateLimiter())
+    result = read_resource(record, access, {})
     if found == "gone":
-        assert result == Gone()
+        assert result == DeletedResource()
         return
-    assert isinstance(result, Live)
+    assert isinstance(result, LiveResource)
     assert captured.items() <= result.properties.items()
     assert result.properties.get("Description") == found
 
 
-def test_malformed_id_is_unsupported(answers: Any, read: Any) -> None:
-    assert isinstance(read("AWS::EC2::SecurityGroupIngress", "sgr-1"), Unsupported)
+def test_malformed_id_is_unsupported(responses: Any, read: Any) -> None:
+    assert isinstance(read("AWS::EC2::SecurityGroupIngress", "sgr-1"), UnsupportedResource)
 
 
-def test_response_without_groups_is_unreadable(answers: Any, read: Any) -> None:
-    answers["ec2:DescribeSecurityGroups"] = {}
+def test_response_without_groups_is_unreadable(responses: Any, read: Any) -> None:
+    responses["ec2:DescribeSecurityGroups"] = {}
 
-    assert isinstance(read("AWS::EC2::SecurityGroupIngress", ID), Unreadable)
+    assert isinstance(read("AWS::EC2::SecurityGroupIngress", ID), ReadFailure)
 
 
 ACL = "acl-0123456789abcdef0"
 
 
 @pytest.fixture
-def acl(answers: Any) -> Any:
+def acl(responses: Any) -> Any:
     entries = [
         {"RuleNumber": 100, "Egress": True, "Protocol": "-1", "RuleAction": "allow"},
         {
@@ -137,15 +139,15 @@ def acl(answers: Any) -> Any:
             "IcmpTypeCode": {"Code": -1, "Type": 8},
         },
     ]
-    answers["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{"VpcId": "vpc-1", "Entries": entries}]}
-    return answers
+    responses["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{"VpcId": "vpc-1", "Entries": entries}]}
+    return responses
 
 
 def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: Any) -> None:
-    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|100|true") == Live(
+    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|100|true") == LiveResource(
         {"NetworkAclId": ACL, "RuleNumber": 100, "Egress": True, "Protocol": -1, "RuleAction": "allow"}
     )
-    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|100|false") == Live(
+    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|100|false") == LiveResource(
         {
             "NetworkAclId": ACL,
             "RuleNumber": 100,
@@ -157,18 +159,18 @@ def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: Any) -> N
             "IcmpTypeCode": {"Code": -1, "Type": 8},
         }
     )
-    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|110|false") == Gone()
+    assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|110|false") == DeletedResource()
 
 
 def test_reads_acl_vpc_id(acl: Any, read: Any) -> None:
-    assert read("AWS::EC2::NetworkAcl", ACL) == Live({"VpcId": "vpc-1"})
+    assert read("AWS::EC2::NetworkAcl", ACL) == LiveResource({"VpcId": "vpc-1"})
 
 
-def test_an_acl_association_is_found_in_whichever_acl_lists_it(answers: Any, read: Any) -> None:
-    mine = {"NetworkAclAssociationId": "aclassoc-1", "NetworkAclId": ACL, "SubnetId": "subnet-1"}
-    answers["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{}, {"Associations": [mine]}]}
+def test_an_acl_association_is_found_in_whichever_acl_lists_it(responses: Any, read: Any) -> None:
+    association = {"NetworkAclAssociationId": "aclassoc-1", "NetworkAclId": ACL, "SubnetId": "subnet-1"}
+    responses["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{}, {"Associations": [association]}]}
 
-    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-1") == Live(
+    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-1") == LiveResource(
         {"NetworkAclId": ACL, "SubnetId": "subnet-1"}
     )
-    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-2") == Gone()
+    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-2") == DeletedResource()

@@ -6,23 +6,23 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 NAME = "team/app"
 ARN = f"arn:aws:ecr:eu-central-1:111122223333:repository/{NAME}"
 
 
 @pytest.fixture
-def repository(answers: Any) -> Any:
-    answers["ecr:DescribeRepositories"] = {"repositories": [{"repositoryName": NAME, "repositoryArn": ARN}]}
-    answers.fails("ecr:GetLifecyclePolicy", "LifecyclePolicyNotFoundException")
-    answers.fails("ecr:GetRepositoryPolicy", "RepositoryPolicyNotFoundException")
-    answers["ecr:ListTagsForResource"] = {"tags": []}
-    return answers
+def repository(responses: Any) -> Any:
+    responses["ecr:DescribeRepositories"] = {"repositories": [{"repositoryName": NAME, "repositoryArn": ARN}]}
+    responses.add_error("ecr:GetLifecyclePolicy", "LifecyclePolicyNotFoundException")
+    responses.add_error("ecr:GetRepositoryPolicy", "RepositoryPolicyNotFoundException")
+    responses["ecr:ListTagsForResource"] = {"tags": []}
+    return responses
 
 
 def test_a_plain_repository_has_the_defaults_of_the_service(repository: Any, read: Any) -> None:
-    assert read("AWS::ECR::Repository", NAME) == Live(
+    assert read("AWS::ECR::Repository", NAME) == LiveResource(
         {
             "RepositoryName": NAME,
             "ImageScanningConfiguration": {"ScanOnPush": False},
@@ -42,7 +42,7 @@ def test_a_full_repository_has_cloudformation_names(repository: Any, read: Any) 
     repository["ecr:GetLifecyclePolicy"] = {"lifecyclePolicyText": '{"rules": []}'}
     repository["ecr:ListTagsForResource"] = {"tags": [{"Key": "team", "Value": "a"}]}
 
-    assert read("AWS::ECR::Repository", NAME) == Live(
+    assert read("AWS::ECR::Repository", NAME) == LiveResource(
         {
             "RepositoryName": NAME,
             "ImageTagMutability": "IMMUTABLE_WITH_EXCLUSION",
@@ -72,13 +72,13 @@ def test_only_the_kms_encryption_shows_a_key(repository: Any, read: Any, kind: s
     encryption = {"encryptionType": kind, "kmsKey": "unused"}
     repository["ecr:DescribeRepositories"]["repositories"][0]["encryptionConfiguration"] = encryption
 
-    found = read("AWS::ECR::Repository", NAME)
+    result = read("AWS::ECR::Repository", NAME)
 
-    assert isinstance(found, Live)
-    assert found.properties["EncryptionConfiguration"] == {"EncryptionType": kind}
+    assert isinstance(result, LiveResource)
+    assert result.properties["EncryptionConfiguration"] == {"EncryptionType": kind}
 
 
 def test_not_found_in_policy_call_is_unreadable(repository: Any, read: Any) -> None:
-    repository.fails("ecr:GetLifecyclePolicy", "RepositoryNotFoundException")
+    repository.add_error("ecr:GetLifecyclePolicy", "RepositoryNotFoundException")
 
-    assert isinstance(read("AWS::ECR::Repository", NAME), Unreadable)
+    assert isinstance(read("AWS::ECR::Repository", NAME), ReadFailure)

@@ -6,30 +6,30 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 ARN = "arn:aws:ecs:eu-central-1:111122223333"
 SERVICE = f"{ARN}:service/main/web"
 TASK = f"{ARN}:task-definition/web:3"
 
 
-def service(answers: Any, **members: Any) -> None:
-    found = {"serviceName": "web", "clusterArn": f"{ARN}:cluster/main", **members}
-    answers["ecs:DescribeServices"] = {"services": [found], "failures": []}
+def stub_service(responses: Any, **fields: Any) -> None:
+    result = {"serviceName": "web", "clusterArn": f"{ARN}:cluster/main", **fields}
+    responses["ecs:DescribeServices"] = {"services": [result], "failures": []}
 
 
-def task(answers: Any, **members: Any) -> None:
-    answers["ecs:DescribeTaskDefinition"] = {
-        "taskDefinition": {"family": "web", "status": "ACTIVE", **members}
+def stub_task_definition(responses: Any, **fields: Any) -> None:
+    responses["ecs:DescribeTaskDefinition"] = {
+        "taskDefinition": {"family": "web", "status": "ACTIVE", **fields}
     }
 
 
-def properties(found: Any) -> Any:
-    assert isinstance(found, Live)
-    return found.properties
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource)
+    return result.properties
 
 
-def test_cluster_has_capitalized_keys_and_empty_lists(answers: Any, read: Any) -> None:
+def test_cluster_has_capitalized_keys_and_empty_lists(responses: Any, read: Any) -> None:
     cluster = {
         "clusterName": "main",
         "status": "ACTIVE",
@@ -38,9 +38,9 @@ def test_cluster_has_capitalized_keys_and_empty_lists(answers: Any, read: Any) -
         "serviceConnectDefaults": {"namespace": "ns"},
         "tags": [{"key": "team", "value": "a"}],
     }
-    answers["ecs:DescribeClusters"] = {"clusters": [cluster]}
+    responses["ecs:DescribeClusters"] = {"clusters": [cluster]}
 
-    assert read("AWS::ECS::Cluster", "main") == Live(
+    assert read("AWS::ECS::Cluster", "main") == LiveResource(
         {
             "ClusterName": "main",
             "CapacityProviders": [],
@@ -60,51 +60,51 @@ def test_cluster_has_capitalized_keys_and_empty_lists(answers: Any, read: Any) -
         ("AWS::ECS::Service", "DescribeServices", "services"),
     ],
 )
-class TestWhatIsNotDescribed:
+class TestDescribeFailures:
     """An entry in `failures` means deletion only if its reason is MISSING."""
 
     def test_missing_is_deleted(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
-        answers[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "MISSING"}]}
-        assert read(resource_type, "main") == Gone()
+        responses[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "MISSING"}]}
+        assert read(resource_type, "main") == DeletedResource()
 
     def test_any_other_failure_is_unreadable(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
-        answers[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "ACCESS_DENIED"}]}
-        found = read(resource_type, "main")
-        assert isinstance(found, Unreadable)
-        assert (found.operation, found.code) == (f"ecs:{operation}", "ACCESS_DENIED")
+        responses[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "ACCESS_DENIED"}]}
+        result = read(resource_type, "main")
+        assert isinstance(result, ReadFailure)
+        assert (result.operation, result.code) == (f"ecs:{operation}", "ACCESS_DENIED")
 
     def test_inactive_is_deleted(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
         name = f"{member[:-1]}Name"
-        answers[f"ecs:{operation}"] = {member: [{name: "main", "status": "INACTIVE"}]}
-        assert read(resource_type, "main") == Gone()
+        responses[f"ecs:{operation}"] = {member: [{name: "main", "status": "INACTIVE"}]}
+        assert read(resource_type, "main") == DeletedResource()
 
     def test_empty_response_is_unreadable(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
-        answers[f"ecs:{operation}"] = {}
-        found = read(resource_type, "main")
-        assert isinstance(found, Unreadable)
-        assert found.empty_answer
+        responses[f"ecs:{operation}"] = {}
+        result = read(resource_type, "main")
+        assert isinstance(result, ReadFailure)
+        assert result.empty_response
 
     def test_denied_call_is_unreadable(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
-        answers.fails(f"ecs:{operation}", "AccessDeniedException", status=403)
-        found = read(resource_type, "main")
-        assert isinstance(found, Unreadable)
-        assert found.action == f"ecs:{operation}"
+        responses.add_error(f"ecs:{operation}", "AccessDeniedException", status=403)
+        result = read(resource_type, "main")
+        assert isinstance(result, ReadFailure)
+        assert result.action == f"ecs:{operation}"
 
     def test_cluster_not_found_is_deleted(
-        self, answers: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
     ) -> None:
-        answers.fails(f"ecs:{operation}", "ClusterNotFoundException")
-        assert read(resource_type, "main") == Gone()
+        responses.add_error(f"ecs:{operation}", "ClusterNotFoundException")
+        assert read(resource_type, "main") == DeletedResource()
 
 
 @pytest.mark.parametrize(
@@ -118,20 +118,20 @@ class TestWhatIsNotDescribed:
     ],
 )
 def test_resolves_service_cluster(
-    answers: Any, read: Any, physical_id: str, template: dict[str, Any], cluster: str, name: str
+    responses: Any, read: Any, physical_id: str, template: dict[str, Any], cluster: str, name: str
 ) -> None:
-    service(answers)
+    stub_service(responses)
 
-    assert isinstance(read("AWS::ECS::Service", physical_id, template), Live)
-    assert answers.asked("ecs:DescribeServices") == [
+    assert isinstance(read("AWS::ECS::Service", physical_id, template), LiveResource)
+    assert responses.get_requests("ecs:DescribeServices") == [
         {"cluster": cluster, "services": [name], "include": ["TAGS"]}
     ]
 
 
-def test_unconfigured_service_has_empty_values(answers: Any, read: Any) -> None:
-    service(answers)
+def test_unconfigured_service_has_empty_values(responses: Any, read: Any) -> None:
+    stub_service(responses)
 
-    assert read("AWS::ECS::Service", SERVICE) == Live(
+    assert read("AWS::ECS::Service", SERVICE) == LiveResource(
         {
             "ServiceName": "web",
             "Cluster": f"{ARN}:cluster/main",
@@ -145,28 +145,28 @@ def test_unconfigured_service_has_empty_values(answers: Any, read: Any) -> None:
     )
 
 
-def test_strategies_depend_on_launch_type(answers: Any, read: Any) -> None:
-    service(answers, launchType="EC2")
-    on_machines = properties(read("AWS::ECS::Service", SERVICE))
-    service(answers, launchType="FARGATE", placementStrategy=[{"type": "spread"}])
-    on_fargate = properties(read("AWS::ECS::Service", SERVICE))
+def test_strategies_depend_on_launch_type(responses: Any, read: Any) -> None:
+    stub_service(responses, launchType="EC2")
+    on_ec2 = get_properties(read("AWS::ECS::Service", SERVICE))
+    stub_service(responses, launchType="FARGATE", placementStrategy=[{"type": "spread"}])
+    on_fargate = get_properties(read("AWS::ECS::Service", SERVICE))
 
-    assert on_machines["PlacementStrategies"] == on_machines["PlacementStrategy"] == []
-    assert "CapacityProviderStrategy" not in on_machines
+    assert on_ec2["PlacementStrategies"] == on_ec2["PlacementStrategy"] == []
+    assert "CapacityProviderStrategy" not in on_ec2
     assert on_fargate["PlacementStrategies"] == on_fargate["PlacementStrategy"] == [{"Type": "spread"}]
 
 
-def test_preserves_hook_detail_keys(answers: Any, read: Any) -> None:
+def test_preserves_hook_detail_keys(responses: Any, read: Any) -> None:
     hook = {"hookTargetArn": "arn", "hookDetails": {"myKey": {"inner": 1}}}
-    service(answers, deploymentConfiguration={"maximumPercent": 200, "lifecycleHooks": [hook]})
+    stub_service(responses, deploymentConfiguration={"maximumPercent": 200, "lifecycleHooks": [hook]})
 
-    assert properties(read("AWS::ECS::Service", SERVICE))["DeploymentConfiguration"] == {
+    assert get_properties(read("AWS::ECS::Service", SERVICE))["DeploymentConfiguration"] == {
         "MaximumPercent": 200,
         "LifecycleHooks": [{"HookTargetArn": "arn", "HookDetails": {"myKey": {"inner": 1}}}],
     }
 
 
-def test_container_omits_defaults_and_preserves_user_maps(answers: Any, read: Any) -> None:
+def test_container_omits_defaults_and_preserves_user_maps(responses: Any, read: Any) -> None:
     container = {
         "name": "web",
         "image": "web:1",
@@ -183,9 +183,9 @@ def test_container_omits_defaults_and_preserves_user_maps(answers: Any, read: An
             "initProcessEnabled": True,
         },
     }
-    task(answers, containerDefinitions=[container])
+    stub_task_definition(responses, containerDefinitions=[container])
 
-    assert properties(read("AWS::ECS::TaskDefinition", TASK))["ContainerDefinitions"] == [
+    assert get_properties(read("AWS::ECS::TaskDefinition", TASK))["ContainerDefinitions"] == [
         {
             "Name": "web",
             "Image": "web:1",
@@ -198,7 +198,7 @@ def test_container_omits_defaults_and_preserves_user_maps(answers: Any, read: An
     ]
 
 
-def test_volumes_and_proxy_have_cloudformation_names(answers: Any, read: Any) -> None:
+def test_volumes_and_proxy_have_cloudformation_names(responses: Any, read: Any) -> None:
     volumes = [
         {
             "name": "efs",
@@ -207,11 +207,13 @@ def test_volumes_and_proxy_have_cloudformation_names(answers: Any, read: Any) ->
         {"name": "fsx", "fsxWindowsFileServerVolumeConfiguration": {"fileSystemId": "fs-2"}},
         {"name": "docker", "dockerVolumeConfiguration": {"driverOpts": {"o": "1"}, "labels": {"a": "b"}}},
     ]
-    task(answers, volumes=volumes, proxyConfiguration={"properties": [{"name": "AppPorts", "value": "80"}]})
+    stub_task_definition(
+        responses, volumes=volumes, proxyConfiguration={"properties": [{"name": "AppPorts", "value": "80"}]}
+    )
 
-    found = properties(read("AWS::ECS::TaskDefinition", TASK))
+    result = get_properties(read("AWS::ECS::TaskDefinition", TASK))
 
-    assert found["Volumes"] == [
+    assert result["Volumes"] == [
         {
             "Name": "efs",
             "EFSVolumeConfiguration": {"FilesystemId": "fs-1", "AuthorizationConfig": {"IAM": "ENABLED"}},
@@ -219,16 +221,16 @@ def test_volumes_and_proxy_have_cloudformation_names(answers: Any, read: Any) ->
         {"Name": "fsx", "FSxWindowsFileServerVolumeConfiguration": {"FileSystemId": "fs-2"}},
         {"Name": "docker", "DockerVolumeConfiguration": {"DriverOpts": {"o": "1"}, "Labels": {"a": "b"}}},
     ]
-    assert found["ProxyConfiguration"] == {
+    assert result["ProxyConfiguration"] == {
         "ProxyConfigurationProperties": [{"Name": "AppPorts", "Value": "80"}]
     }
 
 
-def test_reads_task_definition_tags(answers: Any, read: Any) -> None:
-    task(answers, cpu="256", ephemeralStorage={"sizeInGiB": 30})
-    answers["ecs:DescribeTaskDefinition"]["tags"] = [{"key": "team", "value": "a"}]
+def test_reads_task_definition_tags(responses: Any, read: Any) -> None:
+    stub_task_definition(responses, cpu="256", ephemeralStorage={"sizeInGiB": 30})
+    responses["ecs:DescribeTaskDefinition"]["tags"] = [{"key": "team", "value": "a"}]
 
-    assert read("AWS::ECS::TaskDefinition", TASK) == Live(
+    assert read("AWS::ECS::TaskDefinition", TASK) == LiveResource(
         {
             "Family": "web",
             "Cpu": "256",
@@ -242,20 +244,20 @@ def test_reads_task_definition_tags(answers: Any, read: Any) -> None:
     )
 
 
-def test_deregistered_task_definition_is_deleted(answers: Any, read: Any) -> None:
-    task(answers, status="INACTIVE")
+def test_deregistered_task_definition_is_deleted(responses: Any, read: Any) -> None:
+    stub_task_definition(responses, status="INACTIVE")
 
-    assert read("AWS::ECS::TaskDefinition", TASK) == Gone()
+    assert read("AWS::ECS::TaskDefinition", TASK) == DeletedResource()
 
 
 @pytest.mark.parametrize(
     ("message", "gone"),
     [("Unable to describe task definition.", True), ("You may not do this.", False)],
 )
-def test_client_error_message_decides_deletion(answers: Any, read: Any, message: str, gone: bool) -> None:
-    answers.fails("ecs:DescribeTaskDefinition", "ClientException")
-    answers["ecs:DescribeTaskDefinition"].response["Error"]["Message"] = message
+def test_client_error_message_decides_deletion(responses: Any, read: Any, message: str, gone: bool) -> None:
+    responses.add_error("ecs:DescribeTaskDefinition", "ClientException")
+    responses["ecs:DescribeTaskDefinition"].response["Error"]["Message"] = message
 
-    found = read("AWS::ECS::TaskDefinition", TASK)
+    result = read("AWS::ECS::TaskDefinition", TASK)
 
-    assert found == Gone() if gone else isinstance(found, Unreadable)
+    assert result == DeletedResource() if gone else isinstance(result, ReadFailure)

@@ -6,20 +6,20 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 
 @pytest.fixture
-def file_system(answers: Any) -> Any:
-    answers["efs:DescribeFileSystems"] = {"FileSystems": [{"FileSystemId": "fs-1", "Encrypted": True}]}
-    answers["efs:DescribeLifecycleConfiguration"] = {"LifecyclePolicies": []}
-    answers.fails("efs:DescribeBackupPolicy", "PolicyNotFound", status=404)
-    answers.fails("efs:DescribeFileSystemPolicy", "PolicyNotFound", status=404)
-    return answers
+def file_system(responses: Any) -> Any:
+    responses["efs:DescribeFileSystems"] = {"FileSystems": [{"FileSystemId": "fs-1", "Encrypted": True}]}
+    responses["efs:DescribeLifecycleConfiguration"] = {"LifecyclePolicies": []}
+    responses.add_error("efs:DescribeBackupPolicy", "PolicyNotFound", status=404)
+    responses.add_error("efs:DescribeFileSystemPolicy", "PolicyNotFound", status=404)
+    return responses
 
 
 def test_unconfigured_settings_are_omitted(file_system: Any, read: Any) -> None:
-    assert read("AWS::EFS::FileSystem", "fs-1") == Live({"Encrypted": True, "FileSystemTags": []})
+    assert read("AWS::EFS::FileSystem", "fs-1") == LiveResource({"Encrypted": True, "FileSystemTags": []})
 
 
 def test_policy_is_parsed(file_system: Any, read: Any) -> None:
@@ -29,7 +29,7 @@ def test_policy_is_parsed(file_system: Any, read: Any) -> None:
     file_system["efs:DescribeBackupPolicy"] = {"BackupPolicy": {"Status": "ENABLED"}}
     file_system["efs:DescribeFileSystemPolicy"] = {"Policy": '{"Statement": []}'}
 
-    assert read("AWS::EFS::FileSystem", "fs-1") == Live(
+    assert read("AWS::EFS::FileSystem", "fs-1") == LiveResource(
         {
             "Encrypted": True,
             "LifecyclePolicies": [{"TransitionToIA": "AFTER_7_DAYS"}],
@@ -44,41 +44,43 @@ def test_policy_is_parsed(file_system: Any, read: Any) -> None:
 def test_not_found_in_sub_call_is_not_file_system_deletion(
     file_system: Any, read: Any, operation: str
 ) -> None:
-    file_system.fails(f"efs:{operation}", "FileSystemNotFound", status=404)
+    file_system.add_error(f"efs:{operation}", "FileSystemNotFound", status=404)
 
-    found = read("AWS::EFS::FileSystem", "fs-1")
-    assert isinstance(found, Unreadable)
-    assert found.operation == f"efs:{operation}"
+    result = read("AWS::EFS::FileSystem", "fs-1")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == f"efs:{operation}"
 
 
 @pytest.mark.parametrize("operation", ["DescribeLifecycleConfiguration", "DescribeBackupPolicy"])
 def test_denied_sub_call_is_unreadable_and_names_action(file_system: Any, read: Any, operation: str) -> None:
-    file_system.fails(f"efs:{operation}", "AccessDeniedException", status=403)
+    file_system.add_error(f"efs:{operation}", "AccessDeniedException", status=403)
 
-    found = read("AWS::EFS::FileSystem", "fs-1")
+    result = read("AWS::EFS::FileSystem", "fs-1")
 
-    assert isinstance(found, Unreadable)
-    assert found.action == f"elasticfilesystem:{operation}"
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"elasticfilesystem:{operation}"
 
 
-def test_access_point_omits_empty_fields(answers: Any, read: Any) -> None:
+def test_access_point_omits_empty_fields(responses: Any, read: Any) -> None:
     point = {
         "FileSystemId": "fs-1",
         "PosixUser": {"Uid": 0, "Gid": 1, "SecondaryGids": []},
         "RootDirectory": {},
     }
-    answers["efs:DescribeAccessPoints"] = {"AccessPoints": [point]}
+    responses["efs:DescribeAccessPoints"] = {"AccessPoints": [point]}
 
-    assert read("AWS::EFS::AccessPoint", "fsap-1") == Live(
+    assert read("AWS::EFS::AccessPoint", "fsap-1") == LiveResource(
         {"FileSystemId": "fs-1", "PosixUser": {"Uid": 0, "Gid": 1}}
     )
 
 
-def test_mount_target_keeps_order_of_its_groups(answers: Any, read: Any) -> None:
-    answers["efs:DescribeMountTargets"] = {"MountTargets": [{"FileSystemId": "fs-1", "SubnetId": "subnet-1"}]}
-    answers["efs:DescribeMountTargetSecurityGroups"] = {"SecurityGroups": ["sg-2", "sg-1"]}
+def test_mount_target_keeps_order_of_its_groups(responses: Any, read: Any) -> None:
+    responses["efs:DescribeMountTargets"] = {
+        "MountTargets": [{"FileSystemId": "fs-1", "SubnetId": "subnet-1"}]
+    }
+    responses["efs:DescribeMountTargetSecurityGroups"] = {"SecurityGroups": ["sg-2", "sg-1"]}
 
-    assert read("AWS::EFS::MountTarget", "fsmt-0123456789abcdef0") == Live(
+    assert read("AWS::EFS::MountTarget", "fsmt-0123456789abcdef0") == LiveResource(
         {"FileSystemId": "fs-1", "SubnetId": "subnet-1", "SecurityGroups": ["sg-2", "sg-1"]}
     )
 
@@ -91,8 +93,8 @@ def test_mount_target_keeps_order_of_its_groups(answers: Any, read: Any) -> None
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    answers: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
-    answers.fails(f"efs:{operation}", code, status=404)
+    responses.add_error(f"efs:{operation}", code, status=404)
 
-    assert read(resource_type, "fsmt-0123456789abcdef0") == Gone()
+    assert read(resource_type, "fsmt-0123456789abcdef0") == DeletedResource()

@@ -6,31 +6,31 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 
 @pytest.fixture
-def cluster(answers: Any) -> Any:
-    answers["elasticache:DescribeCacheClusters"] = {
+def cluster(responses: Any) -> Any:
+    responses["elasticache:DescribeCacheClusters"] = {
         "CacheClusters": [{"CacheClusterId": "c", "ARN": "arn:c", "Engine": "redis"}]
     }
-    answers["elasticache:ListTagsForResource"] = {"TagList": []}
-    return answers
+    responses["elasticache:ListTagsForResource"] = {"TagList": []}
+    return responses
 
 
-def described(cluster: Any) -> Any:
+def get_description(cluster: Any) -> Any:
     return cluster["elasticache:DescribeCacheClusters"]["CacheClusters"][0]
 
 
 def test_nested_fields_become_properties(cluster: Any, read: Any) -> None:
-    described(cluster).update(
+    get_description(cluster).update(
         CacheParameterGroup={"CacheParameterGroupName": "params"},
         CacheNodes=[{"Endpoint": {"Port": 6379}}, {"Endpoint": {"Port": 1}}],
         NotificationConfiguration={"TopicArn": "arn:topic", "TopicStatus": "active"},
         SecurityGroups=[{"SecurityGroupId": "sg-1"}],
         TransitEncryptionEnabled=False,
     )
-    assert read("AWS::ElastiCache::CacheCluster", "c") == Live(
+    assert read("AWS::ElastiCache::CacheCluster", "c") == LiveResource(
         {
             "ClusterName": "c",
             "Engine": "redis",
@@ -45,25 +45,25 @@ def test_nested_fields_become_properties(cluster: Any, read: Any) -> None:
 
 
 def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read: Any) -> None:
-    described(cluster).update(
+    get_description(cluster).update(
         Engine="memcached",
         NotificationConfiguration={"TopicArn": "arn:topic", "TopicStatus": "inactive"},
         TransitEncryptionEnabled=True,
     )
-    assert read("AWS::ElastiCache::CacheCluster", "c") == Live(
+    assert read("AWS::ElastiCache::CacheCluster", "c") == LiveResource(
         {"ClusterName": "c", "Engine": "memcached", "VpcSecurityGroupIds": [], "Tags": []}
     )
 
 
-def test_subnet_group_description_has_both_names(answers: Any, read: Any) -> None:
+def test_subnet_group_description_has_both_names(responses: Any, read: Any) -> None:
     group = {
         "CacheSubnetGroupName": "g",
         "CacheSubnetGroupDescription": "private",
         "Subnets": [{"SubnetIdentifier": "subnet-2"}, {"SubnetIdentifier": "subnet-1"}],
     }
-    answers["elasticache:DescribeCacheSubnetGroups"] = {"CacheSubnetGroups": [group]}
+    responses["elasticache:DescribeCacheSubnetGroups"] = {"CacheSubnetGroups": [group]}
 
-    assert read("AWS::ElastiCache::SubnetGroup", "g") == Live(
+    assert read("AWS::ElastiCache::SubnetGroup", "g") == LiveResource(
         {
             "CacheSubnetGroupName": "g",
             "CacheSubnetGroupDescription": "private",

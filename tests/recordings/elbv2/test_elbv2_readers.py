@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 ARN = "arn:aws:elasticloadbalancing:eu-central-1:111122223333"
 LOAD_BALANCER = f"{ARN}:loadbalancer/app/web/0123456789abcdef"
@@ -15,14 +15,14 @@ LISTENER = f"{ARN}:listener/app/web/0123456789abcdef/fedcba9876543210"
 
 
 @pytest.fixture
-def load_balancer(answers: Any) -> Any:
-    answers["elbv2:DescribeLoadBalancers"] = {
+def load_balancer(responses: Any) -> Any:
+    responses["elbv2:DescribeLoadBalancers"] = {
         "LoadBalancers": [{"LoadBalancerName": "web", "Scheme": "internal", "Type": "application"}]
     }
-    answers["elbv2:DescribeCapacityReservation"] = {}
-    answers["elbv2:DescribeLoadBalancerAttributes"] = {}
-    answers["elbv2:DescribeTags"] = {}
-    return answers
+    responses["elbv2:DescribeCapacityReservation"] = {}
+    responses["elbv2:DescribeLoadBalancerAttributes"] = {}
+    responses["elbv2:DescribeTags"] = {}
+    return responses
 
 
 def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: Any) -> None:
@@ -39,7 +39,7 @@ def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: Any) -
     }
     load_balancer["elbv2:DescribeTags"] = {"TagDescriptions": [{"Tags": [{"Key": "team", "Value": "web"}]}]}
 
-    assert read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER) == Live(
+    assert read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER) == LiveResource(
         {
             "Name": "web",
             "Scheme": "internal",
@@ -62,18 +62,18 @@ def test_subnet_mapping_includes_static_address(load_balancer: Any, read: Any) -
             "LoadBalancerAddresses": [{"AllocationId": "eipalloc-1", "IpAddress": "203.0.113.7"}],
         }
     ]
-    shown = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER).properties
-    assert shown["SubnetMappings"] == [{"SubnetId": "subnet-1", "AllocationId": "eipalloc-1"}]
+    properties = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER).properties
+    assert properties["SubnetMappings"] == [{"SubnetId": "subnet-1", "AllocationId": "eipalloc-1"}]
 
 
 @pytest.mark.parametrize("capacity", [{}, {"CapacityUnits": 0}])
 def test_zero_reserved_capacity_is_omitted(load_balancer: Any, read: Any, capacity: dict[str, Any]) -> None:
     load_balancer["elbv2:DescribeCapacityReservation"] = {"MinimumLoadBalancerCapacity": capacity}
 
-    found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
+    result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
 
-    assert isinstance(found, Live)
-    assert "MinimumLoadBalancerCapacity" not in found.properties
+    assert isinstance(result, LiveResource)
+    assert "MinimumLoadBalancerCapacity" not in result.properties
 
 
 def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: Any) -> None:
@@ -84,21 +84,21 @@ def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: Any) -> No
     ]
     load_balancer["elbv2:DescribeLoadBalancerAttributes"] = {"Attributes": attributes}
 
-    found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
+    result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
 
-    assert isinstance(found, Live)
-    assert found.properties["LoadBalancerAttributes"] == [
+    assert isinstance(result, LiveResource)
+    assert result.properties["LoadBalancerAttributes"] == [
         {"Key": "access_logs.s3.bucket", "Value": ""},
         {"Key": "routing.http2.enabled", "Value": "true"},
     ]
 
 
 def test_not_found_in_sub_call_is_not_load_balancer_deletion(load_balancer: Any, read: Any) -> None:
-    load_balancer.fails("elbv2:DescribeLoadBalancerAttributes", "LoadBalancerNotFound")
+    load_balancer.add_error("elbv2:DescribeLoadBalancerAttributes", "LoadBalancerNotFound")
 
-    found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
-    assert isinstance(found, Unreadable)
-    assert found.operation == "elbv2:DescribeLoadBalancerAttributes"
+    result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "elbv2:DescribeLoadBalancerAttributes"
 
 
 @pytest.mark.parametrize(
@@ -107,34 +107,34 @@ def test_not_found_in_sub_call_is_not_load_balancer_deletion(load_balancer: Any,
 def test_denied_sub_call_makes_load_balancer_unreadable(
     load_balancer: Any, read: Any, operation: str
 ) -> None:
-    load_balancer.fails(f"elbv2:{operation}", "AccessDenied", status=403)
+    load_balancer.add_error(f"elbv2:{operation}", "AccessDenied", status=403)
 
-    found = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
+    result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
 
-    assert isinstance(found, Unreadable)
-    assert found.action == f"elasticloadbalancing:{operation}"
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"elasticloadbalancing:{operation}"
 
 
 def test_throttled_tag_call_makes_load_balancer_unreadable(load_balancer: Any, read: Any) -> None:
-    load_balancer.fails("elbv2:DescribeTags", "Throttling")
+    load_balancer.add_error("elbv2:DescribeTags", "Throttling")
 
-    assert isinstance(read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER), Unreadable)
+    assert isinstance(read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER), ReadFailure)
 
 
 @pytest.fixture
-def target_group(answers: Any) -> Any:
-    answers["elbv2:DescribeTargetGroups"] = {
+def target_group(responses: Any) -> Any:
+    responses["elbv2:DescribeTargetGroups"] = {
         "TargetGroups": [{"TargetGroupName": "web", "Port": 8080, "TargetType": "ip"}]
     }
-    answers["elbv2:DescribeTargetGroupAttributes"] = {}
-    answers["elbv2:DescribeTargetHealth"] = {}
-    answers["elbv2:DescribeTags"] = {}
-    return answers
+    responses["elbv2:DescribeTargetGroupAttributes"] = {}
+    responses["elbv2:DescribeTargetHealth"] = {}
+    responses["elbv2:DescribeTags"] = {}
+    return responses
 
 
-def targets_of(found: Any) -> Any:
-    assert isinstance(found, Live)
-    return found.properties["Targets"]
+def get_targets(result: Any) -> Any:
+    assert isinstance(result, LiveResource)
+    return result.properties["Targets"]
 
 
 def test_targets_omit_group_defaults(target_group: Any, read: Any) -> None:
@@ -145,7 +145,7 @@ def test_targets_omit_group_defaults(target_group: Any, read: Any) -> None:
             {"Target": {"Id": "10.0.0.3", "Port": 8080}, "TargetHealth": {"State": "draining"}},
         ]
     }
-    assert targets_of(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [
+    assert get_targets(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [
         {"Id": "10.0.0.2"},
         {"Id": "10.0.0.1", "Port": 9090, "AvailabilityZone": "eu-central-1a"},
     ]
@@ -158,11 +158,11 @@ def test_only_ip_targets_have_zone(target_group: Any, read: Any) -> None:
             {"Target": {"Id": "i-1", "Port": 8080, "AvailabilityZone": "eu-central-1a"}}
         ]
     }
-    assert targets_of(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [{"Id": "i-1"}]
+    assert get_targets(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [{"Id": "i-1"}]
 
 
 def test_missing_target_group_fields_get_placeholders(target_group: Any, read: Any) -> None:
-    assert read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP) == Live(
+    assert read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP) == LiveResource(
         {
             "Name": "web",
             "Port": 8080,
@@ -176,26 +176,26 @@ def test_missing_target_group_fields_get_placeholders(target_group: Any, read: A
 
 
 def test_denied_target_health_call_is_unreadable_and_not_empty_group(target_group: Any, read: Any) -> None:
-    target_group.fails("elbv2:DescribeTargetHealth", "AccessDenied", status=403)
+    target_group.add_error("elbv2:DescribeTargetHealth", "AccessDenied", status=403)
 
-    found = read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)
+    result = read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)
 
-    assert isinstance(found, Unreadable)
-    assert found.action == "elasticloadbalancing:DescribeTargetHealth"
+    assert isinstance(result, ReadFailure)
+    assert result.action == "elasticloadbalancing:DescribeTargetHealth"
 
 
-def test_listener_actions_are_unchanged(answers: Any, read: Any) -> None:
+def test_listener_actions_are_unchanged(responses: Any, read: Any) -> None:
     actions = [{"Type": "forward", "TargetGroupArn": TARGET_GROUP, "Order": 1}]
     certificates = [
         {"CertificateArn": "arn:aws:acm:eu-central-1:111122223333:certificate/1", "IsDefault": True}
     ]
-    answers["elbv2:DescribeListeners"] = {
+    responses["elbv2:DescribeListeners"] = {
         "Listeners": [{"Port": 443, "DefaultActions": actions, "Certificates": certificates}]
     }
-    answers["elbv2:DescribeListenerAttributes"] = {}
-    answers["elbv2:DescribeTags"] = {}
+    responses["elbv2:DescribeListenerAttributes"] = {}
+    responses["elbv2:DescribeTags"] = {}
 
-    assert read("AWS::ElasticLoadBalancingV2::Listener", LISTENER) == Live(
+    assert read("AWS::ElasticLoadBalancingV2::Listener", LISTENER) == LiveResource(
         {
             "Port": 443,
             "DefaultActions": actions,
@@ -217,10 +217,10 @@ def test_listener_actions_are_unchanged(answers: Any, read: Any) -> None:
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    answers: Any, read: Any, kind: str, operation: str, code: str
+    responses: Any, read: Any, kind: str, operation: str, code: str
 ) -> None:
-    answers.fails(f"elbv2:{operation}", code)
-    assert read(f"AWS::ElasticLoadBalancingV2::{kind}", LISTENER) == Gone()
+    responses.add_error(f"elbv2:{operation}", code)
+    assert read(f"AWS::ElasticLoadBalancingV2::{kind}", LISTENER) == DeletedResource()
 
-    answers.fails(f"elbv2:{operation}", "ValidationError")
-    assert isinstance(read(f"AWS::ElasticLoadBalancingV2::{kind}", LISTENER), Unreadable)
+    responses.add_error(f"elbv2:{operation}", "ValidationError")
+    assert isinstance(read(f"AWS::ElasticLoadBalancingV2::{kind}", LISTENER), ReadFailure)

@@ -6,14 +6,14 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 CLUSTER = "AWS::EMR::Cluster"
 
 
 @pytest.fixture
-def cluster(answers: Any) -> Any:
-    answers["emr:DescribeCluster"] = {
+def cluster(responses: Any) -> Any:
+    responses["emr:DescribeCluster"] = {
         "Cluster": {
             "Name": "spark",
             "InstanceCollectionType": "INSTANCE_GROUP",
@@ -26,24 +26,24 @@ def cluster(answers: Any) -> Any:
             "Status": {"State": "TERMINATED"},
         }
     }
-    answers["emr:ListInstanceGroups"] = {
+    responses["emr:ListInstanceGroups"] = {
         "InstanceGroups": [
             {"InstanceGroupType": "MASTER", "InstanceType": "m5.xlarge", "RequestedInstanceCount": 1},
             {"InstanceGroupType": "TASK", "Name": "t1", "RunningInstanceCount": 4},
             {"InstanceGroupType": "TASK", "Name": "t2", "Market": "SPOT"},
         ]
     }
-    answers["emr:ListInstanceFleets"] = {
+    responses["emr:ListInstanceFleets"] = {
         "InstanceFleets": [
             {"InstanceFleetType": "CORE", "TargetSpotCapacity": 2, "ProvisionedSpotCapacity": 1},
             {"InstanceFleetType": "TASK", "Name": "t"},
         ]
     }
-    return answers
+    return responses
 
 
 def test_groups_use_requested_instance_count(cluster: Any, read: Any) -> None:
-    assert read(CLUSTER, "j-1") == Live(
+    assert read(CLUSTER, "j-1") == LiveResource(
         {
             "Name": "spark",
             "ReleaseLabel": "",
@@ -76,68 +76,68 @@ def test_groups_use_requested_instance_count(cluster: Any, read: Any) -> None:
 def test_cluster_of_fleets_has_target_capacities(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
 
-    found = read(CLUSTER, "j-1").properties["Instances"]
-    assert found["CoreInstanceFleet"] == {"TargetSpotCapacity": 2}
-    assert found["TaskInstanceFleets"] == [{"Name": "t"}]
-    assert cluster.asked("emr:ListInstanceGroups") == []
+    result = read(CLUSTER, "j-1").properties["Instances"]
+    assert result["CoreInstanceFleet"] == {"TargetSpotCapacity": 2}
+    assert result["TaskInstanceFleets"] == [{"Name": "t"}]
+    assert cluster.get_requests("emr:ListInstanceGroups") == []
 
 
 @pytest.mark.parametrize("code", ["InvalidRequestException", "AccessDeniedException"])
 def test_failed_group_listing_is_not_deletion(cluster: Any, read: Any, code: str) -> None:
-    cluster.fails("emr:ListInstanceGroups", code)
+    cluster.add_error("emr:ListInstanceGroups", code)
 
-    found = read(CLUSTER, "j-1")
-    assert isinstance(found, Unreadable)
-    assert found.operation == "emr:ListInstanceGroups"
+    result = read(CLUSTER, "j-1")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "emr:ListInstanceGroups"
 
 
 def test_denied_fleets_name_permission(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
-    cluster.fails("emr:ListInstanceFleets", "AccessDeniedException")
+    cluster.add_error("emr:ListInstanceFleets", "AccessDeniedException")
 
-    found = read(CLUSTER, "j-1")
-    assert isinstance(found, Unreadable)
-    assert found.action == "elasticmapreduce:ListInstanceFleets"
+    result = read(CLUSTER, "j-1")
+    assert isinstance(result, ReadFailure)
+    assert result.action == "elasticmapreduce:ListInstanceFleets"
 
 
-def test_declared_properties_trigger_extra_calls(answers: Any, read: Any) -> None:
+def test_declared_properties_trigger_extra_calls(responses: Any, read: Any) -> None:
     inner = {"Classification": "export", "Properties": {"A": "1"}}
-    answers["emr:DescribeCluster"] = {
+    responses["emr:DescribeCluster"] = {
         "Cluster": {
             "Id": "j-1",
             "Configurations": [{"Classification": "hadoop-env", "Configurations": [inner]}],
             "PlacementGroups": [{"InstanceRole": "MASTER", "PlacementStrategy": "SPREAD"}],
         }
     }
-    answers["emr:ListInstanceGroups"] = {"InstanceGroups": []}
-    answers["emr:ListBootstrapActions"] = {"BootstrapActions": [{"Name": "a", "ScriptPath": "s3://b/a.sh"}]}
-    answers["emr:ListSteps"] = {
+    responses["emr:ListInstanceGroups"] = {"InstanceGroups": []}
+    responses["emr:ListBootstrapActions"] = {"BootstrapActions": [{"Name": "a", "ScriptPath": "s3://b/a.sh"}]}
+    responses["emr:ListSteps"] = {
         "Steps": [
             {"Name": "second", "Config": {"Jar": "b.jar", "Properties": {"k": "v"}}},
             {"Name": "first", "Config": {"Jar": "a.jar"}, "ActionOnFailure": "CONTINUE"},
         ]
     }
-    answers["emr:GetAutoTerminationPolicy"] = {"AutoTerminationPolicy": {"IdleTimeout": 60}}
+    responses["emr:GetAutoTerminationPolicy"] = {"AutoTerminationPolicy": {"IdleTimeout": 60}}
     declared = {"BootstrapActions": [{}], "Steps": [{}], "AutoTerminationPolicy": {"IdleTimeout": 60}}
 
-    shown = read("AWS::EMR::Cluster", "j-1", declared).properties
-    assert shown["AutoTerminationPolicy"] == {"IdleTimeout": 60}
-    assert shown["BootstrapActions"] == [{"Name": "a", "ScriptBootstrapAction": {"Path": "s3://b/a.sh"}}]
-    assert shown["Steps"] == [
+    properties = read("AWS::EMR::Cluster", "j-1", declared).properties
+    assert properties["AutoTerminationPolicy"] == {"IdleTimeout": 60}
+    assert properties["BootstrapActions"] == [{"Name": "a", "ScriptBootstrapAction": {"Path": "s3://b/a.sh"}}]
+    assert properties["Steps"] == [
         {"Name": "first", "ActionOnFailure": "CONTINUE", "HadoopJarStep": {"Jar": "a.jar"}},
         {"Name": "second", "HadoopJarStep": {"Jar": "b.jar", "StepProperties": [{"Key": "k", "Value": "v"}]}},
     ]
-    assert shown["Configurations"] == [
+    assert properties["Configurations"] == [
         {
             "Classification": "hadoop-env",
             "Configurations": [{"Classification": "export", "ConfigurationProperties": {"A": "1"}}],
         }
     ]
-    assert shown["PlacementGroupConfigs"] == [{"InstanceRole": "MASTER", "PlacementStrategy": "SPREAD"}]
+    assert properties["PlacementGroupConfigs"] == [{"InstanceRole": "MASTER", "PlacementStrategy": "SPREAD"}]
 
 
-def instances(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_instances(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties["Instances"]
 
 
@@ -155,14 +155,14 @@ def test_declared_group_scaling_and_configuration_are_read(cluster: Any, read: A
         "TaskInstanceGroups": [{"Name": "t2", "AutoScalingPolicy": {}}],
     }
 
-    found = instances(read(CLUSTER, "j-1", {"Instances": declared}))
+    result = get_instances(read(CLUSTER, "j-1", {"Instances": declared}))
 
     configurations = [{"Classification": "spark", "ConfigurationProperties": {"a": "b"}}]
-    assert found["MasterInstanceGroup"]["Configurations"] == configurations
-    assert "AutoScalingPolicy" not in found["MasterInstanceGroup"]
-    one, two = found["TaskInstanceGroups"]
-    assert "AutoScalingPolicy" not in one
-    assert two["AutoScalingPolicy"] == scaling("${emr.clusterId}")
+    assert result["MasterInstanceGroup"]["Configurations"] == configurations
+    assert "AutoScalingPolicy" not in result["MasterInstanceGroup"]
+    first, second = result["TaskInstanceGroups"]
+    assert "AutoScalingPolicy" not in first
+    assert second["AutoScalingPolicy"] == scaling("${emr.clusterId}")
 
 
 def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
@@ -178,9 +178,9 @@ def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
         "ResizeSpecifications": {},
     }
 
-    found = instances(read(CLUSTER, "j-1", {"Instances": {"CoreInstanceFleet": declared}}))
+    result = get_instances(read(CLUSTER, "j-1", {"Instances": {"CoreInstanceFleet": declared}}))
 
-    assert found["CoreInstanceFleet"] == {
+    assert result["CoreInstanceFleet"] == {
         "TargetSpotCapacity": 2,
         "InstanceTypeConfigs": [{"InstanceType": "m5.xlarge"}],
         "LaunchSpecifications": spot,
@@ -188,39 +188,45 @@ def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
     }
 
 
-@pytest.mark.parametrize("ends", [True, False])
-def test_declared_keep_alive_is_read(cluster: Any, read: Any, ends: bool) -> None:
-    cluster["emr:DescribeCluster"]["Cluster"]["AutoTerminate"] = ends
+@pytest.mark.parametrize("auto_terminate", [True, False])
+def test_declared_keep_alive_is_read(cluster: Any, read: Any, auto_terminate: bool) -> None:
+    cluster["emr:DescribeCluster"]["Cluster"]["AutoTerminate"] = auto_terminate
     declared = {"KeepJobFlowAliveWhenNoSteps": True}
-    assert instances(read(CLUSTER, "j-1", {"Instances": declared}))["KeepJobFlowAliveWhenNoSteps"] is not ends
+    assert (
+        get_instances(read(CLUSTER, "j-1", {"Instances": declared}))["KeepJobFlowAliveWhenNoSteps"]
+        is not auto_terminate
+    )
 
 
-def volumes(size: int, count: int) -> list[dict[str, Any]]:
+def build_api_volumes(size: int, count: int) -> list[dict[str, Any]]:
     kind = {"VolumeType": "gp3", "SizeInGB": size}
     return [{"VolumeSpecification": kind, "Device": f"/dev/sd{size}{n}"} for n in range(count)]
 
 
-def disks(size: int, count: int) -> dict[str, Any]:
+def build_template_volumes(size: int, count: int) -> dict[str, Any]:
     return {"VolumeSpecification": {"VolumeType": "gp3", "SizeInGB": size}, "VolumesPerInstance": count}
 
 
 def test_declared_volumes_are_grouped(cluster: Any, read: Any) -> None:
     for group in cluster["emr:ListInstanceGroups"]["InstanceGroups"]:
-        group |= {"EbsBlockDevices": [*volumes(100, 2), *volumes(32, 1)], "EbsOptimized": True}
+        group |= {
+            "EbsBlockDevices": [*build_api_volumes(100, 2), *build_api_volumes(32, 1)],
+            "EbsOptimized": True,
+        }
     declared: dict[str, Any] = {"MasterInstanceGroup": {"EbsConfiguration": {"EbsBlockDeviceConfigs": []}}}
 
-    found = instances(read(CLUSTER, "j-1", {"Instances": declared}))
+    result = get_instances(read(CLUSTER, "j-1", {"Instances": declared}))
 
-    configured = {"EbsBlockDeviceConfigs": [disks(100, 2), disks(32, 1)]}
-    assert found["MasterInstanceGroup"]["EbsConfiguration"] == configured
-    assert not any("EbsConfiguration" in group for group in found["TaskInstanceGroups"])
+    configured = {"EbsBlockDeviceConfigs": [build_template_volumes(100, 2), build_template_volumes(32, 1)]}
+    assert result["MasterInstanceGroup"]["EbsConfiguration"] == configured
+    assert not any("EbsConfiguration" in group for group in result["TaskInstanceGroups"])
 
 
 def test_fleet_volumes_are_read_per_instance_type(cluster: Any, read: Any) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     cluster["emr:ListInstanceFleets"]["InstanceFleets"][0]["InstanceTypeSpecifications"] = [
-        {"InstanceType": "m5.xlarge", "EbsBlockDevices": volumes(100, 2), "EbsOptimized": True},
-        {"InstanceType": "m6g.xlarge", "EbsBlockDevices": volumes(32, 4)},
+        {"InstanceType": "m5.xlarge", "EbsBlockDevices": build_api_volumes(100, 2), "EbsOptimized": True},
+        {"InstanceType": "m6g.xlarge", "EbsBlockDevices": build_api_volumes(32, 4)},
     ]
     kinds = [
         {
@@ -231,9 +237,12 @@ def test_fleet_volumes_are_read_per_instance_type(cluster: Any, read: Any) -> No
     ]
     declared = {"CoreInstanceFleet": {"InstanceTypeConfigs": kinds}}
 
-    one, other = instances(read(CLUSTER, "j-1", {"Instances": declared}))["CoreInstanceFleet"][
+    first, other = get_instances(read(CLUSTER, "j-1", {"Instances": declared}))["CoreInstanceFleet"][
         "InstanceTypeConfigs"
     ]
 
-    assert one["EbsConfiguration"] == {"EbsBlockDeviceConfigs": [disks(100, 2)], "EbsOptimized": True}
+    assert first["EbsConfiguration"] == {
+        "EbsBlockDeviceConfigs": [build_template_volumes(100, 2)],
+        "EbsOptimized": True,
+    }
     assert "EbsConfiguration" not in other

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 PREFIX = "arn:aws:events:eu-central-1:111122223333:rule"
 RULE = "AWS::Events::Rule"
@@ -14,20 +14,20 @@ BUS = "AWS::Events::EventBus"
 
 
 @pytest.fixture
-def rule(answers: Any) -> Any:
-    answers["events:DescribeRule"] = {"Name": "nightly", "EventBusName": "default", "State": "ENABLED"}
-    answers["events:ListTargetsByRule"] = {"Targets": []}
-    answers["events:ListTagsForResource"] = {"Tags": []}
-    return answers
+def rule(responses: Any) -> Any:
+    responses["events:DescribeRule"] = {"Name": "nightly", "EventBusName": "default", "State": "ENABLED"}
+    responses["events:ListTargetsByRule"] = {"Targets": []}
+    responses["events:ListTagsForResource"] = {"Tags": []}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_default_bus_is_omitted(rule: Any, read: Any) -> None:
-    assert properties(read(RULE, f"{PREFIX}/nightly")) == {
+    assert get_properties(read(RULE, f"{PREFIX}/nightly")) == {
         "Name": "nightly",
         "Description": "",
         "State": "ENABLED",
@@ -47,21 +47,21 @@ def test_default_bus_is_omitted(rule: Any, read: Any) -> None:
 )
 def test_bus_is_taken_from_arn_slashes_included(rule: Any, read: Any, physical_id: str, bus: str) -> None:
     read(RULE, physical_id)
-    assert rule.asked("events:DescribeRule") == [{"Name": "nightly", "EventBusName": bus}]
-    assert rule.asked("events:ListTargetsByRule") == [{"Rule": "nightly", "EventBusName": bus}]
+    assert rule.get_requests("events:DescribeRule") == [{"Name": "nightly", "EventBusName": bus}]
+    assert rule.get_requests("events:ListTargetsByRule") == [{"Rule": "nightly", "EventBusName": bus}]
 
 
 def test_rule_tags_are_read_by_arn(rule: Any, read: Any) -> None:
     rule["events:DescribeRule"]["Arn"] = f"{PREFIX}/nightly"
     read(RULE, "nightly")
-    assert rule.asked("events:ListTagsForResource") == [{"ResourceARN": f"{PREFIX}/nightly"}]
+    assert rule.get_requests("events:ListTagsForResource") == [{"ResourceARN": f"{PREFIX}/nightly"}]
 
 
 def test_pattern_is_parsed_where_it_is_json(rule: Any, read: Any) -> None:
     rule["events:DescribeRule"].update(EventPattern='{"source": ["app"]}', EventBusName="app-bus")
-    found = properties(read(RULE, f"{PREFIX}/app-bus/nightly"))
-    assert found["EventPattern"] == {"source": ["app"]}
-    assert found["EventBusName"] == "app-bus"
+    result = get_properties(read(RULE, f"{PREFIX}/app-bus/nightly"))
+    assert result["EventPattern"] == {"source": ["app"]}
+    assert result["EventBusName"] == "app-bus"
 
 
 def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: Any) -> None:
@@ -75,7 +75,7 @@ def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: Any) -> None:
     }
     rule["events:ListTargetsByRule"] = {"Targets": [{"Id": "1", "Arn": "cluster", "EcsParameters": ecs}]}
 
-    assert properties(read(RULE, "nightly"))["Targets"][0]["EcsParameters"] == {
+    assert get_properties(read(RULE, "nightly"))["Targets"][0]["EcsParameters"] == {
         "TaskDefinitionArn": "task",
         "TagList": [{"Key": "team", "Value": "web"}],
         "NetworkConfiguration": {"AwsVpcConfiguration": {"Subnets": ["subnet-1"]}},
@@ -90,26 +90,26 @@ def test_targets_are_paginated(rule: Any, read: Any) -> None:
         {"Targets": [{"Id": "1", "Arn": "a"}], "NextToken": "more"},
         {"Targets": [{"Id": "2", "Arn": "b"}]},
     ]
-    assert [target["Id"] for target in properties(read(RULE, "nightly"))["Targets"]] == ["1", "2"]
+    assert [target["Id"] for target in get_properties(read(RULE, "nightly"))["Targets"]] == ["1", "2"]
 
 
 @pytest.mark.parametrize(
     ("operation", "lost"), [("ListTargetsByRule", "Targets"), ("ListTagsForResource", "Tags")]
 )
 def test_not_found_in_sub_call_omits_property(rule: Any, read: Any, operation: str, lost: str) -> None:
-    rule.fails(f"events:{operation}", "ResourceNotFoundException")
-    assert lost not in properties(read(RULE, "nightly"))
+    rule.add_error(f"events:{operation}", "ResourceNotFoundException")
+    assert lost not in get_properties(read(RULE, "nightly"))
 
 
 @pytest.fixture
-def bus(answers: Any) -> Any:
-    answers["events:DescribeEventBus"] = {"Name": "app-bus", "Arn": "arn:bus"}
-    answers["events:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
-    return answers
+def bus(responses: Any) -> Any:
+    responses["events:DescribeEventBus"] = {"Name": "app-bus", "Arn": "arn:bus"}
+    responses["events:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
+    return responses
 
 
 def test_minimal_bus_is_read(bus: Any, read: Any) -> None:
-    assert properties(read(BUS, "app-bus")) == {
+    assert get_properties(read(BUS, "app-bus")) == {
         "Name": "app-bus",
         "Description": "",
         "KmsKeyIdentifier": "",
@@ -124,21 +124,21 @@ def test_configured_bus_is_read(bus: Any, read: Any) -> None:
         LogConfig={"Level": "ERROR", "IncludeDetail": "NONE"},
         Policy='{"Statement": []}',
     )
-    found = properties(read(BUS, "app-bus"))
-    assert found["DeadLetterConfig"] == {"Arn": "arn:queue"}
-    assert found["LogConfig"] == {"Level": "ERROR", "IncludeDetail": "NONE"}
-    assert found["Policy"] == {"Statement": []}
+    result = get_properties(read(BUS, "app-bus"))
+    assert result["DeadLetterConfig"] == {"Arn": "arn:queue"}
+    assert result["LogConfig"] == {"Level": "ERROR", "IncludeDetail": "NONE"}
+    assert result["Policy"] == {"Statement": []}
 
 
 def test_not_found_in_sub_call_is_not_bus_deletion(bus: Any, read: Any) -> None:
-    bus.fails("events:ListTagsForResource", "ResourceNotFoundException")
-    found = read(BUS, "app-bus")
-    assert isinstance(found, Unreadable)
-    assert found.operation == "events:ListTagsForResource"
+    bus.add_error("events:ListTagsForResource", "ResourceNotFoundException")
+    result = read(BUS, "app-bus")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "events:ListTagsForResource"
 
 
 @pytest.mark.parametrize("operation", ["DescribeEventBus", "ListTagsForResource"])
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
 def test_bus_that_cannot_be_read_is_unreadable(bus: Any, read: Any, operation: str, code: str) -> None:
-    bus.fails(f"events:{operation}", code)
-    assert isinstance(read(BUS, "app-bus"), Unreadable)
+    bus.add_error(f"events:{operation}", code)
+    assert isinstance(read(BUS, "app-bus"), ReadFailure)

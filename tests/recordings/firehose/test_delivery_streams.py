@@ -6,19 +6,19 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 TYPE = "AWS::KinesisFirehose::DeliveryStream"
 
 
 @pytest.fixture
-def firehose(answers: Any) -> Any:
-    answers["firehose:DescribeDeliveryStream"] = {"DeliveryStreamDescription": described()}
-    answers["firehose:ListTagsForDeliveryStream"] = {"Tags": []}
-    return answers
+def firehose(responses: Any) -> Any:
+    responses["firehose:DescribeDeliveryStream"] = {"DeliveryStreamDescription": build_description()}
+    responses["firehose:ListTagsForDeliveryStream"] = {"Tags": []}
+    return responses
 
 
-def described(**destination: Any) -> dict[str, Any]:
+def build_description(**destination: Any) -> dict[str, Any]:
     return {
         "DeliveryStreamName": "clicks",
         "DeliveryStreamType": "DirectPut",
@@ -26,9 +26,11 @@ def described(**destination: Any) -> dict[str, Any]:
     }
 
 
-def destination_of(firehose: Any, read: Any, kind: str, description: dict[str, Any]) -> Any:
-    answer = {"DeliveryStreamDescription": described(**{f"{kind}DestinationDescription": description})}
-    firehose["firehose:DescribeDeliveryStream"] = answer
+def read_destination(firehose: Any, read: Any, kind: str, description: dict[str, Any]) -> Any:
+    response = {
+        "DeliveryStreamDescription": build_description(**{f"{kind}DestinationDescription": description})
+    }
+    firehose["firehose:DescribeDeliveryStream"] = response
     return read(TYPE, "clicks").properties[f"{kind}DestinationConfiguration"]
 
 
@@ -44,7 +46,7 @@ def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any)
         },
         "S3BackupDescription": {"BucketARN": "arn:backup"},
     }
-    assert destination_of(firehose, read, "ExtendedS3", description) == {
+    assert read_destination(firehose, read, "ExtendedS3", description) == {
         "RoleARN": "arn:role",
         "BucketARN": "arn:bucket",
         "EncryptionConfiguration": {},
@@ -61,20 +63,20 @@ def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any)
 
 
 def test_extended_s3_destination_takes_precedence(firehose: Any, read: Any) -> None:
-    firehose["firehose:DescribeDeliveryStream"]["DeliveryStreamDescription"] = described(
+    firehose["firehose:DescribeDeliveryStream"]["DeliveryStreamDescription"] = build_description(
         ExtendedS3DestinationDescription={"BucketARN": "arn:b"},
         S3DestinationDescription={"BucketARN": "arn:b"},
     )
-    found = read(TYPE, "clicks").properties
-    assert "ExtendedS3DestinationConfiguration" in found
-    assert "S3DestinationConfiguration" not in found
+    result = read(TYPE, "clicks").properties
+    assert "ExtendedS3DestinationConfiguration" in result
+    assert "S3DestinationConfiguration" not in result
 
 
 def test_redshift_buckets_use_cloudformation_names(firehose: Any, read: Any) -> None:
     description = {"Username": "loader", "S3DestinationDescription": {"BucketARN": "arn:b"}}
-    found = destination_of(firehose, read, "Redshift", description)
-    assert found["Username"] == "loader"
-    assert found["S3Configuration"]["BucketARN"] == "arn:b"
+    result = read_destination(firehose, read, "Redshift", description)
+    assert result["Username"] == "loader"
+    assert result["S3Configuration"]["BucketARN"] == "arn:b"
 
 
 def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
@@ -85,7 +87,7 @@ def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
         "ProcessingConfiguration": {"Processors": [{}]},
         "BufferingHints": {},
     }
-    assert destination_of(firehose, read, "Amazonopensearchservice", description) == {
+    assert read_destination(firehose, read, "Amazonopensearchservice", description) == {
         "IndexName": "i",
         "VpcConfiguration": {"SubnetIds": ["subnet-1"]},
         "ProcessingConfiguration": {"Processors": [{}]},
@@ -94,7 +96,7 @@ def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
 
 def test_http_destination_has_no_bucket(firehose: Any, read: Any) -> None:
     description = {"RoleARN": "arn:role", "S3DestinationDescription": {"BucketARN": "arn:b"}}
-    assert destination_of(firehose, read, "HttpEndpoint", description) == {"RoleARN": "arn:role"}
+    assert read_destination(firehose, read, "HttpEndpoint", description) == {"RoleARN": "arn:role"}
 
 
 def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
@@ -105,7 +107,7 @@ def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
         },
         "DeliveryStreamEncryptionConfiguration": {"KeyType": "AWS_OWNED_CMK", "Status": "ENABLED"},
     }
-    assert read(TYPE, "clicks") == Live(
+    assert read(TYPE, "clicks") == LiveResource(
         {
             "DeliveryStreamName": "clicks",
             "DeliveryStreamType": "DirectPut",
@@ -117,8 +119,8 @@ def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
 
 
 def test_not_found_in_sub_call_is_not_stream_deletion(firehose: Any, read: Any) -> None:
-    firehose.fails("firehose:ListTagsForDeliveryStream", "ResourceNotFoundException")
+    firehose.add_error("firehose:ListTagsForDeliveryStream", "ResourceNotFoundException")
 
-    found = read(TYPE, "clicks")
-    assert isinstance(found, Unreadable)
-    assert found.operation == "firehose:ListTagsForDeliveryStream"
+    result = read(TYPE, "clicks")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "firehose:ListTagsForDeliveryStream"

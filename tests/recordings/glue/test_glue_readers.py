@@ -6,31 +6,31 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 CALLER = {"Account": "111122223333", "Arn": "arn:aws-cn:iam::111122223333:user/dev"}
 
 
 @pytest.fixture
-def glue(answers: Any) -> Any:
-    answers["sts:GetCallerIdentity"] = CALLER
-    answers["glue:GetTags"] = {"Tags": {"team": "web", "aws:cloudformation:stack-name": "s"}}
-    return answers
+def glue(responses: Any) -> Any:
+    responses["sts:GetCallerIdentity"] = CALLER
+    responses["glue:GetTags"] = {"Tags": {"team": "web", "aws:cloudformation:stack-name": "s"}}
+    return responses
 
 
 def test_database_is_read_from_declared_catalog(glue: Any, read: Any) -> None:
     glue["glue:GetDatabase"] = {"Database": {"Name": "sales", "CatalogId": "111122223333"}}
 
-    assert read("AWS::Glue::Database", "sales", {"CatalogId": 444455556666}) == Live(
+    assert read("AWS::Glue::Database", "sales", {"CatalogId": 444455556666}) == LiveResource(
         {"DatabaseName": "sales", "DatabaseInput": {"Name": "sales", "Description": "", "Parameters": {}}}
     )
-    assert glue.asked("glue:GetDatabase") == [{"Name": "sales", "CatalogId": "444455556666"}]
+    assert glue.get_requests("glue:GetDatabase") == [{"Name": "sales", "CatalogId": "444455556666"}]
 
 
 def test_table_is_known_by_database_and_name(glue: Any, read: Any) -> None:
     glue["glue:GetTable"] = {"Table": {"Name": "orders", "TableType": "EXTERNAL_TABLE", "CreatedBy": "arn"}}
 
-    assert read("AWS::Glue::Table", "sales|orders") == Live(
+    assert read("AWS::Glue::Table", "sales|orders") == LiveResource(
         {
             "DatabaseName": "sales",
             "Name": "orders",
@@ -43,7 +43,7 @@ def test_table_is_known_by_database_and_name(glue: Any, read: Any) -> None:
             },
         }
     )
-    assert glue.asked("glue:GetTable") == [{"DatabaseName": "sales", "Name": "orders"}]
+    assert glue.get_requests("glue:GetTable") == [{"DatabaseName": "sales", "Name": "orders"}]
 
 
 def test_connection_always_has_all_of_its_fields(glue: Any, read: Any) -> None:
@@ -77,15 +77,15 @@ def test_security_configuration_has_list_of_s3_encryptions(glue: Any, read: Any)
 def test_jobs_tags_are_read_by_arn_in_callers_partition(glue: Any, read: Any) -> None:
     glue["glue:GetJob"] = {"Job": {"Name": "load", "Role": "arn:role", "Connections": {}}}
 
-    found = read("AWS::Glue::Job", "load").properties
-    assert found["Tags"] == [{"Key": "team", "Value": "web"}]
-    assert found["Role"] == "arn:role"
-    assert found["Connections"] == {"Connections": []}
-    assert found["ExecutionProperty"] == {"MaxConcurrentRuns": 1}
-    assert found["NotificationProperty"] == {"NotifyDelayAfter": 0}
-    assert found["MaxRetries"] == 0
+    result = read("AWS::Glue::Job", "load").properties
+    assert result["Tags"] == [{"Key": "team", "Value": "web"}]
+    assert result["Role"] == "arn:role"
+    assert result["Connections"] == {"Connections": []}
+    assert result["ExecutionProperty"] == {"MaxConcurrentRuns": 1}
+    assert result["NotificationProperty"] == {"NotifyDelayAfter": 0}
+    assert result["MaxRetries"] == 0
     arn = "arn:aws-cn:glue:eu-central-1:111122223333:job/load"
-    assert glue.asked("glue:GetTags") == [{"ResourceArn": arn}]
+    assert glue.get_requests("glue:GetTags") == [{"ResourceArn": arn}]
 
 
 def test_crawlers_dynamodb_targets_have_cloudformation_spelling(glue: Any, read: Any) -> None:
@@ -93,17 +93,17 @@ def test_crawlers_dynamodb_targets_have_cloudformation_spelling(glue: Any, read:
     schedule = {"ScheduleExpression": "cron(0 1 * * ? *)", "State": "SCHEDULED"}
     glue["glue:GetCrawler"] = {"Crawler": {"Name": "c", "Targets": targets, "Schedule": schedule}}
 
-    found = read("AWS::Glue::Crawler", "c").properties
-    assert found["Targets"] == {"DynamoDBTargets": [{"Path": "t", "ScanAll": True, "ScanRate": 0.5}]}
-    assert found["Schedule"] == {"ScheduleExpression": "cron(0 1 * * ? *)"}
-    assert found["Configuration"] == ""
+    result = read("AWS::Glue::Crawler", "c").properties
+    assert result["Targets"] == {"DynamoDBTargets": [{"Path": "t", "ScanAll": True, "ScanRate": 0.5}]}
+    assert result["Schedule"] == {"ScheduleExpression": "cron(0 1 * * ? *)"}
+    assert result["Configuration"] == ""
 
 
 def test_triggers_predicate_is_complete_where_there_is_one(glue: Any, read: Any) -> None:
     glue["glue:GetTrigger"] = {
         "Trigger": {"Name": "t", "Type": "CONDITIONAL", "Predicate": {"Logical": "AND"}}
     }
-    assert read("AWS::Glue::Trigger", "t") == Live(
+    assert read("AWS::Glue::Trigger", "t") == LiveResource(
         {
             "Name": "t",
             "Type": "CONDITIONAL",
@@ -121,9 +121,9 @@ def test_triggers_predicate_is_complete_where_there_is_one(glue: Any, read: Any)
 def test_workflow_is_read_without_its_graph(glue: Any, read: Any) -> None:
     glue["glue:GetWorkflow"] = {"Workflow": {"Name": "w", "MaxConcurrentRuns": 2}}
 
-    found = read("AWS::Glue::Workflow", "w").properties
-    assert (found["Name"], found["MaxConcurrentRuns"], found["DefaultRunProperties"]) == ("w", 2, {})
-    assert glue.asked("glue:GetWorkflow") == [{"Name": "w", "IncludeGraph": False}]
+    result = read("AWS::Glue::Workflow", "w").properties
+    assert (result["Name"], result["MaxConcurrentRuns"], result["DefaultRunProperties"]) == ("w", 2, {})
+    assert glue.get_requests("glue:GetWorkflow") == [{"Name": "w", "IncludeGraph": False}]
 
 
 @pytest.mark.parametrize(
@@ -142,20 +142,20 @@ def test_workflow_is_read_without_its_graph(glue: Any, read: Any) -> None:
 def test_not_found_is_deleted_and_denied_is_unreadable(
     glue: Any, read: Any, kind: str, operation: str, physical_id: str
 ) -> None:
-    glue.fails(f"glue:{operation}", "EntityNotFoundException")
-    assert read(f"AWS::Glue::{kind}", physical_id) == Gone()
+    glue.add_error(f"glue:{operation}", "EntityNotFoundException")
+    assert read(f"AWS::Glue::{kind}", physical_id) == DeletedResource()
 
-    glue.fails(f"glue:{operation}", "AccessDeniedException")
-    found = read(f"AWS::Glue::{kind}", physical_id)
-    assert isinstance(found, Unreadable)
-    assert found.action == f"glue:{operation}"
+    glue.add_error(f"glue:{operation}", "AccessDeniedException")
+    result = read(f"AWS::Glue::{kind}", physical_id)
+    assert isinstance(result, ReadFailure)
+    assert result.action == f"glue:{operation}"
 
 
 @pytest.mark.parametrize("operation", ["glue:GetTags", "sts:GetCallerIdentity"])
 def test_denied_tags_are_unreadable(glue: Any, read: Any, operation: str) -> None:
     glue["glue:GetWorkflow"] = {"Workflow": {"Name": "w"}}
-    glue.fails(operation, "AccessDeniedException")
+    glue.add_error(operation, "AccessDeniedException")
 
-    found = read("AWS::Glue::Workflow", "w")
-    assert isinstance(found, Unreadable)
-    assert found.action == operation
+    result = read("AWS::Glue::Workflow", "w")
+    assert isinstance(result, ReadFailure)
+    assert result.action == operation

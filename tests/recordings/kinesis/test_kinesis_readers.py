@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 STREAM = "AWS::Kinesis::Stream"
 CONSUMER = "AWS::Kinesis::StreamConsumer"
@@ -14,8 +14,8 @@ CONSUMER_ARN = "arn:aws:kinesis:eu-central-1:111122223333:stream/orders/consumer
 
 
 @pytest.fixture
-def stream(answers: Any) -> Any:
-    answers["kinesis:DescribeStream"] = {
+def stream(responses: Any) -> Any:
+    responses["kinesis:DescribeStream"] = {
         "StreamDescription": {
             "StreamName": "orders",
             "StreamModeDetails": {"StreamMode": "PROVISIONED"},
@@ -28,26 +28,26 @@ def stream(answers: Any) -> Any:
             ],
         }
     }
-    answers["kinesis:DescribeStreamSummary"] = {"StreamDescriptionSummary": {"MaxRecordSizeInKiB": 1024}}
-    answers["kinesis:ListTagsForStream"] = {"Tags": [{"Key": "team", "Value": "web"}]}
-    return answers
+    responses["kinesis:DescribeStreamSummary"] = {"StreamDescriptionSummary": {"MaxRecordSizeInKiB": 1024}}
+    responses["kinesis:ListTagsForStream"] = {"Tags": [{"Key": "team", "Value": "web"}]}
+    return responses
 
 
 @pytest.fixture
-def consumer(answers: Any) -> Any:
-    answers["kinesis:DescribeStreamConsumer"] = {
+def consumer(responses: Any) -> Any:
+    responses["kinesis:DescribeStreamConsumer"] = {
         "ConsumerDescription": {
             "ConsumerName": "audit",
             "StreamARN": "arn:stream",
             "ConsumerStatus": "ACTIVE",
         }
     }
-    answers["kinesis:ListTagsForResource"] = {"Tags": []}
-    return answers
+    responses["kinesis:ListTagsForResource"] = {"Tags": []}
+    return responses
 
 
 def test_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
-    assert read(STREAM, "orders") == Live(
+    assert read(STREAM, "orders") == LiveResource(
         {
             "Name": "orders",
             "StreamModeDetails": {"StreamMode": "PROVISIONED"},
@@ -71,27 +71,27 @@ def test_on_demand_shard_count_is_omitted(stream: Any, read: Any) -> None:
 def test_encrypted_stream_names_its_key(stream: Any, read: Any) -> None:
     stream["kinesis:DescribeStream"]["StreamDescription"] |= {"EncryptionType": "KMS", "KeyId": "alias/k"}
 
-    found = read(STREAM, "orders").properties["StreamEncryption"]
-    assert found == {"EncryptionType": "KMS", "KeyId": "alias/k"}
+    result = read(STREAM, "orders").properties["StreamEncryption"]
+    assert result == {"EncryptionType": "KMS", "KeyId": "alias/k"}
 
 
 @pytest.mark.parametrize("operation", ["DescribeStreamSummary", "ListTagsForStream"])
 def test_not_found_in_sub_call_is_not_stream_deletion(stream: Any, read: Any, operation: str) -> None:
-    stream.fails(f"kinesis:{operation}", "ResourceNotFoundException")
+    stream.add_error(f"kinesis:{operation}", "ResourceNotFoundException")
 
-    found = read(STREAM, "orders")
-    assert isinstance(found, Unreadable)
-    assert found.operation == f"kinesis:{operation}"
+    result = read(STREAM, "orders")
+    assert isinstance(result, ReadFailure)
+    assert result.operation == f"kinesis:{operation}"
 
 
 def test_consumer_is_read(consumer: Any, read: Any) -> None:
     expected = {"ConsumerName": "audit", "StreamARN": "arn:stream", "Tags": []}
-    assert read(CONSUMER, CONSUMER_ARN) == Live(expected)
+    assert read(CONSUMER, CONSUMER_ARN) == LiveResource(expected)
 
 
 def test_not_found_in_sub_call_is_not_consumer_deletion(consumer: Any, read: Any) -> None:
-    consumer.fails("kinesis:ListTagsForResource", "ResourceNotFoundException")
+    consumer.add_error("kinesis:ListTagsForResource", "ResourceNotFoundException")
 
-    found = read(CONSUMER, CONSUMER_ARN)
-    assert isinstance(found, Unreadable)
-    assert found.operation == "kinesis:ListTagsForResource"
+    result = read(CONSUMER, CONSUMER_ARN)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "kinesis:ListTagsForResource"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 ID = "1234abcd-12ab-34cd-56ef-1234567890ab"
 KEY = "AWS::KMS::Key"
@@ -14,23 +14,23 @@ ALIAS = "AWS::KMS::Alias"
 
 
 @pytest.fixture
-def key(answers: Any) -> Any:
-    answers["kms:DescribeKey"] = {
+def key(responses: Any) -> Any:
+    responses["kms:DescribeKey"] = {
         "KeyMetadata": {"KeyId": ID, "Enabled": True, "KeySpec": "SYMMETRIC_DEFAULT"}
     }
-    answers["kms:GetKeyPolicy"] = {"Policy": '{"Statement": []}'}
-    answers["kms:GetKeyRotationStatus"] = {"KeyRotationEnabled": True, "RotationPeriodInDays": 90}
-    answers["kms:ListResourceTags"] = {"Tags": [{"TagKey": "team", "TagValue": "web"}]}
-    return answers
+    responses["kms:GetKeyPolicy"] = {"Policy": '{"Statement": []}'}
+    responses["kms:GetKeyRotationStatus"] = {"KeyRotationEnabled": True, "RotationPeriodInDays": 90}
+    responses["kms:ListResourceTags"] = {"Tags": [{"TagKey": "team", "TagValue": "web"}]}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_key_combines_all_responses(key: Any, read: Any) -> None:
-    assert properties(read(KEY, ID)) == {
+    assert get_properties(read(KEY, ID)) == {
         "Description": "",
         "Enabled": True,
         "KeySpec": "SYMMETRIC_DEFAULT",
@@ -43,13 +43,13 @@ def test_key_combines_all_responses(key: Any, read: Any) -> None:
 
 def test_asymmetric_key_skips_rotation_call(key: Any, read: Any) -> None:
     key["kms:DescribeKey"]["KeyMetadata"]["KeySpec"] = "RSA_2048"
-    assert "EnableKeyRotation" not in properties(read(KEY, ID))
-    assert key.asked("kms:GetKeyRotationStatus") == []
+    assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
+    assert key.get_requests("kms:GetKeyRotationStatus") == []
 
 
 def test_key_that_cannot_rotate_has_no_rotation(key: Any, read: Any) -> None:
-    key.fails("kms:GetKeyRotationStatus", "UnsupportedOperationException")
-    assert "EnableKeyRotation" not in properties(read(KEY, ID))
+    key.add_error("kms:GetKeyRotationStatus", "UnsupportedOperationException")
+    assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
 
 
 def test_tags_are_paginated(key: Any, read: Any) -> None:
@@ -57,15 +57,15 @@ def test_tags_are_paginated(key: Any, read: Any) -> None:
         {"Tags": [{"TagKey": "b", "TagValue": "1"}], "Truncated": True, "NextMarker": "more"},
         {"Tags": [{"TagKey": "a", "TagValue": "2"}], "Truncated": False},
     ]
-    assert properties(read(KEY, ID))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
+    assert get_properties(read(KEY, ID))["Tags"] == [{"Key": "a", "Value": "2"}, {"Key": "b", "Value": "1"}]
 
 
 @pytest.mark.parametrize("operation", ["GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"])
 def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: Any, operation: str) -> None:
-    key.fails(f"kms:{operation}", "NotFoundException")
-    found = read(KEY, ID)
-    assert isinstance(found, Unreadable)
-    assert found.operation == f"kms:{operation}"
+    key.add_error(f"kms:{operation}", "NotFoundException")
+    result = read(KEY, ID)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == f"kms:{operation}"
 
 
 @pytest.mark.parametrize(
@@ -73,26 +73,26 @@ def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: Any, operatio
 )
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
 def test_call_that_fails_leaves_key_unreadable(key: Any, read: Any, operation: str, code: str) -> None:
-    key.fails(f"kms:{operation}", code)
+    key.add_error(f"kms:{operation}", code)
     result = read(KEY, ID)
-    assert isinstance(result, Unreadable)
+    assert isinstance(result, ReadFailure)
     assert result.operation == f"kms:{operation}"
     assert result.action == (f"kms:{operation}" if code == "AccessDeniedException" else "")
 
 
-def test_alias_on_later_page_is_found(answers: Any, read: Any) -> None:
-    answers["kms:ListAliases"] = [
+def test_alias_on_later_page_is_found(responses: Any, read: Any) -> None:
+    responses["kms:ListAliases"] = [
         {"Aliases": [{"AliasName": "alias/other"}], "Truncated": True, "NextMarker": "more"},
         {"Aliases": [{"AliasName": "alias/app", "TargetKeyId": ID}], "Truncated": False},
     ]
-    assert read(ALIAS, "alias/app") == Live({"AliasName": "alias/app", "TargetKeyId": ID})
+    assert read(ALIAS, "alias/app") == LiveResource({"AliasName": "alias/app", "TargetKeyId": ID})
 
 
-def test_alias_that_is_not_listed_is_deleted(answers: Any, read: Any) -> None:
-    answers["kms:ListAliases"] = {"Aliases": [], "Truncated": False}
-    assert read(ALIAS, "alias/app") == Gone()
+def test_alias_that_is_not_listed_is_deleted(responses: Any, read: Any) -> None:
+    responses["kms:ListAliases"] = {"Aliases": [], "Truncated": False}
+    assert read(ALIAS, "alias/app") == DeletedResource()
 
 
-def test_response_without_aliases_is_not_deletion(answers: Any, read: Any) -> None:
-    answers["kms:ListAliases"] = {}
-    assert isinstance(read(ALIAS, "alias/app"), Unreadable)
+def test_response_without_aliases_is_not_deletion(responses: Any, read: Any) -> None:
+    responses["kms:ListAliases"] = {}
+    assert isinstance(read(ALIAS, "alias/app"), ReadFailure)

@@ -7,22 +7,24 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Unreadable
-from tests.recordings.conftest import Answers, Read, live, unreadable
+from driftwarden.model import DeletedResource, ReadFailure
+from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 UUID = "5f9a3c1e-0000-4000-8000-000000000001"
 ARN = "arn:aws:lambda:eu-central-1:111122223333:event-source-mapping:1"
 FUNCTION = "arn:aws:lambda:eu-central-1:111122223333:function:app"
 
 
-def mapping(answers: Answers, **members: Any) -> None:
-    answers["lambda:GetEventSourceMapping"] = {"EventSourceMappingArn": ARN, **members}
-    answers.setdefault("lambda:ListTags", {})
+def stub_mapping(responses: StubResponses, **fields: Any) -> None:
+    responses["lambda:GetEventSourceMapping"] = {"EventSourceMappingArn": ARN, **fields}
+    responses.setdefault("lambda:ListTags", {})
 
 
-def test_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, read: Read) -> None:
-    mapping(
-        answers,
+def test_queue_mapping_reads_back_in_cloudformation_shape(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    stub_mapping(
+        responses,
         EventSourceArn="arn:aws:sqs:eu-central-1:111122223333:q",
         FunctionArn=FUNCTION,
         BatchSize=10,
@@ -31,8 +33,8 @@ def test_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, read
         StateTransitionReason="USER_INITIATED",
         StartingPositionTimestamp=datetime(2024, 1, 2, 3, 4, 5, 600000, tzinfo=UTC),
     )
-    answers["lambda:ListTags"] = {"Tags": {"Team": "red", "env": "p", "aws:x": "y"}}
-    assert live(read("AWS::Lambda::EventSourceMapping", UUID)) == {
+    responses["lambda:ListTags"] = {"Tags": {"Team": "red", "env": "p", "aws:x": "y"}}
+    assert assert_live(read("AWS::Lambda::EventSourceMapping", UUID)) == {
         "EventSourceArn": "arn:aws:sqs:eu-central-1:111122223333:q",
         "FunctionName": FUNCTION,
         "FunctionResponseTypes": [],
@@ -59,10 +61,10 @@ def test_queue_mapping_reads_back_in_cloudformation_shape(answers: Answers, read
     ],
 )
 def test_default_lists_depend_on_source_kind(
-    answers: Answers, read: Read, source: dict[str, Any], lists: set[str]
+    responses: StubResponses, read: ResourceReader, source: dict[str, Any], lists: set[str]
 ) -> None:
-    mapping(answers, **source)
-    properties = live(read("AWS::Lambda::EventSourceMapping", UUID))
+    stub_mapping(responses, **source)
+    properties = assert_live(read("AWS::Lambda::EventSourceMapping", UUID))
     assert {"FunctionResponseTypes", "SourceAccessConfigurations"} & set(properties) == lists
 
 
@@ -70,18 +72,20 @@ def test_default_lists_depend_on_source_kind(
     ("declared", "expected"), [("app", "app"), (FUNCTION, FUNCTION), ("other", FUNCTION), (None, FUNCTION)]
 )
 def test_function_name_follows_template_form(
-    answers: Answers, read: Read, declared: str | None, expected: str
+    responses: StubResponses, read: ResourceReader, declared: str | None, expected: str
 ) -> None:
-    mapping(answers, FunctionArn=FUNCTION)
+    stub_mapping(responses, FunctionArn=FUNCTION)
     template = {} if declared is None else {"FunctionName": declared}
-    assert live(read("AWS::Lambda::EventSourceMapping", UUID, template))["FunctionName"] == expected
+    assert assert_live(read("AWS::Lambda::EventSourceMapping", UUID, template))["FunctionName"] == expected
 
 
-def test_self_managed_brokers_are_named_as_in_cloudformation(answers: Answers, read: Read) -> None:
-    mapping(
-        answers, SelfManagedEventSource={"Endpoints": {"KAFKA_BOOTSTRAP_SERVERS": ["b:9092"], "X": ["y"]}}
+def test_self_managed_brokers_are_named_as_in_cloudformation(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    stub_mapping(
+        responses, SelfManagedEventSource={"Endpoints": {"KAFKA_BOOTSTRAP_SERVERS": ["b:9092"], "X": ["y"]}}
     )
-    assert live(read("AWS::Lambda::EventSourceMapping", UUID))["SelfManagedEventSource"] == {
+    assert assert_live(read("AWS::Lambda::EventSourceMapping", UUID))["SelfManagedEventSource"] == {
         "Endpoints": {"KafkaBootstrapServers": ["b:9092"], "X": ["y"]}
     }
 
@@ -90,29 +94,31 @@ def test_self_managed_brokers_are_named_as_in_cloudformation(answers: Answers, r
     ("state", "enabled"),
     [("Enabled", True), ("Enabling", True), ("Updating", True), ("Disabled", False), ("Disabling", False)],
 )
-def test_enabled_is_derived_from_state(answers: Answers, read: Read, state: str, enabled: bool) -> None:
-    mapping(answers, State=state)
-    assert live(read("AWS::Lambda::EventSourceMapping", UUID))["Enabled"] is enabled
+def test_enabled_is_derived_from_state(
+    responses: StubResponses, read: ResourceReader, state: str, enabled: bool
+) -> None:
+    stub_mapping(responses, State=state)
+    assert assert_live(read("AWS::Lambda::EventSourceMapping", UUID))["Enabled"] is enabled
 
 
-def test_tags_are_not_requested_without_arn(answers: Answers, read: Read) -> None:
-    answers["lambda:GetEventSourceMapping"] = {"UUID": UUID}
-    assert live(read("AWS::Lambda::EventSourceMapping", UUID)) == {"Tags": []}
+def test_tags_are_not_requested_without_arn(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetEventSourceMapping"] = {"UUID": UUID}
+    assert assert_live(read("AWS::Lambda::EventSourceMapping", UUID)) == {"Tags": []}
 
 
-def test_not_found_means_deleted(answers: Answers, read: Read) -> None:
-    mapping(answers)
-    answers.fails("lambda:GetEventSourceMapping", "ResourceNotFoundException", status=404)
-    assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), Gone)
+def test_not_found_means_deleted(responses: StubResponses, read: ResourceReader) -> None:
+    stub_mapping(responses)
+    responses.add_error("lambda:GetEventSourceMapping", "ResourceNotFoundException", status=404)
+    assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), DeletedResource)
 
 
-def test_tag_not_found_is_not_deletion(answers: Answers, read: Read) -> None:
-    mapping(answers)
-    answers.fails("lambda:ListTags", "ResourceNotFoundException", status=404)
-    assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), Unreadable)
+def test_tag_not_found_is_not_deletion(responses: StubResponses, read: ResourceReader) -> None:
+    stub_mapping(responses)
+    responses.add_error("lambda:ListTags", "ResourceNotFoundException", status=404)
+    assert isinstance(read("AWS::Lambda::EventSourceMapping", UUID), ReadFailure)
 
 
-def test_denied_tags_are_unreadable_and_never_empty(answers: Answers, read: Read) -> None:
-    mapping(answers)
-    answers.fails("lambda:ListTags", "AccessDeniedException", status=403)
-    assert unreadable(read("AWS::Lambda::EventSourceMapping", UUID)).action == "lambda:ListTags"
+def test_denied_tags_are_unreadable_and_never_empty(responses: StubResponses, read: ResourceReader) -> None:
+    stub_mapping(responses)
+    responses.add_error("lambda:ListTags", "AccessDeniedException", status=403)
+    assert assert_unreadable(read("AWS::Lambda::EventSourceMapping", UUID)).action == "lambda:ListTags"

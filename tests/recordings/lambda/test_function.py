@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.recordings.conftest import Answers, Read, live, unreadable
+from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 SUB_CALLS = (
     "GetFunctionRecursionConfig",
@@ -16,21 +16,21 @@ SUB_CALLS = (
 )
 
 
-def configuration(**members: Any) -> dict[str, Any]:
-    return {"Configuration": {"FunctionName": "app", "PackageType": "Zip", **members}}
+def build_configuration(**fields: Any) -> dict[str, Any]:
+    return {"Configuration": {"FunctionName": "app", "PackageType": "Zip", **fields}}
 
 
 @pytest.fixture
-def function(answers: Answers) -> Answers:
+def function(responses: StubResponses) -> StubResponses:
     """A function with no optional settings."""
-    answers["lambda:GetFunction"] = configuration()
+    responses["lambda:GetFunction"] = build_configuration()
     for operation in SUB_CALLS:
-        answers[f"lambda:{operation}"] = {}
-    return answers
+        responses[f"lambda:{operation}"] = {}
+    return responses
 
 
-def test_plain_function_has_every_placeholder(function: Answers, read: Read) -> None:
-    assert live(read("AWS::Lambda::Function", "app")) == {
+def test_plain_function_has_every_placeholder(function: StubResponses, read: ResourceReader) -> None:
+    assert assert_live(read("AWS::Lambda::Function", "app")) == {
         "FunctionName": "app",
         "PackageType": "Zip",
         "Description": "",
@@ -43,9 +43,11 @@ def test_plain_function_has_every_placeholder(function: Answers, read: Read) -> 
     }
 
 
-def test_full_function_reads_back_in_cloudformation_shape(function: Answers, read: Read) -> None:
+def test_full_function_reads_back_in_cloudformation_shape(
+    function: StubResponses, read: ResourceReader
+) -> None:
     function["lambda:GetFunction"] = {
-        **configuration(
+        **build_configuration(
             Runtime="python3.13",
             Handler="app.main",
             Role="arn:aws:iam::111122223333:role/app",
@@ -78,7 +80,7 @@ def test_full_function_reads_back_in_cloudformation_shape(function: Answers, rea
         "CodeSigningConfigArn": "arn:csc",
         "FunctionName": "app",
     }
-    assert live(read("AWS::Lambda::Function", "app")) == {
+    assert assert_live(read("AWS::Lambda::Function", "app")) == {
         "FunctionName": "app",
         "PackageType": "Zip",
         "Runtime": "python3.13",
@@ -112,23 +114,25 @@ def test_full_function_reads_back_in_cloudformation_shape(function: Answers, rea
     }
 
 
-def test_image_function_skips_runtime_and_signing_calls(function: Answers, read: Read) -> None:
+def test_image_function_skips_runtime_and_signing_calls(
+    function: StubResponses, read: ResourceReader
+) -> None:
     function["lambda:GetFunction"] = {
-        **configuration(
+        **build_configuration(
             PackageType="Image",
             ImageConfigResponse={"ImageConfig": {"Command": ["run"], "EntryPoint": ["/x"]}},
         ),
         "Code": {"ImageUri": "repo:1", "ResolvedImageUri": "repo@sha256:0", "RepositoryType": "ECR"},
     }
-    properties = live(read("AWS::Lambda::Function", "app"))
+    properties = assert_live(read("AWS::Lambda::Function", "app"))
     assert properties["Code"] == {"ImageUri": "repo:1"}
     assert properties["ImageConfig"] == {"EntryPoint": ["/x"], "Command": ["run"]}
-    assert not function.asked("lambda:GetRuntimeManagementConfig")
-    assert not function.asked("lambda:GetFunctionCodeSigningConfig")
+    assert not function.get_requests("lambda:GetRuntimeManagementConfig")
+    assert not function.get_requests("lambda:GetFunctionCodeSigningConfig")
 
 
 @pytest.mark.parametrize(
-    ("member", "value", "lost"),
+    ("field", "value", "lost"),
     [
         ("LoggingConfig", {"LogGroup": "/g"}, "LoggingConfig"),
         ("SnapStart", {"OptimizationStatus": "Off"}, "SnapStart"),
@@ -137,36 +141,38 @@ def test_image_function_skips_runtime_and_signing_calls(function: Answers, read:
     ],
 )
 def test_block_without_key_field_is_omitted(
-    function: Answers, read: Read, member: str, value: object, lost: str
+    function: StubResponses, read: ResourceReader, field: str, value: object, lost: str
 ) -> None:
-    function["lambda:GetFunction"] = configuration(**{member: value})
-    assert lost not in live(read("AWS::Lambda::Function", "app"))
+    function["lambda:GetFunction"] = build_configuration(**{field: value})
+    assert lost not in assert_live(read("AWS::Lambda::Function", "app"))
 
 
-def test_response_without_configuration_is_unreadable(answers: Answers, read: Read) -> None:
-    answers["lambda:GetFunction"] = {"Tags": {"a": "b"}}
-    assert unreadable(read("AWS::Lambda::Function", "app")).empty_answer
+def test_response_without_configuration_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetFunction"] = {"Tags": {"a": "b"}}
+    assert assert_unreadable(read("AWS::Lambda::Function", "app")).empty_response
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_not_found_in_sub_call_is_tolerated(function: Answers, read: Read, operation: str) -> None:
-    function.fails(f"lambda:{operation}", "ResourceNotFoundException", status=404)
-    assert live(read("AWS::Lambda::Function", "app"))["FunctionName"] == "app"
+def test_not_found_in_sub_call_is_tolerated(
+    function: StubResponses, read: ResourceReader, operation: str
+) -> None:
+    function.add_error(f"lambda:{operation}", "ResourceNotFoundException", status=404)
+    assert assert_live(read("AWS::Lambda::Function", "app"))["FunctionName"] == "app"
 
 
-def test_persistent_throttling_is_unreadable(function: Answers, read: Read) -> None:
-    function.fails("lambda:GetFunctionConcurrency", "TooManyRequestsException", status=429)
-    assert unreadable(read("AWS::Lambda::Function", "app")).code == "TooManyRequestsException"
+def test_persistent_throttling_is_unreadable(function: StubResponses, read: ResourceReader) -> None:
+    function.add_error("lambda:GetFunctionConcurrency", "TooManyRequestsException", status=429)
+    assert assert_unreadable(read("AWS::Lambda::Function", "app")).code == "TooManyRequestsException"
 
 
-def test_layer_version_omits_empty_fields(answers: Answers, read: Read) -> None:
-    answers["lambda:GetLayerVersionByArn"] = {
+def test_layer_version_omits_empty_fields(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetLayerVersionByArn"] = {
         "Description": "",
         "CompatibleRuntimes": ["python3.13"],
         "CompatibleArchitectures": [],
         "Version": 3,
     }
-    assert live(
+    assert assert_live(
         read("AWS::Lambda::LayerVersion", "arn:aws:lambda:eu-central-1:111122223333:layer:app:3")
     ) == {
         "LayerName": "app",
@@ -174,16 +180,16 @@ def test_layer_version_omits_empty_fields(answers: Answers, read: Read) -> None:
     }
 
 
-def test_denied_layer_version_names_iam_action(answers: Answers, read: Read) -> None:
-    answers.fails("lambda:GetLayerVersionByArn", "AccessDeniedException", status=403)
-    result = unreadable(
+def test_denied_layer_version_names_iam_action(responses: StubResponses, read: ResourceReader) -> None:
+    responses.add_error("lambda:GetLayerVersionByArn", "AccessDeniedException", status=403)
+    result = assert_unreadable(
         read("AWS::Lambda::LayerVersion", "arn:aws:lambda:eu-central-1:111122223333:layer:app:3")
     )
     assert result.action == "lambda:GetLayerVersion"
 
 
-def test_microvm_image_takes_its_tags_from_tag_call(answers: Answers, read: Read) -> None:
-    answers["lambda-microvms:GetMicrovmImage"] = {"name": "app", "state": "CREATED", "tags": {"old": "1"}}
-    answers["lambda-microvms:ListTags"] = {}
+def test_microvm_image_takes_its_tags_from_tag_call(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda-microvms:GetMicrovmImage"] = {"name": "app", "state": "CREATED", "tags": {"old": "1"}}
+    responses["lambda-microvms:ListTags"] = {}
     image = "arn:aws:lambda:eu-central-1:111122223333:microvm-image:app"
-    assert live(read("AWS::Lambda::MicrovmImage", image)) == {"Name": "app", "Tags": []}
+    assert assert_live(read("AWS::Lambda::MicrovmImage", image)) == {"Name": "app", "Tags": []}

@@ -7,26 +7,28 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Unsupported
-from tests.recordings.conftest import Answers, Read, live, unreadable
+from driftwarden.model import DeletedResource, UnsupportedResource
+from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 FUNCTION = "arn:aws:lambda:eu-central-1:111122223333:function:app"
 
 
-def policy(**statement: Any) -> dict[str, str]:
+def build_policy(**statement: Any) -> dict[str, str]:
     other = {"Sid": "other", "Effect": "Allow", "Principal": "*", "Action": "lambda:InvokeFunction"}
     own = {"Sid": "own", "Effect": "Allow", "Action": "lambda:InvokeFunction", **statement}
     return {"Policy": json.dumps({"Version": "2012-10-17", "Statement": [other, own]})}
 
 
-def permission(answers: Answers, read: Read, **statement: Any) -> dict[str, Any]:
-    answers["lambda:GetPolicy"] = policy(**statement)
-    return live(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
+def read_permission(responses: StubResponses, read: ResourceReader, **statement: Any) -> dict[str, Any]:
+    responses["lambda:GetPolicy"] = build_policy(**statement)
+    return assert_live(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
 
 
-def test_permission_is_one_statement_of_functions_policy(answers: Answers, read: Read) -> None:
-    assert permission(
-        answers,
+def test_permission_is_one_statement_of_functions_policy(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    assert read_permission(
+        responses,
         read,
         Principal={"Service": "s3.amazonaws.com"},
         Condition={
@@ -56,14 +58,14 @@ def test_permission_is_one_statement_of_functions_policy(answers: Answers, read:
     ],
 )
 def test_principal_is_flattened_to_string(
-    answers: Answers, read: Read, principal: object, expected: str | None
+    responses: StubResponses, read: ResourceReader, principal: object, expected: str | None
 ) -> None:
-    assert permission(answers, read, Principal=principal).get("Principal") == expected
+    assert read_permission(responses, read, Principal=principal).get("Principal") == expected
 
 
-def test_lists_in_statement_give_their_first_element(answers: Answers, read: Read) -> None:
-    properties = permission(
-        answers,
+def test_lists_in_statement_give_their_first_element(responses: StubResponses, read: ResourceReader) -> None:
+    properties = read_permission(
+        responses,
         read,
         Action=["lambda:InvokeFunction", "lambda:GetFunction"],
         Condition={"StringEquals": {"AWS:SourceArn": ["arn:aws:s3:::b"], "AWS:SourceAccount": ["1"]}},
@@ -76,39 +78,45 @@ def test_lists_in_statement_give_their_first_element(answers: Answers, read: Rea
     }
 
 
-def test_false_function_url_condition_is_omitted(answers: Answers, read: Read) -> None:
-    properties = permission(answers, read, Condition={"Bool": {"lambda:InvokedViaFunctionUrl": "false"}})
+def test_false_function_url_condition_is_omitted(responses: StubResponses, read: ResourceReader) -> None:
+    properties = read_permission(
+        responses, read, Condition={"Bool": {"lambda:InvokedViaFunctionUrl": "false"}}
+    )
     assert "InvokedViaFunctionUrl" not in properties
 
 
-def test_missing_statement_is_deleted(answers: Answers, read: Read) -> None:
-    answers["lambda:GetPolicy"] = policy()
-    assert isinstance(read("AWS::Lambda::Permission", "app|lost", {"FunctionName": "app"}), Gone)
+def test_missing_statement_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetPolicy"] = build_policy()
+    assert isinstance(read("AWS::Lambda::Permission", "app|lost", {"FunctionName": "app"}), DeletedResource)
 
 
-@pytest.mark.parametrize("answer", [{"Policy": "not json"}, {"Policy": "{}"}, {"Policy": "[]"}, {}])
-def test_malformed_policy_is_unreadable(answers: Answers, read: Read, answer: dict[str, str]) -> None:
-    answers["lambda:GetPolicy"] = answer
-    assert unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"})).empty_answer
+@pytest.mark.parametrize("response", [{"Policy": "not json"}, {"Policy": "{}"}, {"Policy": "[]"}, {}])
+def test_malformed_policy_is_unreadable(
+    responses: StubResponses, read: ResourceReader, response: dict[str, str]
+) -> None:
+    responses["lambda:GetPolicy"] = response
+    assert assert_unreadable(
+        read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"})
+    ).empty_response
 
 
-def test_permission_without_function_is_unsupported(answers: Answers, read: Read) -> None:
-    assert isinstance(read("AWS::Lambda::Permission", "own"), Unsupported)
-    assert answers.calls == []
+def test_permission_without_function_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
+    assert isinstance(read("AWS::Lambda::Permission", "own"), UnsupportedResource)
+    assert responses.calls == []
 
 
-def test_denied_policy_is_unreadable_and_names_action(answers: Answers, read: Read) -> None:
-    answers.fails("lambda:GetPolicy", "AccessDeniedException", status=403)
-    result = unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
+def test_denied_policy_is_unreadable_and_names_action(responses: StubResponses, read: ResourceReader) -> None:
+    responses.add_error("lambda:GetPolicy", "AccessDeniedException", status=403)
+    result = assert_unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
     assert result.action == "lambda:GetPolicy"
 
 
-def test_function_url_always_shows_its_cors_lists(answers: Answers, read: Read) -> None:
-    answers["lambda:GetFunctionUrlConfig"] = {
+def test_function_url_always_shows_its_cors_lists(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetFunctionUrlConfig"] = {
         "AuthType": "NONE",
         "Cors": {"AllowOrigins": ["*"], "MaxAge": 0},
     }
-    assert live(read("AWS::Lambda::Url", FUNCTION)) == {
+    assert assert_live(read("AWS::Lambda::Url", FUNCTION)) == {
         "TargetFunctionArn": FUNCTION,
         "AuthType": "NONE",
         "Cors": {
@@ -122,7 +130,7 @@ def test_function_url_always_shows_its_cors_lists(answers: Answers, read: Read) 
 
 
 @pytest.mark.parametrize(
-    ("arn", "template", "request_members"),
+    ("arn", "template", "request_params"),
     [
         (FUNCTION, {}, {"FunctionName": FUNCTION}),
         (FUNCTION, {"Qualifier": "live"}, {"FunctionName": FUNCTION, "Qualifier": "live"}),
@@ -130,15 +138,19 @@ def test_function_url_always_shows_its_cors_lists(answers: Answers, read: Read) 
     ],
 )
 def test_alias_url_is_requested_with_qualifier(
-    answers: Answers, read: Read, arn: str, template: dict[str, str], request_members: dict[str, str]
+    responses: StubResponses,
+    read: ResourceReader,
+    arn: str,
+    template: dict[str, str],
+    request_params: dict[str, str],
 ) -> None:
-    answers["lambda:GetFunctionUrlConfig"] = {"AuthType": "NONE"}
-    live(read("AWS::Lambda::Url", arn, template))
-    assert answers.asked("lambda:GetFunctionUrlConfig") == [request_members]
+    responses["lambda:GetFunctionUrlConfig"] = {"AuthType": "NONE"}
+    assert_live(read("AWS::Lambda::Url", arn, template))
+    assert responses.get_requests("lambda:GetFunctionUrlConfig") == [request_params]
 
 
 @pytest.mark.parametrize(
-    ("physical_id", "qualifier", "request_members"),
+    ("physical_id", "qualifier", "request_params"),
     [
         ("app|live", "live", {"FunctionName": "app", "Qualifier": "live"}),
         ("app|$LATEST", "$LATEST", {"FunctionName": "app"}),
@@ -146,21 +158,29 @@ def test_alias_url_is_requested_with_qualifier(
     ],
 )
 def test_invoke_config_is_named_by_its_physical_id(
-    answers: Answers, read: Read, physical_id: str, qualifier: str, request_members: dict[str, str]
+    responses: StubResponses,
+    read: ResourceReader,
+    physical_id: str,
+    qualifier: str,
+    request_params: dict[str, str],
 ) -> None:
-    answers["lambda:GetFunctionEventInvokeConfig"] = {
+    responses["lambda:GetFunctionEventInvokeConfig"] = {
         "MaximumRetryAttempts": 0,
         "DestinationConfig": {"OnSuccess": {}, "OnFailure": {"Destination": "arn:aws:sqs:q"}},
     }
-    assert live(read("AWS::Lambda::EventInvokeConfig", physical_id)) == {
+    assert assert_live(read("AWS::Lambda::EventInvokeConfig", physical_id)) == {
         "FunctionName": "app",
         "Qualifier": qualifier,
         "MaximumRetryAttempts": 0,
         "DestinationConfig": {"OnFailure": {"Destination": "arn:aws:sqs:q"}},
     }
-    assert answers.asked("lambda:GetFunctionEventInvokeConfig") == [request_members]
+    assert responses.get_requests("lambda:GetFunctionEventInvokeConfig") == [request_params]
 
 
-def test_invoke_config_without_destinations_leaves_them_out(answers: Answers, read: Read) -> None:
-    answers["lambda:GetFunctionEventInvokeConfig"] = {"DestinationConfig": {"OnSuccess": {}, "OnFailure": {}}}
-    assert "DestinationConfig" not in live(read("AWS::Lambda::EventInvokeConfig", "app"))
+def test_invoke_config_without_destinations_leaves_them_out(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    responses["lambda:GetFunctionEventInvokeConfig"] = {
+        "DestinationConfig": {"OnSuccess": {}, "OnFailure": {}}
+    }
+    assert "DestinationConfig" not in assert_live(read("AWS::Lambda::EventInvokeConfig", "app"))

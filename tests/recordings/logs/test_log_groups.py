@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "/app/web"
 ARN = f"arn:aws:logs:eu-central-1:111122223333:log-group:{NAME}"
@@ -14,21 +14,21 @@ GROUP = "AWS::Logs::LogGroup"
 
 
 @pytest.fixture
-def group(answers: Any) -> Any:
-    answers["logs:DescribeLogGroups"] = {"logGroups": [{"logGroupName": NAME, "arn": f"{ARN}:*"}]}
-    answers["logs:ListTagsForResource"] = {"tags": {}}
-    answers["logs:GetDataProtectionPolicy"] = {"logGroupIdentifier": NAME}
-    answers["logs:DescribeIndexPolicies"] = {"indexPolicies": []}
-    return answers
+def group(responses: Any) -> Any:
+    responses["logs:DescribeLogGroups"] = {"logGroups": [{"logGroupName": NAME, "arn": f"{ARN}:*"}]}
+    responses["logs:ListTagsForResource"] = {"tags": {}}
+    responses["logs:GetDataProtectionPolicy"] = {"logGroupIdentifier": NAME}
+    responses["logs:DescribeIndexPolicies"] = {"indexPolicies": []}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_plain_group_has_defaults_of_service(group: Any, read: Any) -> None:
-    assert properties(read(GROUP, NAME)) == {
+    assert get_properties(read(GROUP, NAME)) == {
         "LogGroupName": NAME,
         "KmsKeyId": "",
         "RetentionInDays": 0,
@@ -49,46 +49,46 @@ def test_account_policies_are_excluded(group: Any, read: Any) -> None:
             {"source": "LOG_GROUP"},
         ]
     }
-    found = properties(read(GROUP, NAME))
-    assert found["DataProtectionPolicy"] == {"Name": "mask"}
-    assert found["FieldIndexPolicies"] == [{"Fields": ["b"]}]
+    result = get_properties(read(GROUP, NAME))
+    assert result["DataProtectionPolicy"] == {"Name": "mask"}
+    assert result["FieldIndexPolicies"] == [{"Fields": ["b"]}]
 
 
 def test_tags_are_requested_without_stream_suffix(group: Any, read: Any) -> None:
     group["logs:ListTagsForResource"] = {"tags": {"team": "web", "aws:stack": "x"}}
-    assert properties(read(GROUP, NAME))["Tags"] == [{"Key": "team", "Value": "web"}]
-    assert group.asked("logs:ListTagsForResource") == [{"resourceArn": ARN}]
+    assert get_properties(read(GROUP, NAME))["Tags"] == [{"Key": "team", "Value": "web"}]
+    assert group.get_requests("logs:ListTagsForResource") == [{"resourceArn": ARN}]
 
 
-def test_prefix_match_is_ignored(answers: Any, read: Any) -> None:
-    answers["logs:DescribeLogGroups"] = {"logGroups": [{"logGroupName": f"{NAME}-2", "arn": ARN}]}
-    assert read(GROUP, NAME) == Gone()
+def test_prefix_match_is_ignored(responses: Any, read: Any) -> None:
+    responses["logs:DescribeLogGroups"] = {"logGroups": [{"logGroupName": f"{NAME}-2", "arn": ARN}]}
+    assert read(GROUP, NAME) == DeletedResource()
 
 
 def test_group_on_later_page_is_found(group: Any, read: Any) -> None:
     first = {"logGroups": [{"logGroupName": f"{NAME}!"}], "nextToken": "more"}
     group["logs:DescribeLogGroups"] = [first, group["logs:DescribeLogGroups"]]
-    assert properties(read(GROUP, NAME))["LogGroupName"] == NAME
+    assert get_properties(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
-def test_response_without_list_is_not_deletion(answers: Any, read: Any) -> None:
-    answers["logs:DescribeLogGroups"] = {}
-    assert isinstance(read(GROUP, NAME), Unreadable)
+def test_response_without_list_is_not_deletion(responses: Any, read: Any) -> None:
+    responses["logs:DescribeLogGroups"] = {}
+    assert isinstance(read(GROUP, NAME), ReadFailure)
 
 
 @pytest.mark.parametrize("operation", ["GetDataProtectionPolicy", "DescribeIndexPolicies"])
 def test_log_class_without_policies_has_none(group: Any, read: Any, operation: str) -> None:
-    group.fails(f"logs:{operation}", "InvalidParameterException")
-    assert properties(read(GROUP, NAME))["LogGroupName"] == NAME
+    group.add_error(f"logs:{operation}", "InvalidParameterException")
+    assert get_properties(read(GROUP, NAME))["LogGroupName"] == NAME
 
 
 def test_throttled_policy_call_is_unreadable(group: Any, read: Any) -> None:
-    group.fails("logs:GetDataProtectionPolicy", "ThrottlingException")
-    assert isinstance(read(GROUP, NAME), Unreadable)
+    group.add_error("logs:GetDataProtectionPolicy", "ThrottlingException")
+    assert isinstance(read(GROUP, NAME), ReadFailure)
 
 
 def test_not_found_in_sub_call_is_not_group_deletion(group: Any, read: Any) -> None:
-    group.fails("logs:ListTagsForResource", "ResourceNotFoundException")
-    found = read(GROUP, NAME)
-    assert isinstance(found, Unreadable)
-    assert found.operation == "logs:ListTagsForResource"
+    group.add_error("logs:ListTagsForResource", "ResourceNotFoundException")
+    result = read(GROUP, NAME)
+    assert isinstance(result, ReadFailure)
+    assert result.operation == "logs:ListTagsForResource"

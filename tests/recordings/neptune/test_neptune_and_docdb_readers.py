@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 CLUSTER = {
     "DBClusterIdentifier": "graph",
@@ -17,10 +17,10 @@ CLUSTER = {
 }
 
 
-def test_neptune_cluster_has_its_port_twice_and_no_master_user(answers: Any, read: Any) -> None:
-    answers["neptune:DescribeDBClusters"] = {"DBClusters": [CLUSTER]}
+def test_neptune_cluster_has_its_port_twice_and_no_master_user(responses: Any, read: Any) -> None:
+    responses["neptune:DescribeDBClusters"] = {"DBClusters": [CLUSTER]}
 
-    assert read("AWS::Neptune::DBCluster", "graph") == Live(
+    assert read("AWS::Neptune::DBCluster", "graph") == LiveResource(
         {
             "DBClusterIdentifier": "graph",
             "DBClusterParameterGroupName": "params",
@@ -33,20 +33,22 @@ def test_neptune_cluster_has_its_port_twice_and_no_master_user(answers: Any, rea
     )
 
 
-def test_neptune_instance_shows_its_first_parameter_group(answers: Any, read: Any) -> None:
+def test_neptune_instance_shows_its_first_parameter_group(responses: Any, read: Any) -> None:
     groups = [{"DBParameterGroupName": "first"}, {"DBParameterGroupName": "second"}]
     instance = {"DBInstanceIdentifier": "g", "Engine": "neptune", "DBParameterGroups": groups}
-    answers["neptune:DescribeDBInstances"] = {"DBInstances": [instance]}
+    responses["neptune:DescribeDBInstances"] = {"DBInstances": [instance]}
 
-    assert read("AWS::Neptune::DBInstance", "g") == Live(
+    assert read("AWS::Neptune::DBInstance", "g") == LiveResource(
         {"DBInstanceIdentifier": "g", "DBParameterGroupName": "first"}
     )
 
 
-def test_docdb_cluster_has_its_master_user_and_no_engine(answers: Any, read: Any) -> None:
-    answers["docdb:DescribeDBClusters"] = {"DBClusters": [{k: v for k, v in CLUSTER.items() if k[0] != "I"}]}
+def test_docdb_cluster_has_its_master_user_and_no_engine(responses: Any, read: Any) -> None:
+    responses["docdb:DescribeDBClusters"] = {
+        "DBClusters": [{k: v for k, v in CLUSTER.items() if k[0] != "I"}]
+    }
 
-    assert read("AWS::DocDB::DBCluster", "graph") == Live(
+    assert read("AWS::DocDB::DBCluster", "graph") == LiveResource(
         {
             "DBClusterIdentifier": "graph",
             "DBClusterParameterGroupName": "params",
@@ -58,10 +60,10 @@ def test_docdb_cluster_has_its_master_user_and_no_engine(answers: Any, read: Any
     )
 
 
-def test_docdb_instance_shows_no_engine(answers: Any, read: Any) -> None:
+def test_docdb_instance_shows_no_engine(responses: Any, read: Any) -> None:
     instance = {"DBInstanceIdentifier": "d", "Engine": "docdb", "AutoMinorVersionUpgrade": False}
-    answers["docdb:DescribeDBInstances"] = {"DBInstances": [instance]}
+    responses["docdb:DescribeDBInstances"] = {"DBInstances": [instance]}
 
-    assert read("AWS::DocDB::DBInstance", "d") == Live(
+    assert read("AWS::DocDB::DBInstance", "d") == LiveResource(
         {"DBInstanceIdentifier": "d", "AutoMinorVersionUpgrade": False}
     )

@@ -6,18 +6,18 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure
 
 ARN = "arn:aws:rds:eu-central-1:111122223333:db:orders"
 
 
 @pytest.fixture
-def instance(answers: Any) -> Any:
-    answers["rds:DescribeDBInstances"] = {
+def instance(responses: Any) -> Any:
+    responses["rds:DescribeDBInstances"] = {
         "DBInstances": [{"DBInstanceIdentifier": "orders", "DBInstanceArn": ARN, "Engine": "postgres"}]
     }
-    answers["rds:ListTagsForResource"] = {"TagList": [{"Key": "team", "Value": "a"}]}
-    return answers
+    responses["rds:ListTagsForResource"] = {"TagList": [{"Key": "team", "Value": "a"}]}
+    return responses
 
 
 def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
@@ -29,7 +29,7 @@ def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
         VpcSecurityGroups=[{"VpcSecurityGroupId": "sg-1", "Status": "active"}],
         PubliclyAccessible=False,
     )
-    assert read("AWS::RDS::DBInstance", "orders") == Live(
+    assert read("AWS::RDS::DBInstance", "orders") == LiveResource(
         {
             "DBInstanceIdentifier": "orders",
             "Engine": "postgres",
@@ -43,7 +43,7 @@ def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
             "Tags": [{"Key": "team", "Value": "a"}],
         }
     )
-    assert instance.asked("rds:ListTagsForResource") == [{"ResourceName": ARN}]
+    assert instance.get_requests("rds:ListTagsForResource") == [{"ResourceName": ARN}]
 
 
 def test_renamed_fields_are_mapped(instance: Any, read: Any) -> None:
@@ -59,7 +59,7 @@ def test_renamed_fields_are_mapped(instance: Any, read: Any) -> None:
         OptionGroupMemberships=[{"OptionGroupName": "options", "Status": "in-sync"}],
         PerformanceInsightsEnabled=True,
     )
-    assert read("AWS::RDS::DBInstance", "orders") == Live(
+    assert read("AWS::RDS::DBInstance", "orders") == LiveResource(
         {
             "AssociatedRoles": [{"RoleArn": "arn:r", "FeatureName": "s3Import"}],
             "AutomaticBackupReplicationRegion": "eu-west-1",
@@ -83,7 +83,7 @@ def test_missing_fields_are_omitted(instance: Any, read: Any) -> None:
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(MasterUserSecret={}, VpcSecurityGroups=[])
     instance["rds:ListTagsForResource"] = {}
 
-    assert read("AWS::RDS::DBInstance", "orders") == Live(
+    assert read("AWS::RDS::DBInstance", "orders") == LiveResource(
         {"DBInstanceIdentifier": "orders", "Engine": "postgres", "Tags": []}
     )
 
@@ -91,16 +91,16 @@ def test_missing_fields_are_omitted(instance: Any, read: Any) -> None:
 def test_without_arn_tags_are_not_requested(instance: Any, read: Any) -> None:
     instance["rds:DescribeDBInstances"] = {"DBInstances": [{"DBInstanceIdentifier": "orders"}]}
 
-    assert read("AWS::RDS::DBInstance", "orders") == Live({"DBInstanceIdentifier": "orders"})
-    assert instance.asked("rds:ListTagsForResource") == []
+    assert read("AWS::RDS::DBInstance", "orders") == LiveResource({"DBInstanceIdentifier": "orders"})
+    assert instance.get_requests("rds:ListTagsForResource") == []
 
 
 def test_only_instance_not_found_code_means_deleted(instance: Any, read: Any) -> None:
-    instance.fails("rds:DescribeDBInstances", "DBInstanceNotFound", status=404)
-    assert read("AWS::RDS::DBInstance", "orders") == Gone()
+    instance.add_error("rds:DescribeDBInstances", "DBInstanceNotFound", status=404)
+    assert read("AWS::RDS::DBInstance", "orders") == DeletedResource()
 
-    instance.fails("rds:DescribeDBInstances", "DBSubnetGroupNotFoundFault", status=404)
-    assert isinstance(read("AWS::RDS::DBInstance", "orders"), Unreadable)
+    instance.add_error("rds:DescribeDBInstances", "DBSubnetGroupNotFoundFault", status=404)
+    assert isinstance(read("AWS::RDS::DBInstance", "orders"), ReadFailure)
 
 
 @pytest.mark.parametrize(
@@ -109,9 +109,9 @@ def test_only_instance_not_found_code_means_deleted(instance: Any, read: Any) ->
 def test_tags_that_cannot_be_read_make_instance_unreadable(
     instance: Any, read: Any, code: str, action: str
 ) -> None:
-    instance.fails("rds:ListTagsForResource", code)
+    instance.add_error("rds:ListTagsForResource", code)
 
-    found = read("AWS::RDS::DBInstance", "orders")
+    result = read("AWS::RDS::DBInstance", "orders")
 
-    assert isinstance(found, Unreadable)
-    assert (found.code, found.action) == (code, action)
+    assert isinstance(result, ReadFailure)
+    assert (result.code, result.action) == (code, action)

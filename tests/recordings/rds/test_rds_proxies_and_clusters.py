@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live, Unreadable, Unsupported
+from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 
-def test_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
+def test_cluster_has_cloudformation_names(responses: Any, read: Any) -> None:
     cluster = {
         "DBClusterIdentifier": "orders",
         "DBSubnetGroup": "private",
@@ -17,9 +17,9 @@ def test_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
         "ServerlessV2ScalingConfiguration": {"MinCapacity": 0.5, "SecondsUntilAutoPause": 300},
         "VpcSecurityGroups": [{"VpcSecurityGroupId": "sg-1"}],
     }
-    answers["rds:DescribeDBClusters"] = {"DBClusters": [cluster]}
+    responses["rds:DescribeDBClusters"] = {"DBClusters": [cluster]}
 
-    assert read("AWS::RDS::DBCluster", "orders") == Live(
+    assert read("AWS::RDS::DBCluster", "orders") == LiveResource(
         {
             "DBClusterIdentifier": "orders",
             "DBSubnetGroupName": "private",
@@ -30,11 +30,11 @@ def test_cluster_has_cloudformation_names(answers: Any, read: Any) -> None:
     )
 
 
-def test_proxy_has_placeholders_and_always_tags(answers: Any, read: Any) -> None:
-    answers["rds:DescribeDBProxies"] = {"DBProxies": [{"DBProxyName": "p", "DBProxyArn": "arn"}]}
-    answers["rds:ListTagsForResource"] = {}
+def test_proxy_has_placeholders_and_always_tags(responses: Any, read: Any) -> None:
+    responses["rds:DescribeDBProxies"] = {"DBProxies": [{"DBProxyName": "p", "DBProxyArn": "arn"}]}
+    responses["rds:ListTagsForResource"] = {}
 
-    assert read("AWS::RDS::DBProxy", "p") == Live(
+    assert read("AWS::RDS::DBProxy", "p") == LiveResource(
         {
             "DBProxyName": "p",
             "VpcSubnetIds": [],
@@ -47,28 +47,28 @@ def test_proxy_has_placeholders_and_always_tags(answers: Any, read: Any) -> None
     )
 
 
-def test_proxy_endpoint_defaults_to_read_write(answers: Any, read: Any) -> None:
-    answers["rds:DescribeDBProxyEndpoints"] = {"DBProxyEndpoints": [{"DBProxyEndpointName": "e"}]}
+def test_proxy_endpoint_defaults_to_read_write(responses: Any, read: Any) -> None:
+    responses["rds:DescribeDBProxyEndpoints"] = {"DBProxyEndpoints": [{"DBProxyEndpointName": "e"}]}
 
-    found = read("AWS::RDS::DBProxyEndpoint", "e")
+    result = read("AWS::RDS::DBProxyEndpoint", "e")
 
-    assert isinstance(found, Live)
-    assert found.properties["TargetRole"] == "READ_WRITE"
+    assert isinstance(result, LiveResource)
+    assert result.properties["TargetRole"] == "READ_WRITE"
 
 
-def test_target_group_lists_targets_of_all_pages_by_kind(answers: Any, read: Any) -> None:
-    answers["rds:DescribeDBProxyTargetGroups"] = {
+def test_target_group_lists_targets_of_all_pages_by_kind(responses: Any, read: Any) -> None:
+    responses["rds:DescribeDBProxyTargetGroups"] = {
         "TargetGroups": [{"ConnectionPoolConfig": {"MaxConnectionsPercent": 90}}]
     }
     first = [
         {"Type": "RDS_INSTANCE", "RdsResourceId": "b"},
         {"Type": "TRACKED_CLUSTER", "RdsResourceId": "c"},
     ]
-    answers["rds:DescribeDBProxyTargets"] = [
+    responses["rds:DescribeDBProxyTargets"] = [
         {"Targets": first, "Marker": "next"},
         {"Targets": [{"Type": "RDS_INSTANCE", "RdsResourceId": "a"}, {"Type": "RDS_INSTANCE"}]},
     ]
-    assert read("AWS::RDS::DBProxyTargetGroup", "arn", {"DBProxyName": "p"}) == Live(
+    assert read("AWS::RDS::DBProxyTargetGroup", "arn", {"DBProxyName": "p"}) == LiveResource(
         {
             "DBProxyName": "p",
             "TargetGroupName": "default",
@@ -79,8 +79,8 @@ def test_target_group_lists_targets_of_all_pages_by_kind(answers: Any, read: Any
     )
 
 
-def test_target_group_without_proxy_is_unsupported(answers: Any, read: Any) -> None:
-    assert isinstance(read("AWS::RDS::DBProxyTargetGroup", "arn"), Unsupported)
+def test_target_group_without_proxy_is_unsupported(responses: Any, read: Any) -> None:
+    assert isinstance(read("AWS::RDS::DBProxyTargetGroup", "arn"), UnsupportedResource)
 
 
 @pytest.mark.parametrize(
@@ -101,27 +101,27 @@ def test_target_group_without_proxy_is_unsupported(answers: Any, read: Any) -> N
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    answers: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: Any, read: Any, resource_type: str, operation: str, code: str
 ) -> None:
-    answers.fails(operation, code, status=404)
-    assert read(resource_type, "x") == Gone()
+    responses.add_error(operation, code, status=404)
+    assert read(resource_type, "x") == DeletedResource()
 
-    answers.fails(operation, "InvalidParameterValue")
-    assert isinstance(read(resource_type, "x"), Unreadable)
+    responses.add_error(operation, "InvalidParameterValue")
+    assert isinstance(read(resource_type, "x"), ReadFailure)
 
 
 @pytest.mark.parametrize("service", ["rds", "docdb", "neptune"])
-def test_subnet_group_keeps_order_of_its_subnets(answers: Any, read: Any, service: str) -> None:
+def test_subnet_group_keeps_order_of_its_subnets(responses: Any, read: Any, service: str) -> None:
     namespace = {"rds": "RDS", "docdb": "DocDB", "neptune": "Neptune"}[service]
     group = {
         "DBSubnetGroupName": "private",
         "DBSubnetGroupArn": "arn",
         "Subnets": [{"SubnetIdentifier": "subnet-2"}, {"SubnetIdentifier": "subnet-1"}],
     }
-    answers[f"{service}:DescribeDBSubnetGroups"] = {"DBSubnetGroups": [group]}
-    answers[f"{service}:ListTagsForResource"] = {"TagList": [{"Key": "team", "Value": "a"}]}
+    responses[f"{service}:DescribeDBSubnetGroups"] = {"DBSubnetGroups": [group]}
+    responses[f"{service}:ListTagsForResource"] = {"TagList": [{"Key": "team", "Value": "a"}]}
 
-    assert read(f"AWS::{namespace}::DBSubnetGroup", "private") == Live(
+    assert read(f"AWS::{namespace}::DBSubnetGroup", "private") == LiveResource(
         {
             "DBSubnetGroupName": "private",
             "SubnetIds": ["subnet-2", "subnet-1"],

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.recordings.conftest import Answers, Read, live, unreadable
+from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 NOT_CONFIGURED = {
     "GetBucketEncryption": "ServerSideEncryptionConfigurationNotFoundError",
@@ -20,7 +20,7 @@ NOT_CONFIGURED = {
     "GetBucketReplication": "ReplicationConfigurationNotFoundError",
     "GetObjectLockConfiguration": "ObjectLockConfigurationNotFoundError",
 }
-ALWAYS_ANSWERED = (
+ALWAYS_SUCCEED = (
     "HeadBucket",
     "GetBucketVersioning",
     "GetBucketLogging",
@@ -72,30 +72,32 @@ ACTIONS = {
 
 
 @pytest.fixture
-def bucket(answers: Answers) -> Answers:
+def bucket(responses: StubResponses) -> StubResponses:
     """A bucket on which nothing is configured."""
-    for operation in ALWAYS_ANSWERED:
-        answers[f"s3:{operation}"] = {}
+    for operation in ALWAYS_SUCCEED:
+        responses[f"s3:{operation}"] = {}
     for operation, code in NOT_CONFIGURED.items():
-        answers.fails(f"s3:{operation}", code, status=404)
-    return answers
+        responses.add_error(f"s3:{operation}", code, status=404)
+    return responses
 
 
-def configured(bucket: Answers, read: Read, operation: str, answer: dict[str, Any], name: str) -> Any:
-    bucket[f"s3:{operation}"] = answer
-    properties = live(read("AWS::S3::Bucket", "app"))
+def read_configuration(
+    bucket: StubResponses, read: ResourceReader, operation: str, response: dict[str, Any], name: str
+) -> Any:
+    bucket[f"s3:{operation}"] = response
+    properties = assert_live(read("AWS::S3::Bucket", "app"))
     assert {k: v for k, v in properties.items() if k not in (name, "ObjectLockEnabled")} == {
         k: v for k, v in PLACEHOLDERS.items() if k != name
     }
     return properties[name]
 
 
-def test_bare_bucket_has_every_placeholder(bucket: Answers, read: Read) -> None:
-    assert live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
+def test_bare_bucket_has_every_placeholder(bucket: StubResponses, read: ResourceReader) -> None:
+    assert assert_live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
 
 
 @pytest.mark.parametrize(
-    ("operation", "answer", "name", "expected"),
+    ("operation", "response", "name", "expected"),
     [
         ("GetBucketVersioning", {"Status": "Enabled"}, "VersioningConfiguration", {"Status": "Enabled"}),
         (
@@ -292,27 +294,34 @@ def test_bare_bucket_has_every_placeholder(bucket: Answers, read: Read) -> None:
     ],
 )
 def test_each_configuration_reads_back_in_cloudformation_shape(
-    bucket: Answers, read: Read, operation: str, answer: dict[str, Any], name: str, expected: object
+    bucket: StubResponses,
+    read: ResourceReader,
+    operation: str,
+    response: dict[str, Any],
+    name: str,
+    expected: object,
 ) -> None:
-    assert configured(bucket, read, operation, answer, name) == expected
+    assert read_configuration(bucket, read, operation, response, name) == expected
 
 
-def test_tags_are_sorted_without_system_tags(bucket: Answers, read: Read) -> None:
+def test_tags_are_sorted_without_system_tags(bucket: StubResponses, read: ResourceReader) -> None:
     tags = [{"Key": "team", "Value": "red"}, {"Key": "aws:x", "Value": "y"}, {"Key": "Env", "Value": "p"}]
-    assert configured(bucket, read, "GetBucketTagging", {"TagSet": tags}, "Tags") == [
+    assert read_configuration(bucket, read, "GetBucketTagging", {"TagSet": tags}, "Tags") == [
         {"Key": "Env", "Value": "p"},
         {"Key": "team", "Value": "red"},
     ]
 
 
-def lifecycle_rule(bucket: Answers, read: Read, **members: Any) -> Any:
-    answer = {"Rules": [{"Status": "Enabled", **members}]}
-    made = configured(bucket, read, "GetBucketLifecycleConfiguration", answer, "LifecycleConfiguration")
-    return {k: v for k, v in made["Rules"][0].items() if k != "Status"}
+def read_lifecycle_rule(bucket: StubResponses, read: ResourceReader, **fields: Any) -> Any:
+    response = {"Rules": [{"Status": "Enabled", **fields}]}
+    configuration = read_configuration(
+        bucket, read, "GetBucketLifecycleConfiguration", response, "LifecycleConfiguration"
+    )
+    return {k: v for k, v in configuration["Rules"][0].items() if k != "Status"}
 
 
-def test_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
-    assert lifecycle_rule(
+def test_lifecycle_rule_is_flattened(bucket: StubResponses, read: ResourceReader) -> None:
+    assert read_lifecycle_rule(
         bucket,
         read,
         ID="a",
@@ -333,7 +342,7 @@ def test_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
 
 
 @pytest.mark.parametrize(
-    ("answered", "expected"),
+    ("api_filter", "expected"),
     [
         ({"Prefix": ""}, {"Prefix": ""}),
         ({"Tag": {"Key": "k", "Value": "v"}}, {"TagFilters": [{"Key": "k", "Value": "v"}]}),
@@ -345,17 +354,19 @@ def test_lifecycle_rule_is_flattened(bucket: Answers, read: Read) -> None:
     ],
 )
 def test_lifecycle_filter_is_flattened(
-    bucket: Answers, read: Read, answered: dict[str, Any], expected: dict[str, Any]
+    bucket: StubResponses, read: ResourceReader, api_filter: dict[str, Any], expected: dict[str, Any]
 ) -> None:
-    assert lifecycle_rule(bucket, read, Filter=answered) == {"Filter": expected}
+    assert read_lifecycle_rule(bucket, read, Filter=api_filter) == {"Filter": expected}
 
 
-def test_empty_lifecycle_filter_is_omitted(bucket: Answers, read: Read) -> None:
-    assert lifecycle_rule(bucket, read, Filter={}) == {}
+def test_empty_lifecycle_filter_is_omitted(bucket: StubResponses, read: ResourceReader) -> None:
+    assert read_lifecycle_rule(bucket, read, Filter={}) == {}
 
 
-def test_notifications_name_their_targets_and_rules_as_in_cloudformation(bucket: Answers, read: Read) -> None:
-    answer = {
+def test_notifications_name_their_targets_and_rules_as_in_cloudformation(
+    bucket: StubResponses, read: ResourceReader
+) -> None:
+    response = {
         "EventBridgeConfiguration": {},
         "TopicConfigurations": [],
         "QueueConfigurations": [{"QueueArn": "arn:q", "Events": ["a", "b"], "Filter": {}}],
@@ -369,7 +380,7 @@ def test_notifications_name_their_targets_and_rules_as_in_cloudformation(bucket:
         ],
     }
     name = "NotificationConfiguration"
-    assert configured(bucket, read, "GetBucketNotificationConfiguration", answer, name) == {
+    assert read_configuration(bucket, read, "GetBucketNotificationConfiguration", response, name) == {
         "EventBridgeConfiguration": {"EventBridgeEnabled": True},
         "QueueConfigurations": [{"Queue": "arn:q", "Events": ["a", "b"], "Filter": {}}],
         "LambdaConfigurations": [
@@ -384,7 +395,7 @@ def test_notifications_name_their_targets_and_rules_as_in_cloudformation(bucket:
 
 
 @pytest.mark.parametrize(
-    ("answered", "expected"),
+    ("api_filter", "expected"),
     [
         ({"Prefix": "p"}, {"Prefix": "p"}),
         ({"Tag": {"Key": "k", "Value": "v"}}, {"TagFilter": {"Key": "k", "Value": "v"}}),
@@ -395,19 +406,19 @@ def test_notifications_name_their_targets_and_rules_as_in_cloudformation(bucket:
     ],
 )
 def test_replication_rule_keeps_form_of_its_filter(
-    bucket: Answers, read: Read, answered: dict[str, Any], expected: dict[str, Any]
+    bucket: StubResponses, read: ResourceReader, api_filter: dict[str, Any], expected: dict[str, Any]
 ) -> None:
     rule = {
         "ID": "a",
         "Priority": 0,
         "Status": "Enabled",
-        "Filter": answered,
+        "Filter": api_filter,
         "Destination": {"Bucket": "arn:aws:s3:::copy", "EncryptionConfiguration": {}},
         "DeleteMarkerReplication": {"Status": "Disabled"},
         "ExistingObjectReplication": {"Status": "Enabled"},
     }
-    answer = {"ReplicationConfiguration": {"Role": "arn:role", "Rules": [rule]}}
-    assert configured(bucket, read, "GetBucketReplication", answer, "ReplicationConfiguration") == {
+    response = {"ReplicationConfiguration": {"Role": "arn:role", "Rules": [rule]}}
+    assert read_configuration(bucket, read, "GetBucketReplication", response, "ReplicationConfiguration") == {
         "Role": "arn:role",
         "Rules": [
             {
@@ -422,7 +433,7 @@ def test_replication_rule_keeps_form_of_its_filter(
     }
 
 
-def test_all_pages_of_list_of_configurations_are_read(bucket: Answers, read: Read) -> None:
+def test_all_pages_of_list_of_configurations_are_read(bucket: StubResponses, read: ResourceReader) -> None:
     bucket["s3:ListBucketMetricsConfigurations"] = [
         {"MetricsConfigurationList": [{"Id": "a"}], "IsTruncated": True, "NextContinuationToken": "2"},
         {
@@ -430,63 +441,66 @@ def test_all_pages_of_list_of_configurations_are_read(bucket: Answers, read: Rea
             "IsTruncated": False,
         },
     ]
-    assert live(read("AWS::S3::Bucket", "app"))["MetricsConfigurations"] == [
+    assert assert_live(read("AWS::S3::Bucket", "app"))["MetricsConfigurations"] == [
         {"Id": "a"},
         {"Id": "b", "AccessPointArn": "arn:ap"},
     ]
-    assert bucket.asked("s3:ListBucketMetricsConfigurations")[1] == {
+    assert bucket.get_requests("s3:ListBucketMetricsConfigurations")[1] == {
         "Bucket": "app",
         "ContinuationToken": "2",
     }
 
 
-def test_forbidden_bucket_is_unreadable(answers: Answers, read: Read) -> None:
-    answers.fails("s3:HeadBucket", "403", status=403)
-    assert unreadable(read("AWS::S3::Bucket", "app")).action == "s3:ListBucket"
+def test_forbidden_bucket_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
+    responses.add_error("s3:HeadBucket", "403", status=403)
+    assert assert_unreadable(read("AWS::S3::Bucket", "app")).action == "s3:ListBucket"
 
 
 @pytest.mark.parametrize(("operation", "action"), ACTIONS.items())
 def test_any_denied_configuration_is_unreadable_and_names_iam_action(
-    bucket: Answers, read: Read, operation: str, action: str
+    bucket: StubResponses, read: ResourceReader, operation: str, action: str
 ) -> None:
-    bucket.fails(f"s3:{operation}", "AccessDenied", status=403)
-    assert unreadable(read("AWS::S3::Bucket", "app")).action == action
+    bucket.add_error(f"s3:{operation}", "AccessDenied", status=403)
+    assert assert_unreadable(read("AWS::S3::Bucket", "app")).action == action
 
 
-@pytest.mark.parametrize("operation", [*NOT_CONFIGURED, *ALWAYS_ANSWERED])
-def test_throttling_is_unreadable(bucket: Answers, read: Read, operation: str) -> None:
-    bucket.fails(f"s3:{operation}", "SlowDown", status=503)
-    assert unreadable(read("AWS::S3::Bucket", "app")).code == "SlowDown"
+@pytest.mark.parametrize("operation", [*NOT_CONFIGURED, *ALWAYS_SUCCEED])
+def test_throttling_is_unreadable(bucket: StubResponses, read: ResourceReader, operation: str) -> None:
+    bucket.add_error(f"s3:{operation}", "SlowDown", status=503)
+    assert assert_unreadable(read("AWS::S3::Bucket", "app")).code == "SlowDown"
 
 
-def test_unrelated_not_configured_code_is_unreadable(bucket: Answers, read: Read) -> None:
-    bucket.fails("s3:GetBucketTagging", "NoSuchCORSConfiguration", status=404)
-    assert unreadable(read("AWS::S3::Bucket", "app")).operation == "s3:GetBucketTagging"
+def test_unrelated_not_configured_code_is_unreadable(bucket: StubResponses, read: ResourceReader) -> None:
+    bucket.add_error("s3:GetBucketTagging", "NoSuchCORSConfiguration", status=404)
+    assert assert_unreadable(read("AWS::S3::Bucket", "app")).operation == "s3:GetBucketTagging"
 
 
-def test_unsupported_feature_counts_as_disabled(bucket: Answers, read: Read) -> None:
-    bucket.fails("s3:GetBucketAccelerateConfiguration", "MethodNotAllowed", status=405)
-    assert live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
+def test_unsupported_feature_counts_as_disabled(bucket: StubResponses, read: ResourceReader) -> None:
+    bucket.add_error("s3:GetBucketAccelerateConfiguration", "MethodNotAllowed", status=405)
+    assert assert_live(read("AWS::S3::Bucket", "app")) == PLACEHOLDERS
 
 
-def test_event_hold_is_read_if_declared(bucket: Answers, read: Read) -> None:
+def test_event_hold_is_read_if_declared(bucket: StubResponses, read: ResourceReader) -> None:
     retention = {"Mode": "GOVERNANCE", "Days": 7, "DefaultEventHold": {"Days": 1}}
     lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": retention}}
     without = {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 7}}
     bucket["s3:GetObjectLockConfiguration"] = {"ObjectLockConfiguration": lock}
 
-    shown = live(read("AWS::S3::Bucket", "app", {"ObjectLockConfiguration": lock}))
-    assert shown["ObjectLockConfiguration"] == lock
+    properties = assert_live(read("AWS::S3::Bucket", "app", {"ObjectLockConfiguration": lock}))
+    assert properties["ObjectLockConfiguration"] == lock
 
-    shown = live(read("AWS::S3::Bucket", "app"))
-    assert shown["ObjectLockConfiguration"]["Rule"]["DefaultRetention"] == {"Mode": "GOVERNANCE", "Days": 7}
+    properties = assert_live(read("AWS::S3::Bucket", "app"))
+    assert properties["ObjectLockConfiguration"]["Rule"]["DefaultRetention"] == {
+        "Mode": "GOVERNANCE",
+        "Days": 7,
+    }
 
     bucket["s3:GetObjectLockConfiguration"] = {"ObjectLockConfiguration": {**lock, "Rule": without}}
-    shown = live(read("AWS::S3::Bucket", "app", {"ObjectLockConfiguration": lock}))
-    assert shown["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]["DefaultEventHold"] is None
+    properties = assert_live(read("AWS::S3::Bucket", "app", {"ObjectLockConfiguration": lock}))
+    assert properties["ObjectLockConfiguration"]["Rule"]["DefaultRetention"]["DefaultEventHold"] is None
 
 
-def test_abac_and_metadata_are_read_if_declared(bucket: Answers, read: Read) -> None:
+def test_abac_and_metadata_are_read_if_declared(bucket: StubResponses, read: ResourceReader) -> None:
     tables = {
         "DestinationResult": {"TableBucketArn": "arn:b", "TableBucketType": "aws"},
         "JournalTableConfigurationResult": {
@@ -500,11 +514,15 @@ def test_abac_and_metadata_are_read_if_declared(bucket: Answers, read: Read) -> 
         "GetBucketMetadataConfigurationResult": {"MetadataConfigurationResult": tables}
     }
     read("AWS::S3::Bucket", "app")
-    assert not bucket.asked("s3:GetBucketAbac") and not bucket.asked("s3:GetBucketMetadataConfiguration")
+    assert not bucket.get_requests("s3:GetBucketAbac") and not bucket.get_requests(
+        "s3:GetBucketMetadataConfiguration"
+    )
 
-    shown = live(read("AWS::S3::Bucket", "app", {"AbacStatus": "Enabled", "MetadataConfiguration": {}}))
-    assert shown["AbacStatus"] == "Enabled"
-    assert shown["MetadataConfiguration"] == {
+    properties = assert_live(
+        read("AWS::S3::Bucket", "app", {"AbacStatus": "Enabled", "MetadataConfiguration": {}})
+    )
+    assert properties["AbacStatus"] == "Enabled"
+    assert properties["MetadataConfiguration"] == {
         "Destination": {"TableBucketArn": "arn:b", "TableBucketType": "aws"},
         "JournalTableConfiguration": {
             "TableName": "journal",

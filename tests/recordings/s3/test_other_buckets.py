@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Unsupported
-from tests.recordings.conftest import REGION, Answers, Read, live, unreadable
+from driftwarden.model import UnsupportedResource
+from tests.recordings.conftest import REGION, ResourceReader, StubResponses, assert_live, assert_unreadable
 
 DIRECTORY = "app--euc1-az1--x-s3"
 TABLES = "arn:aws:s3tables:eu-central-1:111122223333:bucket/app"
@@ -15,24 +15,26 @@ TABLE_ARN = f"{TABLES}/table/0f1e2d3c"
 
 
 @pytest.fixture
-def directory(answers: Answers) -> Answers:
-    answers["s3:HeadBucket"] = {}
-    answers["sts:GetCallerIdentity"] = {
+def directory(responses: StubResponses) -> StubResponses:
+    responses["s3:HeadBucket"] = {}
+    responses["sts:GetCallerIdentity"] = {
         "Account": "111122223333",
         "Arn": "arn:aws-cn:iam::111122223333:user/a",
     }
-    answers["s3control:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "red"}]}
-    return answers
+    responses["s3control:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "red"}]}
+    return responses
 
 
-def test_directory_bucket_is_tagged_by_arn_in_callers_partition(directory: Answers, read: Read) -> None:
-    assert live(read("AWS::S3Express::DirectoryBucket", DIRECTORY)) == {
+def test_directory_bucket_is_tagged_by_arn_in_callers_partition(
+    directory: StubResponses, read: ResourceReader
+) -> None:
+    assert assert_live(read("AWS::S3Express::DirectoryBucket", DIRECTORY)) == {
         "BucketName": DIRECTORY,
         "DataRedundancy": "SingleAvailabilityZone",
         "LocationName": "euc1-az1",
         "Tags": [{"Key": "team", "Value": "red"}],
     }
-    assert directory.asked("s3control:ListTagsForResource") == [
+    assert directory.get_requests("s3control:ListTagsForResource") == [
         {
             "AccountId": "111122223333",
             "ResourceArn": f"arn:aws-cn:s3express:{REGION}:111122223333:bucket/{DIRECTORY}",
@@ -49,29 +51,33 @@ def test_directory_bucket_is_tagged_by_arn_in_callers_partition(directory: Answe
     ],
 )
 def test_denied_call_on_directory_bucket_names_iam_action(
-    directory: Answers, read: Read, operation: str, code: str, action: str
+    directory: StubResponses, read: ResourceReader, operation: str, code: str, action: str
 ) -> None:
-    directory.fails(operation, code, status=403)
-    assert unreadable(read("AWS::S3Express::DirectoryBucket", DIRECTORY)).action == action
+    directory.add_error(operation, code, status=403)
+    assert assert_unreadable(read("AWS::S3Express::DirectoryBucket", DIRECTORY)).action == action
 
 
-def test_table_bucket_keeps_all_its_tags(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetTableBucket"] = {"name": "app"}
-    answers["s3tables:ListTagsForResource"] = {"tags": {"b": "2", "aws:x": "y", "a": "1"}}
-    assert live(read("AWS::S3Tables::TableBucket", TABLES)) == {
+def test_table_bucket_keeps_all_its_tags(responses: StubResponses, read: ResourceReader) -> None:
+    responses["s3tables:GetTableBucket"] = {"name": "app"}
+    responses["s3tables:ListTagsForResource"] = {"tags": {"b": "2", "aws:x": "y", "a": "1"}}
+    assert assert_live(read("AWS::S3Tables::TableBucket", TABLES)) == {
         "TableBucketName": "app",
         "Tags": [{"Key": "b", "Value": "2"}, {"Key": "aws:x", "Value": "y"}, {"Key": "a", "Value": "1"}],
     }
 
 
-def test_denied_tags_of_table_bucket_are_unreadable_and_never_empty(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetTableBucket"] = {"name": "app"}
-    answers.fails("s3tables:ListTagsForResource", "AccessDeniedException", status=403)
-    assert unreadable(read("AWS::S3Tables::TableBucket", TABLES)).action == "s3tables:ListTagsForResource"
+def test_denied_tags_of_table_bucket_are_unreadable_and_never_empty(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    responses["s3tables:GetTableBucket"] = {"name": "app"}
+    responses.add_error("s3tables:ListTagsForResource", "AccessDeniedException", status=403)
+    assert (
+        assert_unreadable(read("AWS::S3Tables::TableBucket", TABLES)).action == "s3tables:ListTagsForResource"
+    )
 
 
 @pytest.mark.parametrize(
-    ("physical_id", "request_members"),
+    ("physical_id", "request_params"),
     [
         (f"{TABLES}|sales|orders", {"tableBucketARN": TABLES, "namespace": "sales", "name": "orders"}),
         (f"{TABLES}|sales|orders|more", {"tableBucketARN": TABLES, "namespace": "sales", "name": "orders"}),
@@ -79,16 +85,16 @@ def test_denied_tags_of_table_bucket_are_unreadable_and_never_empty(answers: Ans
     ],
 )
 def test_table_is_named_by_its_parts_or_by_its_arn(
-    answers: Answers, read: Read, physical_id: str, request_members: dict[str, str]
+    responses: StubResponses, read: ResourceReader, physical_id: str, request_params: dict[str, str]
 ) -> None:
-    answers["s3tables:GetTable"] = {
+    responses["s3tables:GetTable"] = {
         "name": "orders",
         "namespace": ["sales"],
         "format": "ICEBERG",
         "tableARN": TABLE_ARN,
     }
-    answers["s3tables:ListTagsForResource"] = {"tags": {}}
-    assert live(read("AWS::S3Tables::Table", physical_id)) == {
+    responses["s3tables:ListTagsForResource"] = {"tags": {}}
+    assert assert_live(read("AWS::S3Tables::Table", physical_id)) == {
         "TableBucketARN": TABLES,
         "Namespace": "sales",
         "Name": "orders",
@@ -97,13 +103,15 @@ def test_table_is_named_by_its_parts_or_by_its_arn(
         "Format": "ICEBERG",
         "Tags": [],
     }
-    assert answers.asked("s3tables:GetTable") == [request_members]
-    assert answers.asked("s3tables:ListTagsForResource") == [{"resourceArn": TABLE_ARN}]
+    assert responses.get_requests("s3tables:GetTable") == [request_params]
+    assert responses.get_requests("s3tables:ListTagsForResource") == [{"resourceArn": TABLE_ARN}]
 
 
-def test_table_response_without_its_name_is_unreadable(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetTable"] = {}
-    assert unreadable(read("AWS::S3Tables::Table", TABLE_ARN)).empty_answer
+def test_table_response_without_its_name_is_unreadable(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    responses["s3tables:GetTable"] = {}
+    assert assert_unreadable(read("AWS::S3Tables::Table", TABLE_ARN)).empty_response
 
 
 @pytest.mark.parametrize(
@@ -116,19 +124,21 @@ def test_table_response_without_its_name_is_unreadable(answers: Answers, read: R
     ],
 )
 def test_malformed_id_is_unsupported(
-    answers: Answers, read: Read, resource_type: str, physical_id: str
+    responses: StubResponses, read: ResourceReader, resource_type: str, physical_id: str
 ) -> None:
-    assert isinstance(read(resource_type, physical_id), Unsupported)
-    assert answers.calls == []
+    assert isinstance(read(resource_type, physical_id), UnsupportedResource)
+    assert responses.calls == []
 
 
-def test_namespace_has_only_identifiers(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetNamespace"] = {"namespace": ["sales"], "createdBy": "1", "ownerAccountId": "1"}
-    assert live(read("AWS::S3Tables::Namespace", f"{TABLES}|sales")) == {
+def test_namespace_has_only_identifiers(responses: StubResponses, read: ResourceReader) -> None:
+    responses["s3tables:GetNamespace"] = {"namespace": ["sales"], "createdBy": "1", "ownerAccountId": "1"}
+    assert assert_live(read("AWS::S3Tables::Namespace", f"{TABLES}|sales")) == {
         "TableBucketARN": TABLES,
         "Namespace": "sales",
     }
-    assert answers.asked("s3tables:GetNamespace") == [{"tableBucketARN": TABLES, "namespace": "sales"}]
+    assert responses.get_requests("s3tables:GetNamespace") == [
+        {"tableBucketARN": TABLES, "namespace": "sales"}
+    ]
 
 
 @pytest.mark.parametrize(
@@ -140,27 +150,32 @@ def test_namespace_has_only_identifiers(answers: Answers, read: Read) -> None:
     ],
 )
 def test_vector_bucket_key_requires_kms_encryption(
-    answers: Answers, read: Read, encryption: dict[str, Any], expected: dict[str, str] | None
+    responses: StubResponses,
+    read: ResourceReader,
+    encryption: dict[str, Any],
+    expected: dict[str, str] | None,
 ) -> None:
-    answers["s3vectors:GetVectorBucket"] = {
+    responses["s3vectors:GetVectorBucket"] = {
         "vectorBucket": {
             "vectorBucketName": "vec",
             "vectorBucketArn": "arn:vec-bucket-of-this-test",
             "encryptionConfiguration": encryption,
         }
     }
-    answers["s3vectors:ListTagsForResource"] = {"tags": {"team": "red", "aws:x": "y"}}
-    properties = live(read("AWS::S3Vectors::VectorBucket", "vec"))
+    responses["s3vectors:ListTagsForResource"] = {"tags": {"team": "red", "aws:x": "y"}}
+    properties = assert_live(read("AWS::S3Vectors::VectorBucket", "vec"))
     assert properties.get("EncryptionConfiguration") == expected
     assert properties["Tags"] == [{"Key": "team", "Value": "red"}]
 
 
-def test_vector_bucket_without_arn_skips_tags(answers: Answers, read: Read) -> None:
-    answers["s3vectors:GetVectorBucket"] = {}
-    assert live(read("AWS::S3Vectors::VectorBucket", "vec")) == {"VectorBucketName": "vec"}
+def test_vector_bucket_without_arn_skips_tags(responses: StubResponses, read: ResourceReader) -> None:
+    responses["s3vectors:GetVectorBucket"] = {}
+    assert assert_live(read("AWS::S3Vectors::VectorBucket", "vec")) == {"VectorBucketName": "vec"}
 
 
-def test_directory_bucket_shows_configurations_that_are_declared(directory: Answers, read: Read) -> None:
+def test_directory_bucket_shows_configurations_that_are_declared(
+    directory: StubResponses, read: ResourceReader
+) -> None:
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}, "BucketKeyEnabled": True}
     directory["s3:GetBucketEncryption"] = {"ServerSideEncryptionConfiguration": {"Rules": [rule]}}
     directory["s3:GetBucketLifecycleConfiguration"] = {
@@ -168,13 +183,13 @@ def test_directory_bucket_shows_configurations_that_are_declared(directory: Answ
     }
     declared: dict[str, Any] = {"BucketEncryption": {}, "LifecycleConfiguration": {}}
 
-    shown = live(read("AWS::S3Express::DirectoryBucket", DIRECTORY, declared))
-    assert shown["BucketEncryption"] == {
+    properties = assert_live(read("AWS::S3Express::DirectoryBucket", DIRECTORY, declared))
+    assert properties["BucketEncryption"] == {
         "ServerSideEncryptionConfiguration": [
             {"ServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}, "BucketKeyEnabled": True}
         ]
     }
-    assert shown["LifecycleConfiguration"] == {
+    assert properties["LifecycleConfiguration"] == {
         "Rules": [{"Id": "old", "Status": "Enabled", "ExpirationInDays": 7}]
     }
 
@@ -182,11 +197,13 @@ def test_directory_bucket_shows_configurations_that_are_declared(directory: Answ
 LAKE = "arn:aws:s3tables:eu-central-1:111122223333:bucket/lake"
 
 
-def test_table_bucket_shows_settings_that_are_declared(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetTableBucket"] = {"name": "lake"}
-    answers["s3tables:ListTagsForResource"] = {"tags": {}}
-    answers["s3tables:GetTableBucketEncryption"] = {"encryptionConfiguration": {"sseAlgorithm": "AES256"}}
-    answers["s3tables:GetTableBucketMaintenanceConfiguration"] = {
+def test_table_bucket_shows_settings_that_are_declared(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    responses["s3tables:GetTableBucket"] = {"name": "lake"}
+    responses["s3tables:ListTagsForResource"] = {"tags": {}}
+    responses["s3tables:GetTableBucketEncryption"] = {"encryptionConfiguration": {"sseAlgorithm": "AES256"}}
+    responses["s3tables:GetTableBucketMaintenanceConfiguration"] = {
         "tableBucketARN": LAKE,
         "configuration": {
             "icebergUnreferencedFileRemoval": {
@@ -195,14 +212,14 @@ def test_table_bucket_shows_settings_that_are_declared(answers: Answers, read: R
             }
         },
     }
-    answers.fails("s3tables:GetTableBucketReplication", "NotFoundException", status=404)
+    responses.add_error("s3tables:GetTableBucketReplication", "NotFoundException", status=404)
     declared: dict[str, Any] = {
         "EncryptionConfiguration": {},
         "UnreferencedFileRemoval": {},
         "ReplicationConfiguration": {},
     }
 
-    assert live(read("AWS::S3Tables::TableBucket", LAKE, declared)) == {
+    assert assert_live(read("AWS::S3Tables::TableBucket", LAKE, declared)) == {
         "EncryptionConfiguration": {"SSEAlgorithm": "AES256"},
         "TableBucketName": "lake",
         "Tags": [],
@@ -210,10 +227,10 @@ def test_table_bucket_shows_settings_that_are_declared(answers: Answers, read: R
     }
 
 
-def test_table_maintenance_is_read(answers: Answers, read: Read) -> None:
-    answers["s3tables:GetTable"] = {"name": "orders", "tableARN": f"{LAKE}/table/1"}
-    answers["s3tables:ListTagsForResource"] = {"tags": {}}
-    answers["s3tables:GetTableMaintenanceConfiguration"] = {
+def test_table_maintenance_is_read(responses: StubResponses, read: ResourceReader) -> None:
+    responses["s3tables:GetTable"] = {"name": "orders", "tableARN": f"{LAKE}/table/1"}
+    responses["s3tables:ListTagsForResource"] = {"tags": {}}
+    responses["s3tables:GetTableMaintenanceConfiguration"] = {
         "configuration": {
             "icebergCompaction": {
                 "status": "disabled",
@@ -221,8 +238,8 @@ def test_table_maintenance_is_read(answers: Answers, read: Read) -> None:
             }
         }
     }
-    shown = live(read("AWS::S3Tables::Table", f"{LAKE}|sales|orders", {"Compaction": {}}))
+    properties = assert_live(read("AWS::S3Tables::Table", f"{LAKE}|sales|orders", {"Compaction": {}}))
 
-    assert shown["Compaction"] == {"Status": "Disabled", "TargetFileSizeMB": 256}
-    (request,) = answers.asked("s3tables:GetTableMaintenanceConfiguration")
+    assert properties["Compaction"] == {"Status": "Disabled", "TargetFileSizeMB": 256}
+    (request,) = responses.get_requests("s3tables:GetTableMaintenanceConfiguration")
     assert request == {"tableBucketARN": LAKE, "namespace": "sales", "name": "orders"}

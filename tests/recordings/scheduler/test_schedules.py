@@ -7,30 +7,30 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 SCHEDULE = "AWS::Scheduler::Schedule"
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 @pytest.mark.parametrize(("template", "group"), [({}, "default"), ({"GroupName": "nightly"}, "nightly")])
-def test_group_comes_from_template(answers: Any, read: Any, template: dict[str, Any], group: str) -> None:
-    answers["scheduler:GetSchedule"] = {"Name": "backup"}
+def test_group_comes_from_template(responses: Any, read: Any, template: dict[str, Any], group: str) -> None:
+    responses["scheduler:GetSchedule"] = {"Name": "backup"}
     read(SCHEDULE, "backup", template)
-    assert answers.asked("scheduler:GetSchedule") == [{"Name": "backup", "GroupName": group}]
+    assert responses.get_requests("scheduler:GetSchedule") == [{"Name": "backup", "GroupName": group}]
 
 
-def test_default_group_is_omitted_unless_declared(answers: Any, read: Any) -> None:
-    answers["scheduler:GetSchedule"] = {"Name": "backup", "GroupName": "default"}
-    assert properties(read(SCHEDULE, "backup")) == {"Name": "backup"}
-    assert properties(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"
+def test_default_group_is_omitted_unless_declared(responses: Any, read: Any) -> None:
+    responses["scheduler:GetSchedule"] = {"Name": "backup", "GroupName": "default"}
+    assert get_properties(read(SCHEDULE, "backup")) == {"Name": "backup"}
+    assert get_properties(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"
 
 
-def test_times_and_ecs_targets_have_cloudformation_spelling(answers: Any, read: Any) -> None:
+def test_times_and_ecs_targets_have_cloudformation_spelling(responses: Any, read: Any) -> None:
     ecs = {
         "TaskDefinitionArn": "task",
         "NetworkConfiguration": {"awsvpcConfiguration": {"Subnets": ["subnet-1"]}},
@@ -39,16 +39,16 @@ def test_times_and_ecs_targets_have_cloudformation_spelling(answers: Any, read: 
         "CapacityProviderStrategy": [{"capacityProvider": "spot", "base": 0}],
         "Tags": [{"team": "web"}],
     }
-    answers["scheduler:GetSchedule"] = {
+    responses["scheduler:GetSchedule"] = {
         "Name": "backup",
         "StartDate": datetime(2024, 1, 2, 3, 4, 5, tzinfo=UTC),
         "Target": {"Arn": "cluster", "RoleArn": "role", "EcsParameters": ecs},
     }
 
-    found = properties(read(SCHEDULE, "backup"))
+    result = get_properties(read(SCHEDULE, "backup"))
 
-    assert found["StartDate"] == "2024-01-02T03:04:05.000Z"
-    assert found["Target"] == {
+    assert result["StartDate"] == "2024-01-02T03:04:05.000Z"
+    assert result["Target"] == {
         "Arn": "cluster",
         "RoleArn": "role",
         "EcsParameters": {

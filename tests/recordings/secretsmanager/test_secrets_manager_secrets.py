@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import Live
+from driftwarden.model import LiveResource
 
 ARN = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:app-AbCdEf"
 SECRET = "AWS::SecretsManager::Secret"
 
 
-def test_minimal_secret_is_read(answers: Any, read: Any) -> None:
-    answers["secretsmanager:DescribeSecret"] = {"Name": "app"}
-    assert read(SECRET, ARN) == Live(
+def test_minimal_secret_is_read(responses: Any, read: Any) -> None:
+    responses["secretsmanager:DescribeSecret"] = {"Name": "app"}
+    assert read(SECRET, ARN) == LiveResource(
         {"Name": "app", "Description": "", "KmsKeyId": "", "ReplicaRegions": [], "Tags": []}
     )
 
 
-def test_replicas_have_only_region_and_key(answers: Any, read: Any) -> None:
-    answers["secretsmanager:DescribeSecret"] = {
+def test_replicas_have_only_region_and_key(responses: Any, read: Any) -> None:
+    responses["secretsmanager:DescribeSecret"] = {
         "Name": "app",
         "ReplicationStatus": [
             {"Region": "eu-west-1", "KmsKeyId": "alias/a", "Status": "InSync"},
@@ -26,14 +26,14 @@ def test_replicas_have_only_region_and_key(answers: Any, read: Any) -> None:
         ],
     }
     result = read(SECRET, ARN)
-    assert isinstance(result, Live)
+    assert isinstance(result, LiveResource)
     assert result.properties["ReplicaRegions"] == [
         {"Region": "eu-west-1", "KmsKeyId": "alias/a"},
         {"Region": "eu-west-2"},
     ]
 
 
-def test_value_of_secret_is_never_requested(answers: Any, read: Any) -> None:
-    answers["secretsmanager:DescribeSecret"] = {"Name": "app"}
+def test_value_of_secret_is_never_requested(responses: Any, read: Any) -> None:
+    responses["secretsmanager:DescribeSecret"] = {"Name": "app"}
     read(SECRET, ARN)
-    assert [name for name, _ in answers.calls] == ["secretsmanager:DescribeSecret"]
+    assert [name for name, _ in responses.calls] == ["secretsmanager:DescribeSecret"]

@@ -6,29 +6,29 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Gone, Live
+from driftwarden.model import DeletedResource, LiveResource
 
 NAMESPACES = ["HttpNamespace", "PrivateDnsNamespace", "PublicDnsNamespace"]
 SERVICE = "AWS::ServiceDiscovery::Service"
 
 
 @pytest.fixture
-def cloud_map(answers: Any) -> Any:
+def cloud_map(responses: Any) -> Any:
     dns = {"DnsProperties": {"HostedZoneId": "Z1", "SOA": {"TTL": 60}}}
-    answers["servicediscovery:GetNamespace"] = {
+    responses["servicediscovery:GetNamespace"] = {
         "Namespace": {"Name": "local", "Arn": "arn:ns", "Properties": dns, "ServiceCount": 1}
     }
-    answers["servicediscovery:GetService"] = {
+    responses["servicediscovery:GetService"] = {
         "Service": {"Name": "api", "NamespaceId": "ns-1", "Arn": "arn:srv", "InstanceCount": 2}
     }
-    answers["servicediscovery:GetServiceAttributes"] = {"ServiceAttributes": {"Attributes": {"port": "80"}}}
-    answers["servicediscovery:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
-    return answers
+    responses["servicediscovery:GetServiceAttributes"] = {"ServiceAttributes": {"Attributes": {"port": "80"}}}
+    responses["servicediscovery:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
+    return responses
 
 
 @pytest.mark.parametrize("kind", ["PrivateDnsNamespace", "PublicDnsNamespace"])
 def test_dns_namespace_has_time_to_live(cloud_map: Any, read: Any, kind: str) -> None:
-    assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == Live(
+    assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == LiveResource(
         {
             "Name": "local",
             "Description": "",
@@ -44,15 +44,15 @@ def test_http_namespace_has_no_dns_properties(cloud_map: Any, read: Any) -> None
 
 @pytest.mark.parametrize("kind", NAMESPACES)
 def test_only_namespace_not_found_means_deleted(cloud_map: Any, read: Any, kind: str) -> None:
-    cloud_map.fails("servicediscovery:ListTagsForResource", "ResourceNotFoundException")
+    cloud_map.add_error("servicediscovery:ListTagsForResource", "ResourceNotFoundException")
     assert "Tags" not in read(f"AWS::ServiceDiscovery::{kind}", "ns-1").properties
 
-    cloud_map.fails("servicediscovery:GetNamespace", "NamespaceNotFound")
-    assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == Gone()
+    cloud_map.add_error("servicediscovery:GetNamespace", "NamespaceNotFound")
+    assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == DeletedResource()
 
 
 def test_service_is_read(cloud_map: Any, read: Any) -> None:
-    assert read(SERVICE, "srv-1") == Live(
+    assert read(SERVICE, "srv-1") == LiveResource(
         {
             "Name": "api",
             "NamespaceId": "ns-1",

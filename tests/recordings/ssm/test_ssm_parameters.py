@@ -6,27 +6,27 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unreadable
+from driftwarden.model import LiveResource, ReadFailure
 
 NAME = "/app/limit"
 PARAMETER = "AWS::SSM::Parameter"
 
 
 @pytest.fixture
-def parameter(answers: Any) -> Any:
-    answers["ssm:GetParameter"] = {"Parameter": {"Name": NAME, "Type": "String", "Value": "10"}}
-    answers["ssm:DescribeParameters"] = {"Parameters": [{"Name": NAME, "Tier": "Standard"}]}
-    answers["ssm:ListTagsForResource"] = {"TagList": []}
-    return answers
+def parameter(responses: Any) -> Any:
+    responses["ssm:GetParameter"] = {"Parameter": {"Name": NAME, "Type": "String", "Value": "10"}}
+    responses["ssm:DescribeParameters"] = {"Parameters": [{"Name": NAME, "Tier": "Standard"}]}
+    responses["ssm:ListTagsForResource"] = {"TagList": []}
+    return responses
 
 
-def properties(result: Any) -> Any:
-    assert isinstance(result, Live), result
+def get_properties(result: Any) -> Any:
+    assert isinstance(result, LiveResource), result
     return result.properties
 
 
 def test_minimal_parameter_is_read(parameter: Any, read: Any) -> None:
-    assert properties(read(PARAMETER, NAME)) == {
+    assert get_properties(read(PARAMETER, NAME)) == {
         "Name": NAME,
         "Type": "String",
         "Value": "10",
@@ -40,14 +40,14 @@ def test_minimal_parameter_is_read(parameter: Any, read: Any) -> None:
 
 def test_secure_value_is_never_decrypted(parameter: Any, read: Any) -> None:
     read(PARAMETER, NAME)
-    assert parameter.asked("ssm:GetParameter") == [{"Name": NAME, "WithDecryption": False}]
+    assert parameter.get_requests("ssm:GetParameter") == [{"Name": NAME, "WithDecryption": False}]
 
 
 def test_tags_are_sorted_map(parameter: Any, read: Any) -> None:
     tags = [{"Key": "b", "Value": "1"}, {"Key": "aws:x", "Value": "2"}, {"Key": "B", "Value": "3"}]
     parameter["ssm:ListTagsForResource"] = {"TagList": tags}
-    found = properties(read(PARAMETER, NAME))["Tags"]
-    assert list(found.items()) == [("B", "3"), ("b", "1")]
+    result = get_properties(read(PARAMETER, NAME))["Tags"]
+    assert list(result.items()) == [("B", "3"), ("b", "1")]
 
 
 def test_policies_are_parsed_where_they_are_json(parameter: Any, read: Any) -> None:
@@ -57,7 +57,7 @@ def test_policies_are_parsed_where_they_are_json(parameter: Any, read: Any) -> N
         {"PolicyStatus": "Pending"},
     ]
     parameter["ssm:DescribeParameters"] = {"Parameters": [{"Name": NAME, "Policies": policies}]}
-    assert properties(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
+    assert get_properties(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
 
 
 def test_empty_page_is_skipped(parameter: Any, read: Any) -> None:
@@ -65,14 +65,14 @@ def test_empty_page_is_skipped(parameter: Any, read: Any) -> None:
         {"Parameters": [], "NextToken": "more"},
         {"Parameters": [{"Name": NAME, "Description": "a limit"}]},
     ]
-    assert properties(read(PARAMETER, NAME))["Description"] == "a limit"
+    assert get_properties(read(PARAMETER, NAME))["Description"] == "a limit"
 
 
 def test_tags_that_are_not_found_are_omitted(parameter: Any, read: Any) -> None:
-    parameter.fails("ssm:ListTagsForResource", "InvalidResourceId")
-    assert "Tags" not in properties(read(PARAMETER, NAME))
+    parameter.add_error("ssm:ListTagsForResource", "InvalidResourceId")
+    assert "Tags" not in get_properties(read(PARAMETER, NAME))
 
 
 def test_throttled_description_is_unreadable(parameter: Any, read: Any) -> None:
-    parameter.fails("ssm:DescribeParameters", "ThrottlingException")
-    assert isinstance(read(PARAMETER, NAME), Unreadable)
+    parameter.add_error("ssm:DescribeParameters", "ThrottlingException")
+    assert isinstance(read(PARAMETER, NAME), ReadFailure)

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Live, Unsupported
+from driftwarden.model import LiveResource, UnsupportedResource
 
 WEB_ACL = "AWS::WAFv2::WebACL"
 ARN = "arn:aws:wafv2:eu-central-1:111122223333:regional/webacl/shop/id-1"
@@ -15,25 +15,25 @@ GLOBAL_ARN = "arn:aws:wafv2:us-east-1:111122223333:global/webacl/shop/id-1"
 
 
 @pytest.fixture
-def acl(answers: Any) -> Any:
-    answers["wafv2:GetWebACL"] = {
+def acl(responses: Any) -> Any:
+    responses["wafv2:GetWebACL"] = {
         "WebACL": {"Name": "shop", "DefaultAction": {"Allow": {}}, "Capacity": 1, "Id": "id-1"}
     }
-    answers["wafv2:ListTagsForResource"] = {
+    responses["wafv2:ListTagsForResource"] = {
         "TagInfoForResource": {"TagList": [{"Key": "team", "Value": "web"}]}
     }
-    return answers
+    return responses
 
 
-def statement(acl: Any, read: Any, live: dict[str, Any], ours: dict[str, Any] | None = None) -> Any:
+def read_statement(acl: Any, read: Any, live: dict[str, Any], declared: dict[str, Any] | None = None) -> Any:
     acl["wafv2:GetWebACL"]["WebACL"]["Rules"] = [{"Name": "r", "Priority": 0, "Statement": live}]
-    rules = [] if ours is None else [{"Statement": ours}]
+    rules = [] if declared is None else [{"Statement": declared}]
     (rule,) = read(WEB_ACL, ARN, {"Rules": rules}).properties["Rules"]
     return rule["Statement"]
 
 
 def test_web_acl_is_read(acl: Any, read: Any) -> None:
-    assert read(WEB_ACL, ARN) == Live(
+    assert read(WEB_ACL, ARN) == LiveResource(
         {
             "Name": "shop",
             "Scope": "REGIONAL",
@@ -45,20 +45,20 @@ def test_web_acl_is_read(acl: Any, read: Any) -> None:
             "Tags": [{"Key": "team", "Value": "web"}],
         }
     )
-    assert acl.asked("wafv2:GetWebACL") == [{"Name": "shop", "Scope": "REGIONAL", "Id": "id-1"}]
+    assert acl.get_requests("wafv2:GetWebACL") == [{"Name": "shop", "Scope": "REGIONAL", "Id": "id-1"}]
 
 
 def test_global_arn_uses_cloudfront_scope(acl: Any, read: Any) -> None:
     assert read(WEB_ACL, GLOBAL_ARN).properties["Scope"] == "CLOUDFRONT"
-    assert acl.asked("wafv2:GetWebACL")[0]["Scope"] == "CLOUDFRONT"
+    assert acl.get_requests("wafv2:GetWebACL")[0]["Scope"] == "CLOUDFRONT"
 
 
 def test_non_arn_id_is_unsupported(acl: Any, read: Any) -> None:
-    assert isinstance(read(WEB_ACL, "shop"), Unsupported)
+    assert isinstance(read(WEB_ACL, "shop"), UnsupportedResource)
 
 
 @pytest.mark.parametrize(
-    ("found", "ours", "expected"),
+    ("result", "declared", "expected"),
     [
         (b"bot", {"SearchString": "bot"}, {"SearchString": "bot"}),
         (b"bot", {"SearchString": "old"}, {"SearchString": "bot"}),
@@ -70,19 +70,19 @@ def test_non_arn_id_is_unsupported(acl: Any, read: Any) -> None:
     ],
 )
 def test_search_string_follows_template_encoding(
-    acl: Any, read: Any, found: bytes, ours: Any, expected: Any
+    acl: Any, read: Any, result: bytes, declared: Any, expected: Any
 ) -> None:
-    live = {"ByteMatchStatement": {"SearchString": found, "PositionalConstraint": "EXACTLY"}}
-    template = None if ours is None else {"ByteMatchStatement": ours}
-    made = statement(acl, read, live, template)
-    assert made == {"ByteMatchStatement": {"PositionalConstraint": "EXACTLY", **expected}}
+    live = {"ByteMatchStatement": {"SearchString": result, "PositionalConstraint": "EXACTLY"}}
+    template = None if declared is None else {"ByteMatchStatement": declared}
+    created = read_statement(acl, read, live, template)
+    assert created == {"ByteMatchStatement": {"PositionalConstraint": "EXACTLY", **expected}}
 
 
 def test_statements_are_converted_at_every_depth(acl: Any, read: Any) -> None:
     match = {"ByteMatchStatement": {"SearchString": b"x"}}
-    ours = {"OrStatement": {"Statements": [{}, {"ByteMatchStatement": {"SearchStringBase64": "eA=="}}]}}
+    declared = {"OrStatement": {"Statements": [{}, {"ByteMatchStatement": {"SearchStringBase64": "eA=="}}]}}
     live = {"OrStatement": {"Statements": [{"IPSetReferenceStatement": {"ARN": "arn:ips"}}, match]}}
-    assert statement(acl, read, live, ours) == {
+    assert read_statement(acl, read, live, declared) == {
         "OrStatement": {
             "Statements": [
                 {"IPSetReferenceStatement": {"Arn": "arn:ips"}},
@@ -95,11 +95,13 @@ def test_statements_are_converted_at_every_depth(acl: Any, read: Any) -> None:
     limited = {
         "RateBasedStatement": {"Limit": 100, "ScopeDownStatement": {"NotStatement": {"Statement": reference}}}
     }
-    made = statement(acl, read, limited)["RateBasedStatement"]["ScopeDownStatement"]
-    assert made == {"NotStatement": {"Statement": {"RegexPatternSetReferenceStatement": {"Arn": "arn:set"}}}}
+    created = read_statement(acl, read, limited)["RateBasedStatement"]["ScopeDownStatement"]
+    assert created == {
+        "NotStatement": {"Statement": {"RegexPatternSetReferenceStatement": {"Arn": "arn:set"}}}
+    }
 
 
 def test_acl_whose_tags_are_not_found_still_exists(acl: Any, read: Any) -> None:
-    acl.fails("wafv2:ListTagsForResource", "WAFNonexistentItemException")
+    acl.add_error("wafv2:ListTagsForResource", "WAFNonexistentItemException")
 
     assert "Tags" not in read(WEB_ACL, ARN).properties

@@ -10,11 +10,20 @@ from typing import Any, cast
 import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
 
-from driftwarden.attribution.events import event_region, event_source, suspect
-from driftwarden.attribution.inquiry import MOST_RESOURCES, Inquiry
-from driftwarden.attribution.lookup import MOST_CALLS, look_up
+from driftwarden.attribution.events import find_attribution, get_event_region, get_event_source
+from driftwarden.attribution.inquiry import MAX_RESOURCES, Attributor
+from driftwarden.attribution.lookup import MAX_CALLS, look_up_attribution
 from driftwarden.clients import Clients
-from driftwarden.model import Change, Finding, Outcome, Record, StackRef, StackReport, StackState, StateOrigin
+from driftwarden.model import (
+    Change,
+    Finding,
+    Outcome,
+    ResourceState,
+    StackRef,
+    StackReport,
+    StackState,
+    StateOrigin,
+)
 
 URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
 QUEUE = "AWS::SQS::Queue"
@@ -27,7 +36,7 @@ SSO = {
 }
 
 
-def event(**more: Any) -> dict[str, Any]:
+def make_event(**more: Any) -> dict[str, Any]:
     return {
         "eventID": "e-1",
         "eventTime": "2026-03-01T11:00:00Z",
@@ -42,11 +51,11 @@ def event(**more: Any) -> dict[str, Any]:
     }
 
 
-def found(*records: dict[str, Any], changes: tuple[Change, ...] = TIMEOUT) -> Any:
-    return suspect([*records], changes, URL, QUEUE)
+def attribute(*records: dict[str, Any], changes: tuple[Change, ...] = TIMEOUT) -> Any:
+    return find_attribution([*records], changes, URL, QUEUE)
 
 
-class TestHowSureItIs:
+class TestCertainty:
     @pytest.mark.parametrize(
         ("attributes", "certainty"),
         [
@@ -57,21 +66,21 @@ class TestHowSureItIs:
     )
     def test_depends_on_request_parameters(self, attributes: dict[str, str], certainty: str) -> None:
         parameters = {"queueUrl": URL, "attributes": attributes}
-        assert found(event(requestParameters=parameters)).certainty == certainty
+        assert attribute(make_event(requestParameters=parameters)).certainty == certainty
 
     def test_prefers_most_certain_then_newest_event(self) -> None:
-        late = event(
+        late = make_event(
             eventID="late",
             eventTime="2026-03-01T11:30:00Z",
             eventName="TagQueue",
             requestParameters={"queueUrl": URL, "tags": {}},
         )
-        again = event(eventID="again", eventTime="2026-03-01T11:10:00Z")
-        assert found(event(), again, late).deed.event_id == "again"
+        again = make_event(eventID="again", eventTime="2026-03-01T11:10:00Z")
+        assert attribute(make_event(), again, late).event.event_id == "again"
 
     def test_delete_event_explains_deletion(self) -> None:
-        gone = event(eventName="DeleteQueue", requestParameters={"queueUrl": URL})
-        assert found(gone, changes=()).certainty == "operation"
+        deletion = make_event(eventName="DeleteQueue", requestParameters={"queueUrl": URL})
+        assert attribute(deletion, changes=()).certainty == "operation"
 
     @pytest.mark.parametrize(
         "more",
@@ -87,7 +96,7 @@ class TestHowSureItIs:
         ids=str,
     )
     def test_unrelated_events_are_ignored(self, more: dict[str, Any]) -> None:
-        assert found(event(**more)) is None
+        assert attribute(make_event(**more)) is None
 
 
 @pytest.mark.parametrize(
@@ -117,7 +126,7 @@ class TestHowSureItIs:
     ids=str,
 )
 def test_person_is_most_specific_identity(identity: Any, person: str) -> None:
-    assert found(event(userIdentity=identity)).deed.person == person
+    assert attribute(make_event(userIdentity=identity)).event.person == person
 
 
 @pytest.mark.parametrize(
@@ -132,93 +141,93 @@ def test_person_is_most_specific_identity(identity: Any, person: str) -> None:
     ],
 )
 def test_tool_is_derived_from_user_agent(more: dict[str, str], tool: str) -> None:
-    assert found(event(**more)).deed.tool == tool
+    assert attribute(make_event(**more)).event.tool == tool
 
 
 def test_request_parameters_are_not_retained() -> None:
-    secret = event(requestParameters={"queueUrl": URL, "attributes": {"Policy": "hunter2-hunter2"}})
-    assert "hunter2" not in repr(found(secret))
+    secret = make_event(requestParameters={"queueUrl": URL, "attributes": {"Policy": "hunter2-hunter2"}})
+    assert "hunter2" not in repr(attribute(secret))
 
 
 def test_sources_and_regions_by_type() -> None:
-    assert event_source("AWS::CloudWatch::Alarm") == "monitoring.amazonaws.com"
-    assert event_source("AWS::S3::Bucket") == "s3.amazonaws.com"
-    assert event_region("AWS::IAM::Role", "eu-west-1") == "us-east-1"
-    assert event_region(QUEUE, "eu-west-1") == "eu-west-1"
+    assert get_event_source("AWS::CloudWatch::Alarm") == "monitoring.amazonaws.com"
+    assert get_event_source("AWS::S3::Bucket") == "s3.amazonaws.com"
+    assert get_event_region("AWS::IAM::Role", "eu-west-1") == "us-east-1"
+    assert get_event_region(QUEUE, "eu-west-1") == "eu-west-1"
 
 
-class Trail:
+class FakeCloudTrail:
     """A CloudTrail client that returns queued responses and records requests."""
 
-    def __init__(self, *answers: Any) -> None:
-        self.answers = [*answers]
-        self.asked: list[dict[str, Any]] = []
-        self.paused: list[float] = []
+    def __init__(self, *responses: Any) -> None:
+        self.responses = [*responses]
+        self.requests: list[dict[str, Any]] = []
+        self.sleeps: list[float] = []
 
     def lookup_events(self, **arguments: Any) -> Any:
-        self.asked.append(arguments)
-        answer = self.answers.pop(0) if self.answers else []
-        if isinstance(answer, Exception):
-            raise answer
-        return {"Events": [{"CloudTrailEvent": json.dumps(each)} for each in answer]}
+        self.requests.append(arguments)
+        response = self.responses.pop(0) if self.responses else []
+        if isinstance(response, Exception):
+            raise response
+        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in response]}
 
-    def ask(self, since: datetime | None = None) -> Any:
-        record = Record(logical_id="Q", resource_type=QUEUE, physical_id=URL, properties={})
-        clients = cast(Clients, SimpleNamespace(reader=lambda *_: self))
-        return look_up(
-            record, TIMEOUT, clients, region="us-east-1", since=since, now=NOW, pause=self.paused.append
+    def run_lookup(self, since: datetime | None = None) -> Any:
+        record = ResourceState(logical_id="Q", resource_type=QUEUE, physical_id=URL, properties={})
+        clients = cast(Clients, SimpleNamespace(retrying_client=lambda *_: self))
+        return look_up_attribution(
+            record, TIMEOUT, clients, region="us-east-1", since=since, now=NOW, sleep=self.sleeps.append
         )
 
 
-class TestAsking:
+class TestLookup:
     def test_stops_at_first_match(self) -> None:
-        trail = Trail([event()])
-        assert trail.ask().suspect.deed.person == "ann@shop.example"
-        assert len(trail.asked) == 1
+        trail = FakeCloudTrail([make_event()])
+        assert trail.run_lookup().attribution.event.person == "ann@shop.example"
+        assert len(trail.requests) == 1
 
     def test_tries_names_then_event_source_with_delays(self) -> None:
-        trail = Trail([], [], [event()])
-        assert trail.ask().suspect is not None
-        keys = [asked["LookupAttributes"][0]["AttributeKey"] for asked in trail.asked]
+        trail = FakeCloudTrail([], [], [make_event()])
+        assert trail.run_lookup().attribution is not None
+        keys = [requested["LookupAttributes"][0]["AttributeKey"] for requested in trail.requests]
         assert keys == ["ResourceName", "ResourceName", "EventSource"]
-        assert trail.paused == [0.5, 0.5]
+        assert trail.sleeps == [0.5, 0.5]
 
     def test_no_match_returns_empty_result_within_call_limit(self) -> None:
-        trail = Trail()
-        assert trail.ask() == type(trail.ask())()
-        assert len(trail.asked) <= 2 * MOST_CALLS
+        trail = FakeCloudTrail()
+        assert trail.run_lookup() == type(trail.run_lookup())()
+        assert len(trail.requests) <= 2 * MAX_CALLS
 
     def test_the_window_begins_with_the_last_deploy(self) -> None:
-        trail = Trail()
-        trail.ask(since=NOW - timedelta(hours=2))
-        assert trail.asked[0]["StartTime"] == NOW - timedelta(hours=2)
-        trail.ask(since=NOW - timedelta(days=400))
-        assert trail.asked[-1]["StartTime"] == NOW - timedelta(days=90)
+        trail = FakeCloudTrail()
+        trail.run_lookup(since=NOW - timedelta(hours=2))
+        assert trail.requests[0]["StartTime"] == NOW - timedelta(hours=2)
+        trail.run_lookup(since=NOW - timedelta(days=400))
+        assert trail.requests[-1]["StartTime"] == NOW - timedelta(days=90)
 
     def test_window_includes_last_second(self) -> None:
-        trail = Trail()
-        trail.ask()
-        assert trail.asked[0]["EndTime"] >= NOW + timedelta(seconds=1)
+        trail = FakeCloudTrail()
+        trail.run_lookup()
+        assert trail.requests[0]["EndTime"] >= NOW + timedelta(seconds=1)
 
     def test_access_denied_names_permission(self) -> None:
         denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
-        assert Trail(denied).ask().problem.endswith("allow cloudtrail:LookupEvents")
+        assert FakeCloudTrail(denied).run_lookup().error.endswith("allow cloudtrail:LookupEvents")
 
     def test_connection_error_is_returned(self) -> None:
-        lost = EndpointConnectionError(endpoint_url="https://cloudtrail")
-        assert Trail(lost).ask().problem
+        error = EndpointConnectionError(endpoint_url="https://cloudtrail")
+        assert FakeCloudTrail(error).run_lookup().error
 
     @pytest.mark.parametrize("text", ["{", "", "[]", "5"])
     def test_malformed_records_are_skipped(self, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-        trail = Trail()
+        trail = FakeCloudTrail()
         monkeypatch.setattr(trail, "lookup_events", lambda **_: {"Events": [{"CloudTrailEvent": text}, {}]})
-        assert trail.ask().suspect is None
+        assert trail.run_lookup().attribution is None
 
 
-class TestInquiry:
-    def inquiry(self, trail: Trail, *logical_ids: str) -> Inquiry:
+class TestAttributor:
+    def make_attributor(self, trail: FakeCloudTrail, *logical_ids: str) -> Attributor:
         records = {
-            name: Record(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
+            name: ResourceState(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
             for name in logical_ids
         }
         findings = tuple(
@@ -227,32 +236,38 @@ class TestInquiry:
         )
         ref = StackRef("Shop", "us-east-1")
         origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
-        return Inquiry(
+        return Attributor(
             state=StackState(ref=ref, version=8, records=records, origin=origin),
-            look=lambda _: StackReport(ref=ref, findings=findings),
-            clients=cast(Clients, SimpleNamespace(reader=lambda *_: trail)),
+            scan_resources=lambda _: StackReport(ref=ref, findings=findings),
+            clients=cast(Clients, SimpleNamespace(retrying_client=lambda *_: trail)),
         )
 
     def test_returns_attributions_by_logical_id(self) -> None:
-        trail = Trail([event()], [], [], [event()])
-        found = self.inquiry(trail, "A", "B").ask(["B", "A", "Unreadable"], NOW, pause=trail.paused.append)
-        assert {name: one.deed.person for name, one in found.items()} == dict.fromkeys(
-            "BA", "ann@shop.example"
+        trail = FakeCloudTrail([make_event()], [], [], [make_event()])
+        attributions = self.make_attributor(trail, "A", "B").attribute(
+            ["B", "A", "Unreadable"], NOW, sleep=trail.sleeps.append
         )
+        assert {
+            name: attribution.event.person for name, attribution in attributions.items()
+        } == dict.fromkeys("BA", "ann@shop.example")
 
     def test_excludes_events_before_last_deploy(self) -> None:
-        trail = Trail()
-        self.inquiry(trail, "A").ask(["A"], NOW, pause=trail.paused.append)
-        assert {asked["StartTime"].isoformat() for asked in trail.asked} == {"2026-03-01T10:00:00+00:00"}
+        trail = FakeCloudTrail()
+        self.make_attributor(trail, "A").attribute(["A"], NOW, sleep=trail.sleeps.append)
+        assert {requested["StartTime"].isoformat() for requested in trail.requests} == {
+            "2026-03-01T10:00:00+00:00"
+        }
 
     def test_stops_at_first_error(self) -> None:
         denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
-        trail = Trail(denied)
-        assert self.inquiry(trail, "A", "B").ask(["A", "B"], NOW, pause=trail.paused.append) == {}
-        assert len(trail.asked) == 1
+        trail = FakeCloudTrail(denied)
+        assert (
+            self.make_attributor(trail, "A", "B").attribute(["A", "B"], NOW, sleep=trail.sleeps.append) == {}
+        )
+        assert len(trail.requests) == 1
 
     def test_limits_number_of_resources(self) -> None:
-        trail = Trail()
+        trail = FakeCloudTrail()
         names = [f"R{number}" for number in range(40)]
-        self.inquiry(trail, *names).ask(names, NOW, pause=trail.paused.append)
-        assert len(trail.asked) <= MOST_RESOURCES * MOST_CALLS <= 50
+        self.make_attributor(trail, *names).attribute(names, NOW, sleep=trail.sleeps.append)
+        assert len(trail.requests) <= MAX_RESOURCES * MAX_CALLS <= 50

@@ -11,7 +11,7 @@ import boto3
 import pytest
 from moto import mock_aws
 
-from tests.caller import Done, command_line, from_nowhere
+from tests.caller import CliResult, invoke_cli, use_fake_credentials
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"
@@ -19,27 +19,27 @@ BUCKET = f"cdkd-state-{ACCOUNT}"
 SECRET = "tr0ub4dor-and-3"
 
 
-Run = Callable[..., Done]
+CliRunner = Callable[..., CliResult]
 
 
 @pytest.fixture
 def aws(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    from_nowhere(monkeypatch, REGION)
+    use_fake_credentials(monkeypatch, REGION)
     with mock_aws():
         boto3.client("s3").create_bucket(Bucket=BUCKET)
         yield
 
 
 @pytest.fixture
-def run(aws: None, capsys: pytest.CaptureFixture[str]) -> Run:
-    return partial(command_line, capsys)
+def run(aws: None, capsys: pytest.CaptureFixture[str]) -> CliRunner:
+    return partial(invoke_cli, capsys)
 
 
-def queue(name: str, **attributes: str) -> str:
+def create_queue(name: str, **attributes: str) -> str:
     return str(boto3.client("sqs").create_queue(QueueName=name, Attributes=attributes)["QueueUrl"])
 
 
-def record(url: str, **properties: Any) -> dict[str, Any]:
+def build_queue_state(url: str, **properties: Any) -> dict[str, Any]:
     return {"physicalId": url, "resourceType": "AWS::SQS::Queue", "properties": properties}
 
 

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.cli.compare_lines import compare_lines
 
 
-def case(**fields: Any) -> Any:
+def build_case(**fields: Any) -> Any:
     return {
         "id": "case-1",
         "resourceType": "AWS::SQS::Queue",
@@ -24,17 +24,17 @@ def case(**fields: Any) -> Any:
     }
 
 
-def answer(**fields: Any) -> Any:
-    (found,) = compare_lines([json.dumps(case(**fields)).encode()])
-    return found
+def compare_case(**fields: Any) -> Any:
+    (actual,) = compare_lines([json.dumps(build_case(**fields)).encode()])
+    return actual
 
 
 def test_a_clean_resource() -> None:
-    assert answer() == {"id": "case-1", "outcome": "clean", "changes": []}
+    assert compare_case() == {"id": "case-1", "outcome": "clean", "changes": []}
 
 
 def test_drift_has_dotted_paths_and_omits_absent_values() -> None:
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::S3::Bucket",
         properties={
             "VersioningConfiguration": {"Status": "Enabled"},
@@ -42,8 +42,8 @@ def test_drift_has_dotted_paths_and_omits_absent_values() -> None:
         },
         aws={"VersioningConfiguration": {"Status": "Suspended"}},
     )
-    assert found["outcome"] == "drifted"
-    assert found["changes"] == [
+    assert actual["outcome"] == "drifted"
+    assert actual["changes"] == [
         {"path": "VersioningConfiguration.Status", "stateValue": "Enabled", "awsValue": "Suspended"},
         {"path": "CorsConfiguration", "stateValue": {"CorsRules": [{}]}},
     ]
@@ -51,20 +51,20 @@ def test_drift_has_dotted_paths_and_omits_absent_values() -> None:
 
 def test_undeclared_values_keep_outcome_clean() -> None:
     admin = ["arn:aws:iam::aws:policy/AdministratorAccess"]
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::IAM::Role",
         properties={},
         observedProperties={"ManagedPolicyArns": []},
         aws={"ManagedPolicyArns": admin},
     )
-    assert found["outcome"] == "clean"
-    assert found["appeared"] == [{"path": "ManagedPolicyArns", "stateValue": [], "awsValue": admin}]
+    assert actual["outcome"] == "clean"
+    assert actual["appeared"] == [{"path": "ManagedPolicyArns", "stateValue": [], "awsValue": admin}]
 
 
 def test_sibling_resources_explain_live_values() -> None:
     policy = {"resourceType": "AWS::IAM::Policy", "physicalId": "p", "attributes": {}}
     policy["properties"] = {"PolicyName": "p", "Roles": ["https://queue"]}
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::IAM::Role",
         properties={},
         observedProperties={"Policies": []},
@@ -72,7 +72,7 @@ def test_sibling_resources_explain_live_values() -> None:
         siblings={"Policy": policy},
         stack="Shop",
     )
-    assert found == {"id": "case-1", "outcome": "clean", "changes": []}
+    assert actual == {"id": "case-1", "outcome": "clean", "changes": []}
 
 
 @pytest.mark.parametrize(
@@ -85,48 +85,48 @@ def test_sibling_resources_explain_live_values() -> None:
     ],
 )
 def test_outcomes_of_uncompared_resources(fields: Any, outcome: str) -> None:
-    assert answer(**fields)["outcome"] == outcome
+    assert compare_case(**fields)["outcome"] == outcome
 
 
 REFERENCE = "{{resolve:secretsmanager:prod/db:SecretString:password}}"
 
 
 def test_an_unresolvable_reference_is_not_compared_and_not_shown() -> None:
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::RDS::DBInstance",
         properties={"MasterUsername": REFERENCE},
         aws={"MasterUsername": "hunter2"},
     )
-    assert found == {"id": "case-1", "outcome": "notCompared", "changes": [], "cause": "unresolvedToken"}
+    assert actual == {"id": "case-1", "outcome": "notCompared", "changes": [], "cause": "unresolvedToken"}
 
 
 def test_a_reference_does_not_hide_another_edit() -> None:
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::RDS::DBInstance",
         properties={"MasterUsername": REFERENCE, "DBInstanceClass": "db.t4g.micro"},
         aws={"MasterUsername": "hunter2", "DBInstanceClass": "db.r6g.xlarge"},
     )
-    assert found["outcome"] == "drifted"
-    assert [change["path"] for change in found["changes"]] == ["DBInstanceClass"]
-    assert "hunter2" not in json.dumps(found)
+    assert actual["outcome"] == "drifted"
+    assert [change["path"] for change in actual["changes"]] == ["DBInstanceClass"]
+    assert "hunter2" not in json.dumps(actual)
 
 
 def test_no_echo_paths_are_ignored() -> None:
     masked = {"MasterUsername": "***"}
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::RDS::DBInstance",
         properties=masked,
         noEchoLeaves=[["MasterUsername"]],
         aws={"MasterUsername": "hunter2"},
     )
-    assert found == {"id": "case-1", "outcome": "clean", "changes": []}
+    assert actual == {"id": "case-1", "outcome": "clean", "changes": []}
 
 
 def test_other_masks_are_masked_drift() -> None:
-    found = answer(
+    actual = compare_case(
         resourceType="AWS::SSM::Parameter", properties={"Value": "***"}, aws={"Value": "hunter2-live"}
     )
-    assert found["changes"] == [{"path": "Value", "stateValue": "***", "awsValue": "***"}]
+    assert actual["changes"] == [{"path": "Value", "stateValue": "***", "awsValue": "***"}]
 
 
 @pytest.mark.parametrize(
@@ -136,16 +136,16 @@ def test_other_masks_are_masked_drift() -> None:
         (b'"text"', None),
         (b"[]", None),
         (b"\xff\xfe", None),
-        (json.dumps(case(properties=[])), "case-1"),
-        (json.dumps(case(observedProperties="x")), "case-1"),
-        (json.dumps(case(siblings={"A": "x"})), "case-1"),
-        (json.dumps(case(resourceType=5)), "case-1"),
-        (json.dumps(case(aws="gone")), "case-1"),
+        (json.dumps(build_case(properties=[])), "case-1"),
+        (json.dumps(build_case(observedProperties="x")), "case-1"),
+        (json.dumps(build_case(siblings={"A": "x"})), "case-1"),
+        (json.dumps(build_case(resourceType=5)), "case-1"),
+        (json.dumps(build_case(aws="gone")), "case-1"),
         (json.dumps({"id": "case-1"}), "case-1"),
     ],
 )
 def test_invalid_line_does_not_stop_processing(line: Any, identity: Any) -> None:
-    first, second = compare_lines([line, "\n", json.dumps(case())])
+    first, second = compare_lines([line, "\n", json.dumps(build_case())])
     assert first["id"] == identity
     assert first["outcome"] == "error"
     assert first["error"]
@@ -153,40 +153,40 @@ def test_invalid_line_does_not_stop_processing(line: Any, identity: Any) -> None
 
 
 @pytest.mark.parametrize(
-    ("line", "said"),
+    ("line", "message"),
     [
         ([], "the line is not an object with an id"),
         ({"resourceType": "AWS::SQS::Queue", "aws": {}}, "the line is not an object with an id"),
         ({"id": 1, "resourceType": "AWS::SQS::Queue"}, "aws must be an object"),
-        (case(aws=[]), "aws must be an object"),
+        (build_case(aws=[]), "aws must be an object"),
     ],
 )
-def test_error_names_missing_field(line: Any, said: str) -> None:
-    (found,) = compare_lines([json.dumps(line)])
-    assert said in found["error"]
+def test_error_names_missing_field(line: Any, message: str) -> None:
+    (actual,) = compare_lines([json.dumps(line)])
+    assert message in actual["error"]
 
 
 def test_metadata_is_skipped() -> None:
-    assert answer(resourceType="AWS::CDK::Metadata", aws={})["outcome"] == "skipped"
+    assert compare_case(resourceType="AWS::CDK::Metadata", aws={})["outcome"] == "skipped"
 
 
 def test_error_does_not_quote_input() -> None:
-    (found,) = compare_lines([json.dumps(case(aws="hunter2-live"))])
-    assert "hunter2" not in json.dumps(found)
+    (actual,) = compare_lines([json.dumps(build_case(aws="hunter2-live"))])
+    assert "hunter2" not in json.dumps(actual)
 
 
 LIVE, CAPTURED = "zanary-live-value-2", "canary-captured-value-1"
 
 
-def definition(password: str) -> dict[str, Any]:
+def build_definition(password: str) -> dict[str, Any]:
     return {"StartAt": "A", "States": {"A": {"Type": "Pass", "Result": f"x {password}"}}}
 
 
-def function(password: str, key: str = "Variables") -> dict[str, Any]:
+def build_function(password: str, key: str = "Variables") -> dict[str, Any]:
     return {"Environment": {key: {"K": password}}}
 
 
-def policy(sid: str) -> dict[str, Any]:
+def build_policy(sid: str) -> dict[str, Any]:
     statement = {"Sid": sid, "Effect": "Allow", "Action": "kms:*", "Principal": "*", "Resource": "*"}
     return {"Version": "2012-10-17", "Statement": [statement]}
 
@@ -194,47 +194,47 @@ def policy(sid: str) -> dict[str, Any]:
 @pytest.mark.parametrize("hidden", ["***", "{{resolve:secretsmanager:db}}"])
 @pytest.mark.parametrize("captured", [True, False])
 @pytest.mark.parametrize(
-    ("kind", "template", "answered", "leaf"),
+    ("kind", "template", "build_live", "leaf"),
     [
         (
             "AWS::StepFunctions::StateMachine",
             lambda h: {
-                "DefinitionString": json.dumps(definition("${P}")),
+                "DefinitionString": json.dumps(build_definition("${P}")),
                 "DefinitionSubstitutions": {"P": h},
             },
-            lambda p: {"Definition": {**definition(p), "StartAt": "B"}},
+            lambda p: {"Definition": {**build_definition(p), "StartAt": "B"}},
             ["DefinitionSubstitutions", "P"],
         ),
         (
             "AWS::StepFunctions::StateMachine",
-            lambda h: {"Definition": definition("${P}"), "DefinitionSubstitutions": {"P": h}},
-            lambda p: {"DefinitionString": json.dumps({**definition(p), "StartAt": "B"})},
+            lambda h: {"Definition": build_definition("${P}"), "DefinitionSubstitutions": {"P": h}},
+            lambda p: {"DefinitionString": json.dumps({**build_definition(p), "StartAt": "B"})},
             ["DefinitionSubstitutions", "P"],
         ),
         (
             "AWS::Lambda::Function",
-            lambda h: function(h, "variables"),
-            lambda p: {**function(p), "MemorySize": 512},
+            lambda h: build_function(h, "variables"),
+            lambda p: {**build_function(p), "MemorySize": 512},
             ["Environment", "variables", "K"],
         ),
         (
             "AWS::KMS::Key",
-            lambda h: {"KeyPolicy": json.dumps(policy(h))},
-            lambda p: {"KeyPolicy": policy(p), "Description": "by hand"},
+            lambda h: {"KeyPolicy": json.dumps(build_policy(h))},
+            lambda p: {"KeyPolicy": build_policy(p), "Description": "by hand"},
             ["KeyPolicy", "Statement", 0, "Sid"],
         ),
     ],
 )
 def test_property_aliases_do_not_leak_secrets(
-    kind: str, template: Any, answered: Any, leaf: list[Any], hidden: str, captured: bool
+    kind: str, template: Any, build_live: Any, leaf: list[Any], hidden: str, captured: bool
 ) -> None:
-    found = answer(
+    actual = compare_case(
         resourceType=kind,
         properties=template(hidden),
-        aws=answered(LIVE),
-        **({"observedProperties": answered(CAPTURED)} if captured else {}),
+        aws=build_live(LIVE),
+        **({"observedProperties": build_live(CAPTURED)} if captured else {}),
         **({"noEchoLeaves": [leaf]} if hidden == "***" else {}),
     )
-    assert found["outcome"] != "error"
-    assert LIVE not in json.dumps(found)
-    assert CAPTURED not in json.dumps(found)
+    assert actual["outcome"] != "error"
+    assert LIVE not in json.dumps(actual)
+    assert CAPTURED not in json.dumps(actual)

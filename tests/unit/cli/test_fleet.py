@@ -11,9 +11,9 @@ import boto3
 import pytest
 
 from driftwarden.errors import ConfigurationError
-from driftwarden.fleet.places import read_places
+from driftwarden.fleet.places import read_sources
 from driftwarden.model import StackRef
-from tests.unit.cli.conftest import ACCOUNT, REGION, Run, put_state, queue, record
+from tests.unit.cli.conftest import ACCOUNT, REGION, CliRunner, build_queue_state, create_queue, put_state
 
 OTHER = "111122223333"
 ROLE = f"arn:aws:iam::{OTHER}:role/driftwarden-reader"
@@ -32,7 +32,7 @@ def fleet_file(tmp_path: Path) -> FleetFile:
     return write
 
 
-def _as_role() -> dict[str, str]:
+def _assume_role() -> dict[str, str]:
     keys = boto3.client("sts").assume_role(RoleArn=ROLE, RoleSessionName="test")["Credentials"]
     return {
         "aws_access_key_id": keys["AccessKeyId"],
@@ -44,15 +44,20 @@ def _as_role() -> dict[str, str]:
 @pytest.fixture
 def two_accounts(aws: None) -> None:
     """The default account has `Shop` and `Billing`; the other has drifted `Shop` and `Shop-preview`."""
-    put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="60"), VisibilityTimeout=60)})
-    put_state("Billing", {"Queue": record(queue("bills"))})
-    there = boto3.Session(**_as_role())
-    there.client("s3").create_bucket(Bucket=f"cdkd-state-{OTHER}")
-    made = there.client("sqs").create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "77"})
+    put_state(
+        "Shop",
+        {"Queue": build_queue_state(create_queue("orders", VisibilityTimeout="60"), VisibilityTimeout=60)},
+    )
+    put_state("Billing", {"Queue": build_queue_state(create_queue("bills"))})
+    other_account = boto3.Session(**_assume_role())
+    other_account.client("s3").create_bucket(Bucket=f"cdkd-state-{OTHER}")
+    response = other_account.client("sqs").create_queue(
+        QueueName="orders", Attributes={"VisibilityTimeout": "77"}
+    )
     for name in ("Shop", "Shop-preview"):
-        resources = {"Queue": record(made["QueueUrl"], VisibilityTimeout=60)}
+        resources = {"Queue": build_queue_state(response["QueueUrl"], VisibilityTimeout=60)}
         state = {"version": 8, "stackName": name, "region": REGION, "resources": resources}
-        there.client("s3").put_object(
+        other_account.client("s3").put_object(
             Bucket=f"cdkd-state-{OTHER}",
             Key=f"cdkd/{name}/{REGION}/state.json",
             Body=json.dumps(state).encode(),
@@ -71,35 +76,38 @@ owners = {{ "Sh*" = "team-shop" }}
 """
 
 
-def _told(reports: Any) -> list[tuple[str, str, int]]:
-    return [(one["account"], one["stack"], len(one["drifted"])) for one in reports]
+def _summarize(reports: Any) -> list[tuple[str, str, int]]:
+    return [(report["account"], report["stack"], len(report["drifted"])) for report in reports]
 
 
 def test_same_stack_name_in_two_accounts_is_distinct(
-    run: Run, two_accounts: None, fleet_file: FleetFile
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
 ) -> None:
-    done = run("drift", "--all", "--fleet", fleet_file(BOTH), "--json")
-    assert _told(done.reports) == [(ACCOUNT, "Billing", 0), (ACCOUNT, "Shop", 0), (OTHER, "Shop", 1)]
-    assert (done.status, done.err) == (1, "")
+    result = run("drift", "--all", "--fleet", fleet_file(BOTH), "--json")
+    assert _summarize(result.reports) == [(ACCOUNT, "Billing", 0), (ACCOUNT, "Shop", 0), (OTHER, "Shop", 1)]
+    assert (result.status, result.err) == (1, "")
     text = run("drift", "Shop", "--fleet", fleet_file(BOTH)).out
     assert f"Shop ({REGION}, account {ACCOUNT}): no drift" in text
     assert f"Shop ({REGION}, account {OTHER}): 1 resource drifted" in text
     assert "Billing" not in text
 
 
-def test_finding_keys_differ_by_account(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
-    put_state("Shop", {"Queue": record(queue("changed", VisibilityTimeout="77"), VisibilityTimeout=60)})
-    done = run("drift", "Shop", "--fleet", fleet_file(BOTH), "--format", "jsonl")
-    found = [json.loads(line) for line in done.out.splitlines()]
-    assert [(one["account"], one["logicalId"]) for one in found] == [(ACCOUNT, "Queue"), (OTHER, "Queue")]
-    assert found[0]["key"] != found[1]["key"]
+def test_finding_keys_differ_by_account(run: CliRunner, two_accounts: None, fleet_file: FleetFile) -> None:
+    put_state(
+        "Shop",
+        {"Queue": build_queue_state(create_queue("changed", VisibilityTimeout="77"), VisibilityTimeout=60)},
+    )
+    result = run("drift", "Shop", "--fleet", fleet_file(BOTH), "--format", "jsonl")
+    actual = [json.loads(line) for line in result.out.splitlines()]
+    assert [(item["account"], item["logicalId"]) for item in actual] == [(ACCOUNT, "Queue"), (OTHER, "Queue")]
+    assert actual[0]["key"] != actual[1]["key"]
 
 
 def test_stacks_are_listed_with_account_and_owner(
-    run: Run, two_accounts: None, fleet_file: FleetFile
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
 ) -> None:
-    done = run("stacks", "--fleet", fleet_file(BOTH))
-    assert done.out.splitlines() == [
+    result = run("stacks", "--fleet", fleet_file(BOTH))
+    assert result.out.splitlines() == [
         f"Billing ({REGION}, account {ACCOUNT}, team-platform)",
         f"Shop ({REGION}, account {ACCOUNT}, team-platform)",
         f"Shop ({REGION}, account {OTHER}, team-shop)",
@@ -108,7 +116,9 @@ def test_stacks_are_listed_with_account_and_owner(
     assert rows[1] == {"stack": "Shop", "region": REGION, "account": OTHER, "owner": "team-shop"}
 
 
-def test_deployment_config_works_as_fleet_file(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
+def test_deployment_config_works_as_fleet_file(
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
+) -> None:
     watched = f"""
     [defaults]
     schedule = "rate(1 hour)"
@@ -121,49 +131,55 @@ def test_deployment_config_works_as_fleet_file(run: Run, two_accounts: None, fle
     region = "{REGION}"
     role_arn = "{ROLE}"
     """
-    done = run("drift", "--all", "--fleet", fleet_file(watched), "--json")
-    assert _told(done.reports) == [(ACCOUNT, "Shop", 0), (OTHER, "Shop-preview", 1)]
+    result = run("drift", "--all", "--fleet", fleet_file(watched), "--json")
+    assert _summarize(result.reports) == [(ACCOUNT, "Shop", 0), (OTHER, "Shop-preview", 1)]
 
 
-def test_unreadable_bucket_warns_and_continues(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
-    gone = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
-    done = run("drift", "--all", "--fleet", fleet_file(gone + BOTH), "--json")
-    assert len(done.reports) == 3
-    assert done.status == 1
-    (line,) = done.err.splitlines()
+def test_unreadable_bucket_warns_and_continues(
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
+) -> None:
+    missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
+    result = run("drift", "--all", "--fleet", fleet_file(missing_fleet + BOTH), "--json")
+    assert len(result.reports) == 3
+    assert result.status == 1
+    (line,) = result.err.splitlines()
     assert "fleet gone, bucket no-such-bucket: none of its stacks was scanned. There is no state" in line
 
 
-def test_unreadable_bucket_fails_clean_run(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
-    mine = '[[fleets]]\nname = "mine"\n'
-    assert run("drift", "--all", "--fleet", fleet_file(mine)).status == 0
-    gone = '[[fleets]]\nstate_bucket = "no-such-bucket"\n'
-    assert run("drift", "--all", "--fleet", fleet_file(mine + gone)).status == 1
+def test_unreadable_bucket_fails_clean_run(run: CliRunner, two_accounts: None, fleet_file: FleetFile) -> None:
+    local_fleet = '[[fleets]]\nname = "mine"\n'
+    assert run("drift", "--all", "--fleet", fleet_file(local_fleet)).status == 0
+    missing_fleet = '[[fleets]]\nstate_bucket = "no-such-bucket"\n'
+    assert run("drift", "--all", "--fleet", fleet_file(local_fleet + missing_fleet)).status == 1
 
 
-def test_unknown_stack_gets_suggestion(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
-    done = run("drift", "--all", "--fleet", fleet_file('[[fleets]]\ninclude = ["Shop", "Biling"]\n'))
-    assert done.status == 1
-    assert "The fleet has no stack Biling. Did you mean: Billing?" in done.err
+def test_unknown_stack_gets_suggestion(run: CliRunner, two_accounts: None, fleet_file: FleetFile) -> None:
+    result = run("drift", "--all", "--fleet", fleet_file('[[fleets]]\ninclude = ["Shop", "Biling"]\n'))
+    assert result.status == 1
+    assert "The fleet has no stack Biling. Did you mean: Billing?" in result.err
     assert "The fleet has no stack Zzz" in run("drift", "Zzz", "--fleet", fleet_file(BOTH)).err
 
 
-def test_overlapping_fleets_list_stack_once(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
-    twice = '[[fleets]]\ninclude = ["Shop"]\nowner = "first"\n[[fleets]]\nowner = "second"\n'
-    rows = run("stacks", "--fleet", fleet_file(twice), "--json").reports
+def test_overlapping_fleets_list_stack_once(
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
+) -> None:
+    overlapping = '[[fleets]]\ninclude = ["Shop"]\nowner = "first"\n[[fleets]]\nowner = "second"\n'
+    rows = run("stacks", "--fleet", fleet_file(overlapping), "--json").reports
     assert [(row["stack"], row["owner"]) for row in rows] == [("Shop", "first"), ("Billing", "second")]
 
 
-def test_duplicate_state_warns_and_uses_first(run: Run, two_accounts: None, fleet_file: FleetFile) -> None:
+def test_duplicate_state_warns_and_uses_first(
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile
+) -> None:
     other = {"version": 8, "stackName": "Shop", "region": REGION, "resources": {}}
     boto3.client("s3").put_object(
         Bucket=f"cdkd-state-{ACCOUNT}", Key=f"old/Shop/{REGION}/state.json", Body=json.dumps(other).encode()
     )
-    twice = '[[fleets]]\ninclude = ["Shop"]\n[[fleets]]\nstate_prefix = "old"\n'
-    done = run("drift", "--all", "--fleet", fleet_file(twice), "--json")
-    assert [(one["stack"], len(one["clean"])) for one in done.reports] == [("Shop", 1)]
-    assert f"is recorded in s3://cdkd-state-{ACCOUNT}/cdkd and in s3://cdkd-state-{ACCOUNT}/old" in done.err
-    assert done.status == 1
+    overlapping = '[[fleets]]\ninclude = ["Shop"]\n[[fleets]]\nstate_prefix = "old"\n'
+    result = run("drift", "--all", "--fleet", fleet_file(overlapping), "--json")
+    assert [(report["stack"], len(report["clean"])) for report in result.reports] == [("Shop", 1)]
+    assert f"is recorded in s3://cdkd-state-{ACCOUNT}/cdkd and in s3://cdkd-state-{ACCOUNT}/old" in result.err
+    assert result.status == 1
 
 
 @pytest.mark.parametrize(
@@ -172,25 +188,27 @@ def test_duplicate_state_warns_and_uses_first(run: Run, two_accounts: None, flee
     ids=" ".join,
 )
 def test_rejects_invalid_fleet_options(
-    run: Run, two_accounts: None, fleet_file: FleetFile, options: tuple[str, ...]
+    run: CliRunner, two_accounts: None, fleet_file: FleetFile, options: tuple[str, ...]
 ) -> None:
-    done = run("drift", "--fleet", fleet_file(BOTH), *options)
-    assert done.status == 1
-    assert "--fleet requires" in done.err
+    result = run("drift", "--fleet", fleet_file(BOTH), *options)
+    assert result.status == 1
+    assert "--fleet requires" in result.err
 
 
 def test_the_examples_are_valid() -> None:
-    shops = [place for place in read_places(EXAMPLES / "examples" / "fleets.toml") if place.fleet == "shops"]
+    shops = [
+        source for source in read_sources(EXAMPLES / "examples" / "fleets.toml") if source.fleet == "shops"
+    ]
     assert len(shops) == 2
-    assert shops[0].owner_of("Billing") == "team-payments"
-    assert shops[0].takes(StackRef("Shop-web", "eu-west-1"))
-    assert not shops[0].takes(StackRef("Shop-web", "us-east-1"))
-    assert not shops[0].takes(StackRef("Shop-web-preview", "eu-west-1"))
-    assert len(read_places(EXAMPLES / "watched-stacks.example.toml")) == 2
+    assert shops[0].get_owner("Billing") == "team-payments"
+    assert shops[0].includes(StackRef("Shop-web", "eu-west-1"))
+    assert not shops[0].includes(StackRef("Shop-web", "us-east-1"))
+    assert not shops[0].includes(StackRef("Shop-web-preview", "eu-west-1"))
+    assert len(read_sources(EXAMPLES / "watched-stacks.example.toml")) == 2
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "message"),
     [
         ("", "fleets.toml:1: names no stacks"),
         ('[[fleets]]\nexlude = ["a"]\n', "fleets.toml:2: fleets.0.exlude: no such setting"),
@@ -201,26 +219,26 @@ def test_the_examples_are_valid() -> None:
         ("[[fleets]\n", "not valid TOML"),
     ],
 )
-def test_config_error_includes_line(fleet_file: FleetFile, text: str, says: str) -> None:
+def test_config_error_includes_line(fleet_file: FleetFile, text: str, message: str) -> None:
     with pytest.raises(ConfigurationError, match=r"fleets\.toml") as failure:
-        read_places(Path(fleet_file(text)))
-    assert says in str(failure.value)
+        read_sources(Path(fleet_file(text)))
+    assert message in str(failure.value)
 
 
-class TestTheReportOnAllOfThem:
+class TestFleetReport:
     @pytest.fixture
-    def kept(self, run: Run, two_accounts: None, fleet_file: FleetFile, tmp_path: Path) -> str:
+    def reports_dir(self, run: CliRunner, two_accounts: None, fleet_file: FleetFile, tmp_path: Path) -> str:
         """The reports of a run over both accounts."""
         run("drift", "--all", "--fleet", fleet_file(BOTH), "--keep", str(tmp_path / "reports"))
         return str(tmp_path / "reports")
 
     def test_lists_unwatched_stacks_buckets_and_accounts(
-        self, run: Run, kept: str, fleet_file: FleetFile
+        self, run: CliRunner, kept: str, fleet_file: FleetFile
     ) -> None:
-        put_state("Forgotten", {"Queue": record("q")})
+        put_state("Forgotten", {"Queue": build_queue_state("q")})
         boto3.client("s3").create_bucket(Bucket="cdkd-state-of-somebody")
         boto3.client("organizations").create_organization(FeatureSet="ALL")
-        made = boto3.client("organizations").create_account(AccountName="sandbox", Email="a@example.com")
+        response = boto3.client("organizations").create_account(AccountName="sandbox", Email="a@example.com")
         report = run("index", "--kept", kept, "--fleet", fleet_file(BOTH), "--json").reports
         rows = [(row["account"], row["stack"], row["owner"], row.get("level")) for row in report["stacks"]]
         assert rows == [
@@ -228,18 +246,18 @@ class TestTheReportOnAllOfThem:
             (ACCOUNT, "Billing", "team-platform", None),
             (ACCOUNT, "Shop", "team-platform", None),
         ]
-        assert [(one["kind"], one["name"]) for one in report["unwatched"]] == [
+        assert [(item["kind"], item["name"]) for item in report["unwatched"]] == [
             ("stack", "Forgotten"),
             ("bucket", "cdkd-state-of-somebody"),
             ("account", "sandbox"),
         ]
-        assert report["unwatched"][2]["account"] == made["CreateAccountStatus"]["AccountId"]
+        assert report["unwatched"][2]["account"] == response["CreateAccountStatus"]["AccountId"]
         assert report["unread"] == []
 
-    def test_lists_unreadable_source(self, run: Run, kept: str, fleet_file: FleetFile) -> None:
-        gone = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
-        done = run("index", "--kept", kept, "--fleet", fleet_file(gone + BOTH))
-        assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in done.out
+    def test_lists_unreadable_source(self, run: CliRunner, kept: str, fleet_file: FleetFile) -> None:
+        missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
+        result = run("index", "--kept", kept, "--fleet", fleet_file(missing_fleet + BOTH))
+        assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in result.out
 
-    def test_requires_reports_location(self, run: Run) -> None:
+    def test_requires_reports_location(self, run: CliRunner) -> None:
         assert "Specify --reports-bucket" in run("index").err

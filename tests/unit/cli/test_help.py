@@ -13,35 +13,39 @@ from driftwarden.cli.examples import EXAMPLES
 from driftwarden.cli.main import program
 
 
-def commands(command: click.Command = program, words: str = "") -> Iterator[tuple[str, click.Command]]:
-    yield words, command
+def walk_commands(
+    command: click.Command = program, command_path: str = ""
+) -> Iterator[tuple[str, click.Command]]:
+    yield command_path, command
     if isinstance(command, click.Group):
-        for name, below in command.commands.items():
-            yield from commands(below, f"{words} {name}".strip())
+        for name, subcommand in command.commands.items():
+            yield from walk_commands(subcommand, f"{command_path} {name}".strip())
 
 
-ALL = dict(commands())
+COMMANDS = dict(walk_commands())
 
 
-@pytest.mark.parametrize("words", sorted(ALL))
-def test_help_fits_80_columns_and_has_examples(words: str) -> None:
-    context = click.Context(ALL[words], info_name=f"driftwarden {words}".strip(), terminal_width=80)
-    lines = ALL[words].get_help(context).splitlines()
+@pytest.mark.parametrize("command_path", sorted(COMMANDS))
+def test_help_fits_80_columns_and_has_examples(command_path: str) -> None:
+    context = click.Context(
+        COMMANDS[command_path], info_name=f"driftwarden {command_path}".strip(), terminal_width=80
+    )
+    lines = COMMANDS[command_path].get_help(context).splitlines()
     assert [line for line in lines if len(line) > 80] == []
-    assert lines[-len(EXAMPLES[words]) :] == [f"    {example}" for example in EXAMPLES[words]]
+    assert lines[-len(EXAMPLES[command_path]) :] == [f"    {example}" for example in EXAMPLES[command_path]]
 
 
 def test_examples_match_commands() -> None:
-    assert EXAMPLES.keys() == ALL.keys()
+    assert EXAMPLES.keys() == COMMANDS.keys()
 
 
-@pytest.mark.parametrize("example", sorted({each for some in EXAMPLES.values() for each in some}))
+@pytest.mark.parametrize("example", sorted({item for some in EXAMPLES.values() for item in some}))
 def test_example_parses(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
-    taken = []
-    monkeypatch.setattr(click.Command, "invoke", lambda self, context: taken.append(self.name))
-    given = shlex.split(re.split(r" (?:<|>>?) ", example)[0])[1:]
-    program(given, standalone_mode=False)
-    assert taken[-1] in given
+    invoked = []
+    monkeypatch.setattr(click.Command, "invoke", lambda self, context: invoked.append(self.name))
+    argv = shlex.split(re.split(r" (?:<|>>?) ", example)[0])[1:]
+    program(argv, standalone_mode=False)
+    assert invoked[-1] in argv
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

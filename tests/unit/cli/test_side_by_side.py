@@ -7,41 +7,46 @@ from collections.abc import Iterator
 
 import pytest
 
-from driftwarden.cli.side_by_side import side_by_side
+from driftwarden.cli.side_by_side import chain_concurrently
 
 
-def _stream(name: str, length: int, made: list[str] | None = None) -> Iterator[str]:
+def _generate(name: str, length: int, produced: list[str] | None = None) -> Iterator[str]:
     for number in range(length):
-        if made is not None:
-            made.append(f"{name}{number}")
+        if produced is not None:
+            produced.append(f"{name}{number}")
         yield f"{name}{number}"
 
 
 def test_preserves_order() -> None:
-    streams = (_stream(name, 5) for name in "abcde")
-    found = list(side_by_side(streams, at_once=3, ahead=2, over=threading.Event()))
-    assert found == [f"{name}{number}" for name in "abcde" for number in range(5)]
+    streams = (_generate(name, 5) for name in "abcde")
+    actual = list(chain_concurrently(streams, max_workers=3, buffer_size=2, stop_event=threading.Event()))
+    assert actual == [f"{name}{number}" for name in "abcde" for number in range(5)]
 
 
 def test_streams_run_concurrently() -> None:
-    both = threading.Barrier(2, timeout=60)
+    barrier = threading.Barrier(2, timeout=60)
 
     def meeting(name: str) -> Iterator[str]:
-        both.wait()
+        barrier.wait()
         yield name
 
-    assert list(side_by_side(map(meeting, "ab"), at_once=2, ahead=1, over=threading.Event())) == ["a", "b"]
+    assert list(
+        chain_concurrently(map(meeting, "ab"), max_workers=2, buffer_size=1, stop_event=threading.Event())
+    ) == ["a", "b"]
 
 
 def test_buffer_is_bounded() -> None:
-    made: list[str] = []
-    taken = side_by_side(
-        (_stream(name, 100, made) for name in "ab"), at_once=2, ahead=3, over=threading.Event()
+    produced: list[str] = []
+    items = chain_concurrently(
+        (_generate(name, 100, produced) for name in "ab"),
+        max_workers=2,
+        buffer_size=3,
+        stop_event=threading.Event(),
     )
     for _ in range(100):
-        assert next(taken)[0] == "a"
-        assert sum(item[0] == "b" for item in tuple(made)) <= 4
-    taken.close()
+        assert next(items)[0] == "a"
+        assert sum(item[0] == "b" for item in tuple(produced)) <= 4
+    items.close()
 
 
 def test_error_is_raised_in_order_and_stops_workers() -> None:
@@ -49,22 +54,27 @@ def test_error_is_raised_in_order_and_stops_workers() -> None:
         yield "b0"
         raise ValueError("no more")
 
-    over = threading.Event()
-    found = side_by_side((_stream("a", 2), broken(), _stream("c", 10_000)), at_once=3, ahead=2, over=over)
-    assert [next(found) for _ in range(3)] == ["a0", "a1", "b0"]
+    stop_event = threading.Event()
+    actual = chain_concurrently(
+        (_generate("a", 2), broken(), _generate("c", 10_000)),
+        max_workers=3,
+        buffer_size=2,
+        stop_event=stop_event,
+    )
+    assert [next(actual) for _ in range(3)] == ["a0", "a1", "b0"]
     with pytest.raises(ValueError, match="no more"):
-        next(found)
-    assert over.is_set()
+        next(actual)
+    assert stop_event.is_set()
 
 
 def test_close_stops_workers() -> None:
-    over = threading.Event()
+    stop_event = threading.Event()
 
     def endless() -> Iterator[int]:
-        while not over.is_set():
+        while not stop_event.is_set():
             yield 1
 
-    found = side_by_side((endless(), endless()), at_once=2, ahead=2, over=over)
-    next(found)
-    found.close()
-    assert over.is_set()
+    actual = chain_concurrently((endless(), endless()), max_workers=2, buffer_size=2, stop_event=stop_event)
+    next(actual)
+    actual.close()
+    assert stop_event.is_set()

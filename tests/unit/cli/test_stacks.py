@@ -4,40 +4,42 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.cli.conftest import REGION, Run, put_state, queue, record
+from tests.unit.cli.conftest import REGION, CliRunner, build_queue_state, create_queue, put_state
 
 
 @pytest.fixture(autouse=True)
 def three_stacks(aws: None) -> None:
     for name in ("Shop-web", "Shop-api", "Billing"):
-        put_state(name, {"Queue": record(queue(name))})
+        put_state(name, {"Queue": build_queue_state(create_queue(name))})
 
 
-def test_lists_stacks_with_region(run: Run) -> None:
-    done = run("stacks")
-    assert (done.status, done.err) == (0, "")
-    assert done.out.splitlines() == [f"{name} ({REGION})" for name in ("Billing", "Shop-api", "Shop-web")]
+def test_lists_stacks_with_region(run: CliRunner) -> None:
+    result = run("stacks")
+    assert (result.status, result.err) == (0, "")
+    assert result.out.splitlines() == [f"{name} ({REGION})" for name in ("Billing", "Shop-api", "Shop-web")]
 
 
-def test_json_output(run: Run) -> None:
-    done = run("stacks", "Shop-*", "--json")
-    assert done.reports == [{"stack": f"Shop-{end}", "region": REGION} for end in ("api", "web")]
+def test_json_output(run: CliRunner) -> None:
+    result = run("stacks", "Shop-*", "--json")
+    assert result.reports == [{"stack": f"Shop-{end}", "region": REGION} for end in ("api", "web")]
 
 
-def test_reports_follow_argument_order(run: Run) -> None:
-    done = run("drift", "Shop-web", "B*", "Shop-*", "--json")
-    assert [report["stack"] for report in done.reports] == ["Shop-web", "Billing", "Shop-api"]
+def test_reports_follow_argument_order(run: CliRunner) -> None:
+    result = run("drift", "Shop-web", "B*", "Shop-*", "--json")
+    assert [report["stack"] for report in result.reports] == ["Shop-web", "Billing", "Shop-api"]
 
 
-def test_read_rejects_ambiguous_pattern(run: Run) -> None:
-    done = run("read", "Shop-*", "Queue")
-    assert done.status == 1
-    assert "Shop-* matches 2 stacks. Specify one of them." in done.err
+def test_read_rejects_ambiguous_pattern(run: CliRunner) -> None:
+    result = run("read", "Shop-*", "Queue")
+    assert result.status == 1
+    assert "Shop-* matches 2 stacks. Specify one of them." in result.err
     assert run("read", "Bill*", "Queue").status == 0
 
 
-def test_unknown_resource_suggestions_are_limited(run: Run) -> None:
-    resources = {f"Resource{number:03}": record("q") for number in range(40)} | {"Invoices": record("q")}
+def test_unknown_resource_suggestions_are_limited(run: CliRunner) -> None:
+    resources = {f"Resource{number:03}": build_queue_state("q") for number in range(40)} | {
+        "Invoices": build_queue_state("q")
+    }
     put_state("Large", resources)
     assert "Large records no resource invoice. Did you mean: Invoices?" in run("read", "Large", "invoice").err
     assert "It records: Invoices, Resource000" in run("read", "Large", "zzz").err

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-LOADED_WHERE_IT_IS_USED = {
+LAZY_MODULES = {
     "boto3": "the clients are botocore's",
     "driftwarden.fleet": "only needed for --fleet",
     "driftwarden.gate": "only needed for the revert commands",
@@ -21,11 +21,11 @@ LOADED_WHERE_IT_IS_USED = {
 @pytest.fixture(scope="module")
 def loaded() -> frozenset[str]:
     program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.detect; print(*sys.modules)"
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    return frozenset(done.stdout.split())
+    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    return frozenset(result.stdout.split())
 
 
-@pytest.mark.parametrize(("module", "why"), LOADED_WHERE_IT_IS_USED.items())
-def test_detection_does_not_import_module(module: str, why: str, loaded: frozenset[str]) -> None:
+@pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
+def test_detection_does_not_import_module(module: str, reason: str, loaded: frozenset[str]) -> None:
     assert "driftwarden.scan" in loaded
-    assert module not in loaded, why
+    assert module not in loaded, reason

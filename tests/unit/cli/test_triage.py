@@ -10,16 +10,16 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.attribution.events import Deed, Suspect
-from driftwarden.attribution.lookup import Answer
+from driftwarden.attribution.events import Attribution, WriteEvent
+from driftwarden.attribution.lookup import LookupResult
 from driftwarden.clients import Clients
 from driftwarden.life import store as life_store
-from driftwarden.life.findings import History, Life, State
-from driftwarden.model import Level, Record, StackId
+from driftwarden.life.findings import FindingHistory, FindingState, TrackedFinding
+from driftwarden.model import ResourceState, SeverityLevel, StackId
 from driftwarden.reports_bucket.bucket import ReportBucket
-from tests.unit.cli.conftest import Run, put_state, queue, record
+from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
-DEED = Deed(
+WRITE_EVENT = WriteEvent(
     event_id="e-1",
     time="2026-03-01T11:00:00Z",
     name="SetQueueAttributes",
@@ -32,8 +32,12 @@ DEED = Deed(
 EVIL = "x\x1b[31m</script><img src=x onerror=alert(1)>"
 
 
-def life(name: str = "Queue", level: Level = Level.HIGH, state: State = State.PERSISTING) -> Life:
-    return Life(
+def build_tracked_finding(
+    name: str = "Queue",
+    level: SeverityLevel = SeverityLevel.HIGH,
+    state: FindingState = FindingState.PERSISTING,
+) -> TrackedFinding:
+    return TrackedFinding(
         key=name,
         logical_id=name,
         type="AWS::SQS::Queue",
@@ -50,62 +54,69 @@ def life(name: str = "Queue", level: Level = Level.HIGH, state: State = State.PE
     )
 
 
-def keep(stack: str, *lives: Life) -> None:
+def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
     day = datetime.now(UTC).date().isoformat()
-    history = History(
+    history = FindingHistory(
         stack=stack,
         region="us-east-1",
         account="123456789012",
         updated_at="2026-03-03T08:00:00Z",
-        lives=[*lives],
+        lives=[*findings],
         days={day: "critical"},
     )
     bucket = ReportBucket(Clients(), "reports")
-    assert life_store.save(bucket, StackId("123456789012", "us-east-1", stack), history, None)
+    assert life_store.save_history(bucket, StackId("123456789012", "us-east-1", stack), history, None)
 
 
 @pytest.fixture(autouse=True)
-def reports(run: Run) -> None:
+def reports(run: CliRunner) -> None:
     boto3.client("s3").create_bucket(Bucket="reports")
-    put_state("Shop", {"Queue": record(queue("orders", VisibilityTimeout="77"), VisibilityTimeout=60)})
+    put_state(
+        "Shop",
+        {"Queue": build_queue_state(create_queue("orders", VisibilityTimeout="77"), VisibilityTimeout=60)},
+    )
 
 
 class TestHistory:
-    def test_open_findings_come_first_with_their_age(self, run: Run) -> None:
-        keep("Shop", life("Old", Level.CRITICAL, State.RESOLVED), life())
-        done = run("history", "Shop", "--reports-bucket", "reports")
-        lines = done.out.splitlines()
-        assert (done.status, done.err) == (0, "")
+    def test_open_findings_come_first_with_their_age(self, run: CliRunner) -> None:
+        save_stack_history(
+            "Shop",
+            build_tracked_finding("Old", SeverityLevel.CRITICAL, FindingState.RESOLVED),
+            build_tracked_finding(),
+        )
+        result = run("history", "Shop", "--reports-bucket", "reports")
+        lines = result.out.splitlines()
+        assert (result.status, result.err) == (0, "")
         assert lines.index("  OPEN") < lines.index("  CLOSED")
         assert "    high: Queue (AWS::SQS::Queue) VisibilityTimeout [D-QUEUE]" in lines
-        told = "persisting since 2026-03-02T08:00:00Z, first seen 2026-03-01T08:00:00Z, seen 6 times"
-        assert any(told in line for line in lines)
+        expected = "persisting since 2026-03-02T08:00:00Z, first seen 2026-03-01T08:00:00Z, seen 6 times"
+        assert any(expected in line for line in lines)
 
-    def test_json_output(self, run: Run) -> None:
-        keep("Shop", life())
-        done = run("history", "Shop", "--json", "--reports-bucket", "reports")
-        assert [each["state"] for each in json.loads(done.out)["lives"]] == ["persisting"]
+    def test_json_output(self, run: CliRunner) -> None:
+        save_stack_history("Shop", build_tracked_finding())
+        result = run("history", "Shop", "--json", "--reports-bucket", "reports")
+        assert [item["state"] for item in json.loads(result.out)["lives"]] == ["persisting"]
 
-    def test_missing_history(self, run: Run) -> None:
-        done = run("history", "Shop", "--reports-bucket", "reports")
-        assert "finding history is missing" in done.out
+    def test_missing_history(self, run: CliRunner) -> None:
+        result = run("history", "Shop", "--reports-bucket", "reports")
+        assert "finding history is missing" in result.out
 
-    def test_missing_bucket_is_error(self, run: Run) -> None:
-        done = run("history", "Shop", "--reports-bucket", "nowhere")
-        assert done.status == 1
-        assert "nowhere" in done.err
+    def test_missing_bucket_is_error(self, run: CliRunner) -> None:
+        result = run("history", "Shop", "--reports-bucket", "nowhere")
+        assert result.status == 1
+        assert "nowhere" in result.err
 
-    def test_names_cannot_forge_a_line(self, run: Run) -> None:
-        keep("Shop", life(EVIL))
+    def test_names_cannot_forge_a_line(self, run: CliRunner) -> None:
+        save_stack_history("Shop", build_tracked_finding(EVIL))
         assert "\x1b" not in run("history", "Shop", "--reports-bucket", "reports").out
 
 
 class TestExplain:
-    def test_shows_drift_severity_history_and_next_step(self, run: Run) -> None:
-        keep("Shop", life())
-        done = run("explain", "Shop", "Queue", "--reports-bucket", "reports")
-        assert done.status == 0
-        for told in (
+    def test_shows_drift_severity_history_and_next_step(self, run: CliRunner) -> None:
+        save_stack_history("Shop", build_tracked_finding())
+        result = run("explain", "Shop", "Queue", "--reports-bucket", "reports")
+        assert result.status == 0
+        for expected in (
             "Queue (AWS::SQS::Queue) in Shop (us-east-1)",
             "+/- VisibilityTimeout: 60 -> 77",
             "medium: behaviour may differ [G5]",
@@ -113,65 +124,70 @@ class TestExplain:
             "driftwarden drift Shop --stack-region us-east-1 --accept",
             "driftwarden explain Shop Queue --who",
         ):
-            assert told in done.out
+            assert expected in result.out
 
-    def test_needs_no_reports_bucket(self, run: Run) -> None:
-        done = run("explain", "Shop", "Queue")
-        assert done.status == 0
-        assert "HISTORY" not in done.out
+    def test_needs_no_reports_bucket(self, run: CliRunner) -> None:
+        result = run("explain", "Shop", "Queue")
+        assert result.status == 0
+        assert "HISTORY" not in result.out
 
     @pytest.mark.parametrize(
-        ("answer", "told"),
+        ("response", "expected"),
         [
-            (Answer(problem="CloudTrail lookup failed (AccessDenied)"), "CloudTrail lookup failed"),
-            (Answer(), "no matching CloudTrail event"),
+            (LookupResult(error="CloudTrail lookup failed (AccessDenied)"), "CloudTrail lookup failed"),
+            (LookupResult(), "no matching CloudTrail event"),
             (
-                Answer(suspect=Suspect(deed=DEED, certainty="exact")),
+                LookupResult(attribution=Attribution(event=WRITE_EVENT, certainty="exact")),
                 "ann\\u001b@shop as Admin, SetQueueAttributes at 2026-03-01T11:00:00Z, by console",
             ),
         ],
         ids=["denied", "no-match", "match"],
     )
     def test_attribution_is_opt_in(
-        self, run: Run, monkeypatch: pytest.MonkeyPatch, answer: Answer, told: str
+        self, run: CliRunner, monkeypatch: pytest.MonkeyPatch, response: LookupResult, expected: str
     ) -> None:
-        asked: list[str] = []
+        requested: list[str] = []
 
-        def look_up(record: Record, *_: Any, **__: Any) -> Answer:
-            asked.append(record.logical_id)
-            return answer
+        def look_up(record: ResourceState, *_: Any, **__: Any) -> LookupResult:
+            requested.append(record.logical_id)
+            return response
 
-        monkeypatch.setattr("driftwarden.cli.commands.triage.look_up", look_up)
+        monkeypatch.setattr("driftwarden.cli.commands.triage.look_up_attribution", look_up)
         assert "WHO" not in run("explain", "Shop", "Queue").out
-        done = run("explain", "Shop", "Queue", "--who")
-        assert (done.status, asked) == (0, ["Queue"])
-        assert told in done.out
-        assert "+/- VisibilityTimeout: 60 -> 77" in done.out
+        result = run("explain", "Shop", "Queue", "--who")
+        assert (result.status, requested) == (0, ["Queue"])
+        assert expected in result.out
+        assert "+/- VisibilityTimeout: 60 -> 77" in result.out
 
-    def test_clean_resource_needs_no_action(self, run: Run) -> None:
-        put_state("Shop", {"Queue": record(queue("other", VisibilityTimeout="60"), VisibilityTimeout=60)})
-        done = run("explain", "Shop", "Queue")
-        assert "all comparable properties match the state" in done.out
-        assert "No action is needed." in done.out
+    def test_clean_resource_needs_no_action(self, run: CliRunner) -> None:
+        put_state(
+            "Shop",
+            {"Queue": build_queue_state(create_queue("other", VisibilityTimeout="60"), VisibilityTimeout=60)},
+        )
+        result = run("explain", "Shop", "Queue")
+        assert "all comparable properties match the state" in result.out
+        assert "No action is needed." in result.out
 
-    def test_deleted_resource_suggests_deploy(self, run: Run) -> None:
-        put_state("Shop", {"Queue": record("https://sqs.us-east-1.amazonaws.com/123456789012/gone")})
+    def test_deleted_resource_suggests_deploy(self, run: CliRunner) -> None:
+        put_state(
+            "Shop", {"Queue": build_queue_state("https://sqs.us-east-1.amazonaws.com/123456789012/gone")}
+        )
         assert "Deploy the stack again" in run("explain", "Shop", "Queue").out
 
-    def test_unknown_resource_gets_suggestion(self, run: Run) -> None:
-        done = run("explain", "Shop", "Quue")
-        assert done.status == 1
-        assert "Queue" in done.err
+    def test_unknown_resource_gets_suggestion(self, run: CliRunner) -> None:
+        result = run("explain", "Shop", "Quue")
+        assert result.status == 1
+        assert "Queue" in result.err
 
 
 class TestIndex:
-    def test_sorts_stacks_by_severity(self, run: Run, tmp_path: Path) -> None:
-        keep("Shop", life())
-        keep("Quiet")
-        keep("Billing", life(level=Level.CRITICAL))
+    def test_sorts_stacks_by_severity(self, run: CliRunner, tmp_path: Path) -> None:
+        save_stack_history("Shop", build_tracked_finding())
+        save_stack_history("Quiet")
+        save_stack_history("Billing", build_tracked_finding(level=SeverityLevel.CRITICAL))
         page = tmp_path / "index.html"
-        done = run("index", "--reports-bucket", "reports", "-o", str(page))
-        assert done.status == 0
+        result = run("index", "--reports-bucket", "reports", "-o", str(page))
+        assert result.status == 0
         text = page.read_text(encoding="utf-8")
         order = [text.index(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
         assert order == sorted(order)
@@ -179,27 +195,27 @@ class TestIndex:
         assert "nothing open" in text
         assert ": critical" in text
 
-    def test_escapes_hostile_names(self, run: Run) -> None:
-        keep(EVIL, life(EVIL))
+    def test_escapes_hostile_names(self, run: CliRunner) -> None:
+        save_stack_history(EVIL, build_tracked_finding(EVIL))
         text = run("index", "--reports-bucket", "reports").out
         assert "&lt;img src=x" in text
         assert "<img" not in text
 
-    def test_no_stacks(self, run: Run) -> None:
+    def test_no_stacks(self, run: CliRunner) -> None:
         assert "No stack has been scanned yet." in run("index", "--reports-bucket", "reports").out
 
 
 class TestFormats:
-    def test_output_file_leaves_stdout_empty(self, run: Run, tmp_path: Path) -> None:
+    def test_output_file_leaves_stdout_empty(self, run: CliRunner, tmp_path: Path) -> None:
         file = tmp_path / "report.sarif"
-        done = run("drift", "Shop", "--format", "sarif", "-o", str(file))
-        assert (done.status, done.out) == (1, "")
+        result = run("drift", "Shop", "--format", "sarif", "-o", str(file))
+        assert (result.status, result.out) == (1, "")
         assert json.loads(file.read_text())["version"] == "2.1.0"
 
-    def test_json_flag_equals_json_format(self, run: Run) -> None:
+    def test_json_flag_equals_json_format(self, run: CliRunner) -> None:
         assert run("drift", "Shop", "--format", "json").out == run("drift", "Shop", "--json").out
 
-    def test_writes_text_to_file(self, run: Run, tmp_path: Path) -> None:
+    def test_writes_text_to_file(self, run: CliRunner, tmp_path: Path) -> None:
         file = tmp_path / "report.txt"
         run("drift", "Shop", "-o", str(file))
         assert "+/- VisibilityTimeout: 60 -> 77" in file.read_text(encoding="utf-8")
@@ -208,10 +224,10 @@ class TestFormats:
         "arguments",
         [("--json", "--format", "csv"), ("--accept", "--format", "csv"), ("--revert", "--fail-on", "high")],
     )
-    def test_rejects_conflicting_options(self, run: Run, arguments: tuple[str, ...]) -> None:
-        done = run("drift", "Shop", *arguments)
-        assert (done.status, done.out) == (1, "")
+    def test_rejects_conflicting_options(self, run: CliRunner, arguments: tuple[str, ...]) -> None:
+        result = run("drift", "Shop", *arguments)
+        assert (result.status, result.out) == (1, "")
 
-    def test_fail_on_threshold(self, run: Run) -> None:
+    def test_fail_on_threshold(self, run: CliRunner) -> None:
         assert run("drift", "Shop", "--fail-on", "high").status == 0
         assert run("drift", "Shop", "--fail-on", "medium").status == 1

@@ -8,56 +8,56 @@ from pathlib import Path
 import pytest
 
 from driftwarden import resources
-from driftwarden.cli.type_facts import facts_of, page
-from driftwarden.resources.registry import all_types
-from tests.unit.cli.conftest import Run
+from driftwarden.cli.type_facts import describe_types, render_types_page
+from driftwarden.resources.registry import list_types
+from tests.unit.cli.conftest import CliRunner
 
 
-def test_shows_operations_and_iam_actions(run: Run) -> None:
-    done = run("types", "AWS::SQS::Queue", "--json")
-    (queue,) = json.loads(done.out)
-    assert done.status == 0
+def test_shows_operations_and_iam_actions(run: CliRunner) -> None:
+    result = run("types", "AWS::SQS::Queue", "--json")
+    (queue,) = json.loads(result.out)
+    assert result.status == 0
     assert (queue["readBy"], queue["calls"]) == ("sqs", ["GetQueueAttributes", "ListQueueTags"])
     assert queue["readActions"] == ["sqs:GetQueueAttributes", "sqs:ListQueueTags"]
     assert "sqs:SetQueueAttributes" in queue["writeActions"]
     assert "VisibilityTimeout" in queue["written"]
 
 
-def test_shows_unread_properties_with_reason(run: Run) -> None:
+def test_shows_unread_properties_with_reason(run: CliRunner) -> None:
     text = run("types", "AWS::DocDB::DBCluster").out
     assert "not read: MasterUserPassword (passwords are never returned)" in text
 
 
-def test_unregistered_type_uses_cloud_control(run: Run) -> None:
+def test_unregistered_type_uses_cloud_control(run: CliRunner) -> None:
     (unknown,) = json.loads(run("types", "AWS::Foo::Bar", "--json").out)
     assert (unknown["readBy"], unknown["writes"]) == ("Cloud Control", ["UpdateResource"])
     assert unknown["readActions"] == ["cloudformation:GetResource"]
 
 
-def test_shows_type_cannot_be_reverted(run: Run) -> None:
+def test_shows_type_cannot_be_reverted(run: CliRunner) -> None:
     assert "cannot be reverted in place" in run("types", "AWS::ApiGateway::Deployment").out
 
 
 @pytest.mark.parametrize("name", ["Queue", "AWS::SQS", "AWS::SQS::", "Custom::Thing"])
-def test_rejects_invalid_type_name(run: Run, name: str) -> None:
-    done = run("types", name)
-    assert done.status == 1
-    assert f"{name} is not a comparable resource type" in done.err
+def test_rejects_invalid_type_name(run: CliRunner, name: str) -> None:
+    result = run("types", name)
+    assert result.status == 1
+    assert f"{name} is not a comparable resource type" in result.err
 
 
 def test_lists_all_types_by_default() -> None:
-    assert [facts.name for facts in facts_of(())] == [spec.name for spec in all_types()]
+    assert [facts.name for facts in describe_types(())] == [spec.name for spec in list_types()]
 
 
 def test_read_and_unread_properties_are_disjoint() -> None:
-    for spec in all_types():
-        (facts,) = facts_of([spec.name])
-        silent = {name for name, prop in spec.properties.items() if prop.unread}
-        assert not (set(spec.sourced) - silent) & facts.not_read.keys(), spec.name
+    for spec in list_types():
+        (facts,) = describe_types([spec.name])
+        unreadable = {name for name, prop in spec.properties.items() if prop.unreadable_reason}
+        assert not (set(spec.readable_properties) - unreadable) & facts.not_read.keys(), spec.name
 
 
 def test_the_page_of_types_lists_every_declared_type() -> None:
     written = Path(resources.__file__).with_name("TYPES.md").read_text(encoding="utf-8")
-    named = [line.removeprefix("## ") for line in written.splitlines() if line.startswith("## ")]
-    assert named == [spec.name for spec in all_types()]
-    assert page().startswith(written.partition("##")[0])
+    headings = [line.removeprefix("## ") for line in written.splitlines() if line.startswith("## ")]
+    assert headings == [spec.name for spec in list_types()]
+    assert render_types_page().startswith(written.partition("##")[0])

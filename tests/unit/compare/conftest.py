@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison, Context, compare
-from driftwarden.model import Record
+from driftwarden.compare import ComparisonContext, ComparisonResult, compare
+from driftwarden.model import ResourceState
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 
-def record(logical_id: str, resource_type: str, **fields: Any) -> Record:
-    return Record(
+def build_record(logical_id: str, resource_type: str, **fields: Any) -> ResourceState:
+    return ResourceState(
         logical_id=logical_id,
         resource_type=resource_type,
         physical_id=fields.pop("physical_id", logical_id.lower()),
@@ -26,11 +26,11 @@ def record(logical_id: str, resource_type: str, **fields: Any) -> Record:
 
 
 @pytest.fixture
-def neighbour() -> Callable[..., Record]:
+def make_sibling() -> Callable[..., ResourceState]:
     """Build another resource of the stack from a type name and `ResourceState` fields."""
 
-    def make(resource_type: str, **fields: Any) -> Record:
-        return record("Neighbour", resource_type, **fields)
+    def make(resource_type: str, **fields: Any) -> ResourceState:
+        return build_record("Neighbour", resource_type, **fields)
 
     return make
 
@@ -45,14 +45,14 @@ def diff() -> Diff:
         live: Mapping[str, Any],
         *,
         observed: Mapping[str, Any] | None = None,
-        neighbours: tuple[Record, ...] = (),
+        neighbours: tuple[ResourceState, ...] = (),
         physical_id: str = "subject",
-    ) -> Comparison:
-        subject = record(
+    ) -> ComparisonResult:
+        subject = build_record(
             "Subject", resource_type, properties=template, observed=observed, physical_id=physical_id
         )
         siblings = {f"N{number}": other for number, other in enumerate(neighbours)}
-        context = Context(
+        context = ComparisonContext(
             region=REGION, account_id=ACCOUNT, stack="Shop", siblings={**siblings, "Subject": subject}
         )
         return compare(subject, subject.baseline, live, context)

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
-UNREAD = [
+OMITTABLE = [
     ("AWS::DAX::Cluster", "ReplicationFactor", 3),
     ("AWS::LakeFormation::DataLakeSettings", "MutationType", "REPLACE"),
     ("AWS::Redshift::Cluster", "Port", 5439),
@@ -28,12 +28,12 @@ UNREAD = [
 """Write-only, deprecated and required scalar properties."""
 
 
-@pytest.mark.parametrize(("resource_type", "name", "value"), UNREAD)
+@pytest.mark.parametrize(("resource_type", "name", "value"), OMITTABLE)
 def test_omittable_property_may_be_missing(diff: Diff, resource_type: str, name: str, value: Any) -> None:
     assert diff(resource_type, {name: value}, {}).changes == ()
 
 
-@pytest.mark.parametrize(("resource_type", "name", "value"), UNREAD)
+@pytest.mark.parametrize(("resource_type", "name", "value"), OMITTABLE)
 def test_omittable_property_is_compared_when_returned(
     diff: Diff, resource_type: str, name: str, value: Any
 ) -> None:
@@ -64,8 +64,8 @@ def test_removed_setting_is_drift(diff: Diff, resource_type: str, template: Any)
 
 
 def test_removed_field_returned_only_by_service_api_is_drift(diff: Diff) -> None:
-    def stream(**more: Any) -> dict[str, Any]:
-        return {"SplunkDestinationConfiguration": {"HECEndpoint": "https://splunk.example.org", **more}}
+    def stream(**extra: Any) -> dict[str, Any]:
+        return {"SplunkDestinationConfiguration": {"HECEndpoint": "https://splunk.example.org", **extra}}
 
     redacting = stream(ProcessingConfiguration={"Enabled": True})
     assert diff("AWS::KinesisFirehose::DeliveryStream", redacting, redacting).changes == ()
@@ -80,8 +80,8 @@ def test_only_false_flags_may_be_omitted(diff: Diff) -> None:
 
 def test_missing_observed_property_is_drift(diff: Diff) -> None:
     before: Mapping[str, Any] = {"IsLogging": True, "IncludeGlobalServiceEvents": False}
-    found = diff("AWS::CloudTrail::Trail", before, {}, observed=before)
-    assert {change.path for change in found.changes} == {("IsLogging",), ("IncludeGlobalServiceEvents",)}
+    result = diff("AWS::CloudTrail::Trail", before, {}, observed=before)
+    assert {change.path for change in result.changes} == {("IsLogging",), ("IncludeGlobalServiceEvents",)}
 
 
 def test_policy_version_defaults_to_2008(diff: Diff) -> None:
@@ -95,30 +95,39 @@ def test_policy_version_defaults_to_2008(diff: Diff) -> None:
     assert diff(kind, queue_policy(Version="2012-10-17"), queue_policy()).changes
 
 
-def attached(**more: Any) -> dict[str, Any]:
-    return {"VpcConfig": {"SubnetIds": ["subnet-0706a713159293eeb"], **more}}
+def build_vpc_config(**extra: Any) -> dict[str, Any]:
+    return {"VpcConfig": {"SubnetIds": ["subnet-0706a713159293eeb"], **extra}}
 
 
-def origins(**custom: Any) -> dict[str, Any]:
-    held = {"Id": "shop", "DomainName": "shop.example.org", "CustomOriginConfig": {"HTTPPort": 80, **custom}}
-    return {"DistributionConfig": {"Origins": [held]}}
+def build_origins(**custom: Any) -> dict[str, Any]:
+    origin = {
+        "Id": "shop",
+        "DomainName": "shop.example.org",
+        "CustomOriginConfig": {"HTTPPort": 80, **custom},
+    }
+    return {"DistributionConfig": {"Origins": [origin]}}
 
 
 def test_new_service_setting_is_ignored_while_inactive(
     diff: Diff,
 ) -> None:
-    for kind, block, idle, used in (
+    for kind, block, inactive, active in (
         (
             "AWS::Lambda::Function",
-            attached,
+            build_vpc_config,
             {"Ipv6AllowedForDualStack": False},
             {"Ipv6AllowedForDualStack": True},
         ),
-        ("AWS::CloudFront::Distribution", origins, {"IpAddressType": "ipv4"}, {"IpAddressType": "dualstack"}),
+        (
+            "AWS::CloudFront::Distribution",
+            build_origins,
+            {"IpAddressType": "ipv4"},
+            {"IpAddressType": "dualstack"},
+        ),
     ):
         captured = block()
-        assert diff(kind, captured, block(**idle), observed=captured).changes == ()
-        assert diff(kind, captured, block(**used), observed=captured).changes
+        assert diff(kind, captured, block(**inactive), observed=captured).changes == ()
+        assert diff(kind, captured, block(**active), observed=captured).changes
 
 
 def test_disabling_a_default_on_flag_is_drift(diff: Diff) -> None:
@@ -131,5 +140,5 @@ def test_new_service_feature_is_ignored_while_disabled(diff: Diff) -> None:
     before = {"Features": [{"Name": "S3_DATA_EVENTS", "Status": "ENABLED"}]}
     for status, drifted in (("DISABLED", False), ("ENABLED", True)):
         after = {"Features": [*before["Features"], {"Name": "LAMBDA_NETWORK_LOGS", "Status": status}]}
-        found = diff("AWS::GuardDuty::Detector", before, after, observed=before)
-        assert bool(found.changes) is drifted
+        result = diff("AWS::GuardDuty::Detector", before, after, observed=before)
+        assert bool(result.changes) is drifted

@@ -7,11 +7,11 @@ from typing import Any, ClassVar
 
 import pytest
 
-from driftwarden.compare import Comparison
-from driftwarden.model import ABSENT, Change, Record
+from driftwarden.compare import ComparisonResult
+from driftwarden.model import ABSENT, Change, ResourceState
 
-Diff = Callable[..., Comparison]
-Neighbour = Callable[..., Record]
+Diff = Callable[..., ComparisonResult]
+MakeSibling = Callable[..., ResourceState]
 
 
 ADMIN = ["arn:aws:iam::aws:policy/AdministratorAccess"]
@@ -19,16 +19,18 @@ ADMIN = ["arn:aws:iam::aws:policy/AdministratorAccess"]
 
 @pytest.mark.parametrize("captured", [[], {}, None])
 def test_value_in_property_observed_empty_is_undeclared(diff: Diff, captured: Any) -> None:
-    found = diff("AWS::IAM::Role", {}, {"ManagedPolicyArns": ADMIN}, observed={"ManagedPolicyArns": captured})
-    assert found.changes == ()
-    assert found.appeared == (Change(path=("ManagedPolicyArns",), state=captured, aws=ADMIN),)
+    result = diff(
+        "AWS::IAM::Role", {}, {"ManagedPolicyArns": ADMIN}, observed={"ManagedPolicyArns": captured}
+    )
+    assert result.changes == ()
+    assert result.undeclared == (Change(path=("ManagedPolicyArns",), state=captured, aws=ADMIN),)
 
 
 def test_value_in_declared_empty_list_is_drift(diff: Diff) -> None:
     observed: dict[str, Any] = {"ManagedPolicyArns": []}
-    found = diff("AWS::IAM::Role", observed, {"ManagedPolicyArns": ADMIN}, observed=observed)
-    assert found.changes
-    assert found.appeared == ()
+    result = diff("AWS::IAM::Role", observed, {"ManagedPolicyArns": ADMIN}, observed=observed)
+    assert result.changes
+    assert result.undeclared == ()
 
 
 def test_change_to_observed_undeclared_property_is_drift(diff: Diff) -> None:
@@ -40,33 +42,33 @@ def test_change_to_observed_undeclared_property_is_drift(diff: Diff) -> None:
 def test_empty_values_are_not_reported(diff: Diff) -> None:
     nothing: tuple[dict[str, Any], ...] = ({}, {"ManagedPolicyArns": []}, {"ManagedPolicyArns": None})
     for live in nothing:
-        found = diff("AWS::IAM::Role", {}, live, observed={"ManagedPolicyArns": []})
-        assert found.appeared == ()
+        result = diff("AWS::IAM::Role", {}, live, observed={"ManagedPolicyArns": []})
+        assert result.undeclared == ()
 
 
 def test_new_tags_and_policies_are_undeclared(diff: Diff) -> None:
     tags, policy = [{"Key": "edited-by", "Value": "console"}], {"Statement": [{"Effect": "Allow"}]}
-    found = diff(
+    result = diff(
         "AWS::Events::EventBus", {}, {"Name": "bus", "Tags": tags, "Policy": policy}, observed={"Name": "bus"}
     )
-    assert found.changes == ()
-    assert {change.path for change in found.appeared} == {("Tags",), ("Policy",)}
-    assert all(change.state is ABSENT for change in found.appeared)
+    assert result.changes == ()
+    assert {change.path for change in result.undeclared} == {("Tags",), ("Policy",)}
+    assert all(change.state is ABSENT for change in result.undeclared)
 
 
 def test_other_unobserved_properties_are_ignored(diff: Diff) -> None:
     live = {"Name": "bus", "LogConfig": {"Level": "OFF"}, "Tags": [{"Key": "aws:x", "Value": "y"}]}
-    assert diff("AWS::Events::EventBus", {}, live, observed={"Name": "bus"}).appeared == ()
+    assert diff("AWS::Events::EventBus", {}, live, observed={"Name": "bus"}).undeclared == ()
 
 
-def test_policy_set_by_sibling_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
-    owner = neighbour("AWS::Events::EventBusPolicy", properties={"EventBusName": "subject"})
+def test_policy_set_by_sibling_is_ignored(diff: Diff, make_sibling: MakeSibling) -> None:
+    owner = make_sibling("AWS::Events::EventBusPolicy", properties={"EventBusName": "subject"})
     live = {"Name": "bus", "Policy": {"Statement": [{"Effect": "Allow"}]}}
     context = {"observed": {"Name": "bus"}, "neighbours": (owner,)}
-    assert diff("AWS::Events::EventBus", {}, live, **context).appeared == ()
+    assert diff("AWS::Events::EventBus", {}, live, **context).undeclared == ()
 
 
-class TestOnATemplateBaseline:
+class TestTemplateBaseline:
     """Without an observed baseline, only values that cannot be AWS defaults are reported."""
 
     @pytest.mark.parametrize(
@@ -86,9 +88,9 @@ class TestOnATemplateBaseline:
         ],
     )
     def test_user_added_value_is_undeclared(self, diff: Diff, kind: str, live: Any) -> None:
-        found = diff(kind, {}, live)
-        assert found.changes == ()
-        assert [(change.path, change.state) for change in found.appeared] == [((*live,), ABSENT)]
+        result = diff(kind, {}, live)
+        assert result.changes == ()
+        assert [(change.path, change.state) for change in result.undeclared] == [((*live,), ABSENT)]
 
     @pytest.mark.parametrize(
         ("kind", "live"),
@@ -107,14 +109,14 @@ class TestOnATemplateBaseline:
         ],
     )
     def test_aws_default_is_ignored(self, diff: Diff, kind: str, live: Any) -> None:
-        assert diff(kind, {}, live).appeared == ()
+        assert diff(kind, {}, live).undeclared == ()
 
     def test_added_variable_is_reported_at_its_own_path(self, diff: Diff) -> None:
         declared = {"Environment": {"Variables": {"MODE": "live"}}}
         live = {"Environment": {"Variables": {"MODE": "live", "EXTRA": "1"}}}
-        found = diff("AWS::Lambda::Function", declared, live)
-        assert found.changes == ()
-        assert found.appeared == (Change(path=("Environment", "Variables", "EXTRA"), aws="1"),)
+        result = diff("AWS::Lambda::Function", declared, live)
+        assert result.changes == ()
+        assert result.undeclared == (Change(path=("Environment", "Variables", "EXTRA"), aws="1"),)
 
     NETWORK: ClassVar[dict[str, Any]] = {"Subnets": ["subnet-1"], "SecurityGroups": ["sg-1"]}
 
@@ -147,9 +149,9 @@ class TestOnATemplateBaseline:
     def test_nested_non_default_value_is_undeclared(
         self, diff: Diff, kind: str, template: Any, live: Any, path: tuple[str, ...]
     ) -> None:
-        found = diff(kind, template, live)
-        assert found.changes == ()
-        assert [(change.path, change.state) for change in found.appeared] == [(path, ABSENT)]
+        result = diff(kind, template, live)
+        assert result.changes == ()
+        assert [(change.path, change.state) for change in result.undeclared] == [(path, ABSENT)]
 
     @pytest.mark.parametrize(
         ("kind", "template", "live"),
@@ -171,50 +173,50 @@ class TestOnATemplateBaseline:
         ],
     )
     def test_nested_default_is_ignored(self, diff: Diff, kind: str, template: Any, live: Any) -> None:
-        found = diff(kind, template, live)
-        assert (found.changes, found.appeared) == ((), ())
+        result = diff(kind, template, live)
+        assert (result.changes, result.undeclared) == ((), ())
 
     def test_undeclared_element_field_is_reported_at_the_list(self, diff: Diff) -> None:
-        def task(**more: Any) -> dict[str, Any]:
-            mounts = [{"SourceVolume": "v", "ContainerPath": "/v", **more}]
+        def task(**extra: Any) -> dict[str, Any]:
+            mounts = [{"SourceVolume": "v", "ContainerPath": "/v", **extra}]
             return {"ContainerDefinitions": [{"Name": "api", "Image": "i", "MountPoints": mounts}]}
 
         kind, path = "AWS::ECS::TaskDefinition", ("ContainerDefinitions",)
-        assert diff(kind, task(), task(ReadOnly=False)).appeared == ()
-        found = diff(kind, task(), task(ReadOnly=True))
-        assert found.changes == ()
-        assert [change.path for change in found.appeared] == [path]
+        assert diff(kind, task(), task(ReadOnly=False)).undeclared == ()
+        result = diff(kind, task(), task(ReadOnly=True))
+        assert result.changes == ()
+        assert [change.path for change in result.undeclared] == [path]
 
 
-class TestDeclaredAndNotCaptured:
+class TestDeclaredButNotObserved:
     """Properties missing from the observed baseline are compared with the template."""
 
     def test_difference_from_template_is_drift(self, diff: Diff) -> None:
         template = {"VpcId": "vpc-1", "Tags": [{"Key": "Name", "Value": "private"}]}
         captured = {"VpcId": "vpc-1"}
         same = diff("AWS::EC2::RouteTable", template, template, observed=captured)
-        assert (same.changes, same.appeared) == ((), ())
+        assert (same.changes, same.undeclared) == ((), ())
         for tags in ([*template["Tags"], {"Key": "edited-by", "Value": "console"}], [], None):
             edited = {**template, "Tags": tags}
-            found = diff("AWS::EC2::RouteTable", template, edited, observed=captured)
-            assert found.changes == (Change(path=("Tags",), state=template["Tags"], aws=tags),)
-            assert found.appeared == ()
+            result = diff("AWS::EC2::RouteTable", template, edited, observed=captured)
+            assert result.changes == (Change(path=("Tags",), state=template["Tags"], aws=tags),)
+            assert result.undeclared == ()
 
     def test_template_normalization_applies(self, diff: Diff) -> None:
         template = {"Role": "crawler", "Name": "lake"}
         arn = "arn:aws:iam::111122223333:role/{}"
         for name, drifted in (("crawler", False), ("other", True)):
             live = {"Name": "lake", "Role": arn.format(name)}
-            found = diff("AWS::Glue::Crawler", template, live, observed={"Name": "lake"})
-            assert bool(found.changes) is drifted
+            result = diff("AWS::Glue::Crawler", template, live, observed={"Name": "lake"})
+            assert bool(result.changes) is drifted
 
     def test_shortened_retention_is_drift(self, diff: Diff) -> None:
         kind, captured = "AWS::RDS::DBInstance", {"Engine": "postgres"}
         template = {**captured, "BackupRetentionPeriod": 7}
         for days, drifted in ((7, False), ("7", False), (0, True)):
-            found = diff(kind, template, {**captured, "BackupRetentionPeriod": days}, observed=captured)
-            assert bool(found.changes) is drifted
-            assert found.appeared == ()
+            result = diff(kind, template, {**captured, "BackupRetentionPeriod": days}, observed=captured)
+            assert bool(result.changes) is drifted
+            assert result.undeclared == ()
 
     def test_unreturned_property_is_not_drift(self, diff: Diff) -> None:
         template = {"Engine": "postgres", "BackupRetentionPeriod": 7}
@@ -234,8 +236,8 @@ class TestDeclaredAndNotCaptured:
         assert undeclared.changes == (Change(path=path, aws="ENABLED"),)
 
     def test_element_field_is_compared_with_template(self, diff: Diff) -> None:
-        def task(**more: Any) -> dict[str, Any]:
-            return {"ContainerDefinitions": [{"Name": "api", "Image": "i", **more}]}
+        def task(**extra: Any) -> dict[str, Any]:
+            return {"ContainerDefinitions": [{"Name": "api", "Image": "i", **extra}]}
 
         kind, template, captured = "AWS::ECS::TaskDefinition", task(User="1000"), task()
         assert diff(kind, template, template, observed=captured).changes == ()
@@ -244,8 +246,8 @@ class TestDeclaredAndNotCaptured:
 
     def test_field_declared_on_another_element_is_drift(self, diff: Diff) -> None:
         def tasks(sidecar: dict[str, Any], app: dict[str, Any]) -> dict[str, Any]:
-            own = {"Name": "sidecar", "Image": "s", **sidecar}, {"Name": "app", "Image": "a", **app}
-            return {"ContainerDefinitions": list(own)}
+            containers = {"Name": "sidecar", "Image": "s", **sidecar}, {"Name": "app", "Image": "a", **app}
+            return {"ContainerDefinitions": list(containers)}
 
         kind, privileged = "AWS::ECS::TaskDefinition", {"Privileged": True}
         template, captured = tasks({}, privileged), tasks({}, {})
@@ -260,8 +262,8 @@ class TestDeclaredAndNotCaptured:
         described = group({"Description": "office"})
         assert diff("AWS::EC2::SecurityGroup", group({}), described, observed=group({})).changes
         for order in (1, -1):
-            found = diff("AWS::EC2::SecurityGroup", group({}, order), group({}), observed=group({}))
-            assert found.changes == ()
+            result = diff("AWS::EC2::SecurityGroup", group({}, order), group({}), observed=group({}))
+            assert result.changes == ()
 
     def test_ambiguous_elements_are_matched_by_index(self, diff: Diff) -> None:
         def rules(*texts: str) -> dict[str, Any]:
@@ -278,27 +280,27 @@ class TestDeclaredAndNotCaptured:
             return {"Environment": {"Variables": variables}}
 
         template = function(LOG="debug")
-        found = diff(
+        result = diff(
             "AWS::Lambda::Function", template, function(LOG="debug", TRACE="debug"), observed=template
         )
-        assert found.changes == (Change(path=("Environment", "Variables", "TRACE"), aws="debug"),)
+        assert result.changes == (Change(path=("Environment", "Variables", "TRACE"), aws="debug"),)
 
     def test_reference_is_skipped_and_other_fields_are_compared(self, diff: Diff) -> None:
         for text in ("{{resolve:secretsmanager:db:SecretString:user}}", "***"):
             template = {"Settings": [{"Name": "user", "Value": text}]}
             for name, drifted in (("user", False), ("other", True)):
                 live = {"Other": 1, "Settings": [{"Name": name, "Value": "admin"}]}
-                found = diff("AWS::Unheard::Of", template, live, observed={"Other": 1})
-                assert bool(found.changes) is drifted
-                assert found.appeared == ()
+                result = diff("AWS::Unheard::Of", template, live, observed={"Other": 1})
+                assert bool(result.changes) is drifted
+                assert result.undeclared == ()
 
 
-def test_sibling_policy_attached_by_role_name_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
-    owner = neighbour("AWS::IAM::Policy", properties={"PolicyName": "p", "Roles": ["runner"]})
+def test_sibling_policy_attached_by_role_name_is_ignored(diff: Diff, make_sibling: MakeSibling) -> None:
+    owner = make_sibling("AWS::IAM::Policy", properties={"PolicyName": "p", "Roles": ["runner"]})
     template = {"RoleName": "runner"}
-    for name, appears in (("p", False), ("rogue", True)):
+    for name, is_reported in (("p", False), ("rogue", True)):
         live = {**template, "Policies": [{"PolicyName": name}]}
-        found = diff(
+        result = diff(
             "AWS::IAM::Role", template, live, observed={**template, "Policies": []}, neighbours=(owner,)
         )
-        assert bool(found.appeared) is appears
+        assert bool(result.undeclared) is is_reported

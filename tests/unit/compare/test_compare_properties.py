@@ -8,16 +8,21 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from driftwarden.compare import Context, compare
-from driftwarden.compare.canonical.arns import hosted_zone, log_group
-from driftwarden.compare.canonical.bag import leftovers
-from driftwarden.compare.canonical.dns import dns_name
-from driftwarden.compare.canonical.document import parsed
-from driftwarden.compare.canonical.policy import policy
-from driftwarden.compare.canonical.text import instant, pem, schedule, units
-from driftwarden.model import Record
-from driftwarden.resources.convert import ip_protocol
-from driftwarden.resources.network import network
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.canonical.arns import normalize_hosted_zone_id, normalize_log_group_arn
+from driftwarden.compare.canonical.bag import find_unmatched
+from driftwarden.compare.canonical.dns import normalize_dns_name
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import normalize_policy
+from driftwarden.compare.canonical.text import (
+    normalize_pem,
+    normalize_schedule,
+    normalize_task_size,
+    normalize_timestamp,
+)
+from driftwarden.model import ResourceState
+from driftwarden.resources.convert import normalize_ip_protocol
+from driftwarden.resources.network import normalize_cidr
 
 texts = st.text(st.characters(codec="utf-8"), max_size=12)
 scalars = st.one_of(texts, st.integers(-10_000, 10_000), st.booleans(), st.none())
@@ -26,62 +31,64 @@ json_values = st.recursive(
     lambda inner: st.one_of(st.lists(inner, max_size=4), st.dictionaries(texts, inner, max_size=4)),
     max_leaves=12,
 )
-bags = st.dictionaries(st.sampled_from(["Environment", "Tags", "Policies", "Name", "Other"]), json_values)
+property_maps = st.dictionaries(
+    st.sampled_from(["Environment", "Tags", "Policies", "Name", "Other"]), json_values
+)
 types = st.sampled_from(
     ["AWS::Lambda::Function", "AWS::IAM::Role", "AWS::EC2::SecurityGroup", "AWS::Unheard::Of"]
 )
-quick = settings(max_examples=150, deadline=None)
+fast_settings = settings(max_examples=150, deadline=None)
 
 
-def run(resource_type: str, baseline: Any, live: Any, *, observed: bool = True) -> Any:
-    record = Record(
+def run_comparison(resource_type: str, baseline: Any, live: Any, *, observed: bool = True) -> Any:
+    record = ResourceState(
         logical_id="R",
         resource_type=resource_type,
         physical_id="r",
         properties=baseline,
         observed=baseline if observed else None,
     )
-    context = Context(region="eu-west-1", account_id=None, siblings={"R": record})
+    context = ComparisonContext(region="eu-west-1", account_id=None, siblings={"R": record})
     return compare(record, baseline, live, context)
 
 
-def backwards(value: Any) -> Any:
+def reverse_keys(value: Any) -> Any:
     if isinstance(value, dict):
-        return {key: backwards(value[key]) for key in reversed(value)}
-    return [backwards(item) for item in value] if isinstance(value, list) else value
+        return {key: reverse_keys(value[key]) for key in reversed(value)}
+    return [reverse_keys(item) for item in value] if isinstance(value, list) else value
 
 
-@quick
-@given(types, bags, st.booleans())
+@fast_settings
+@given(types, property_maps, st.booleans())
 def test_identical_values_are_clean(resource_type: str, value: Any, observed: bool) -> None:
-    found = run(resource_type, value, copy.deepcopy(value), observed=observed)
-    assert found.changes == found.appeared == ()
+    result = run_comparison(resource_type, value, copy.deepcopy(value), observed=observed)
+    assert result.changes == result.appeared == ()
 
 
-@quick
-@given(types, bags, bags, st.booleans())
+@fast_settings
+@given(types, property_maps, property_maps, st.booleans())
 def test_key_order_is_ignored(resource_type: str, baseline: Any, live: Any, observed: bool) -> None:
-    def paths(found: Any) -> Any:
-        return {change.path for change in found.changes}, {change.path for change in found.appeared}
+    def paths(result: Any) -> Any:
+        return {change.path for change in result.changes}, {change.path for change in result.appeared}
 
-    straight = run(resource_type, baseline, live, observed=observed)
-    assert paths(straight) == paths(
-        run(resource_type, backwards(baseline), backwards(live), observed=observed)
+    original = run_comparison(resource_type, baseline, live, observed=observed)
+    assert paths(original) == paths(
+        run_comparison(resource_type, reverse_keys(baseline), reverse_keys(live), observed=observed)
     )
 
 
-def places(value: Any, path: Any = ()) -> Any:
+def iter_leaf_paths(value: Any, path: Any = ()) -> Any:
     if isinstance(value, dict):
         for key, item in value.items():
-            yield from places(item, (*path, key))
+            yield from iter_leaf_paths(item, (*path, key))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from places(item, (*path, index))
+            yield from iter_leaf_paths(item, (*path, index))
     else:
         yield path
 
 
-readable = st.dictionaries(
+readable_properties = st.dictionaries(
     st.sampled_from(["FunctionName", "Handler", "Timeout", "Layers", "Environment"]),
     st.recursive(
         st.one_of(st.text("abcxyz", min_size=1, max_size=8), st.integers(1, 999)),
@@ -95,31 +102,41 @@ readable = st.dictionaries(
 )
 
 
-@quick
-@given(readable, st.data(), st.booleans())
+@fast_settings
+@given(readable_properties, st.data(), st.booleans())
 def test_any_leaf_edit_is_detected(value: Any, data: st.DataObject, observed: bool) -> None:
-    path = data.draw(st.sampled_from(sorted(places(value), key=repr)))
+    path = data.draw(st.sampled_from(sorted(iter_leaf_paths(value), key=repr)))
     live = copy.deepcopy(value)
     node = live
     for step in path[:-1]:
         node = node[step]
     node[path[-1]] = f"{node[path[-1]]}-edited"
-    found = run("AWS::Lambda::Function", value, live, observed=observed)
-    assert {change.path[0] for change in found.changes} == {path[0]}
+    result = run_comparison("AWS::Lambda::Function", value, live, observed=observed)
+    assert {change.path[0] for change in result.changes} == {path[0]}
 
 
-@quick
+@fast_settings
 @given(texts)
 def test_string_normalizers_are_idempotent(text: str) -> None:
-    for form in (dns_name, network, ip_protocol, schedule, instant, units, pem, log_group, hosted_zone):
-        assert form(form(text)) == form(text)
+    for normalize in (
+        normalize_dns_name,
+        normalize_cidr,
+        normalize_ip_protocol,
+        normalize_schedule,
+        normalize_timestamp,
+        normalize_task_size,
+        normalize_pem,
+        normalize_log_group_arn,
+        normalize_hosted_zone_id,
+    ):
+        assert normalize(normalize(text)) == normalize(text)
 
 
-@quick
+@fast_settings
 @given(json_values)
 def test_json_parsing_is_idempotent(value: Any) -> None:
-    once = parsed(value)
-    assert isinstance(once, str) or parsed(once) is once
+    once = try_parse_json(value)
+    assert isinstance(once, str) or try_parse_json(once) is once
 
 
 names = st.text("ab*", min_size=1, max_size=3)
@@ -137,27 +154,27 @@ statements = st.fixed_dictionaries(
 )
 
 
-@quick
+@fast_settings
 @given(st.lists(statements, max_size=3))
 def test_policy_normalization_is_idempotent(listed: Any) -> None:
-    once = policy({"Version": "2012-10-17", "Statement": listed})
-    assert policy(once) == once
+    once = normalize_policy({"Version": "2012-10-17", "Statement": listed})
+    assert normalize_policy(once) == once
 
 
-@quick
+@fast_settings
 @given(st.lists(st.integers(0, 5), max_size=8), st.lists(st.integers(0, 5), max_size=8))
 def test_unmatched_elements_are_the_multiset_difference(left: Any, right: Any) -> None:
     def same(a: Any, b: Any) -> Any:
         return a == b
 
-    missing, extra = leftovers(left, right, same)
+    missing, extra = find_unmatched(left, right, same)
     assert sorted([*missing, *right]) == sorted([*left, *extra])
     assert not set(missing) & set(extra)
 
 
-@quick
+@fast_settings
 @given(st.permutations(["a", "b", "ab", "abc"]))
 def test_pairing_finds_a_maximum_matching(wanted: list[str]) -> None:
     covers = {"a": {"ab", "abc"}, "b": {"ab"}, "ab": {"abc", "x"}, "abc": {"x"}}
-    missing, extra = leftovers(wanted[:3], ["ab!", "abc!", "x!"], lambda a, b: b[:-1] in covers[a])
+    missing, extra = find_unmatched(wanted[:3], ["ab!", "abc!", "x!"], lambda a, b: b[:-1] in covers[a])
     assert missing == extra == []

@@ -4,32 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 from driftwarden.model import ABSENT, Change
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 
 QUEUE = "AWS::SQS::Queue"
 
 
 def test_change_contains_both_original_values(diff: Diff) -> None:
-    found = diff(QUEUE, {"VisibilityTimeout": 30}, {"VisibilityTimeout": 77})
-    assert found.changes == (Change(path=("VisibilityTimeout",), state=30, aws=77),)
+    result = diff(QUEUE, {"VisibilityTimeout": 30}, {"VisibilityTimeout": 77})
+    assert result.changes == (Change(path=("VisibilityTimeout",), state=30, aws=77),)
 
 
 def test_nested_maps_are_walked_key_by_key(diff: Diff) -> None:
-    found = diff(
+    result = diff(
         "AWS::S3::Bucket",
         {"VersioningConfiguration": {"Status": "Enabled"}},
         {"VersioningConfiguration": {"Status": "Suspended"}},
     )
-    assert [change.path for change in found.changes] == [("VersioningConfiguration", "Status")]
+    assert [change.path for change in result.changes] == [("VersioningConfiguration", "Status")]
 
 
 def test_lists_are_reported_whole_at_their_own_path(diff: Diff) -> None:
-    found = diff("AWS::Lambda::Function", {"Layers": ["a:1", "b:2"]}, {"Layers": ["a:1", "b:3"]})
-    assert found.changes == (Change(path=("Layers",), state=["a:1", "b:2"], aws=["a:1", "b:3"]),)
+    result = diff("AWS::Lambda::Function", {"Layers": ["a:1", "b:2"]}, {"Layers": ["a:1", "b:3"]})
+    assert result.changes == (Change(path=("Layers",), state=["a:1", "b:2"], aws=["a:1", "b:3"]),)
 
 
 def test_top_level_properties_that_only_aws_has_are_not_drift(diff: Diff) -> None:
@@ -42,8 +42,8 @@ def test_a_nested_key_that_only_aws_has_is_drift_on_an_observed_baseline_only(di
     before = {"Environment": {"Variables": {"MODE": "live"}}}
     after = {"Environment": {"Variables": {"MODE": "live", "EXTRA": "1"}}}
     assert diff("AWS::Lambda::Function", before, after).changes == ()
-    found = diff("AWS::Lambda::Function", before, after, observed=before)
-    assert found.changes == (Change(path=("Environment", "Variables", "EXTRA"), state=ABSENT, aws="1"),)
+    result = diff("AWS::Lambda::Function", before, after, observed=before)
+    assert result.changes == (Change(path=("Environment", "Variables", "EXTRA"), state=ABSENT, aws="1"),)
 
 
 def test_removed_property_has_absent_live_value(diff: Diff) -> None:
@@ -127,9 +127,9 @@ def test_unknown_type_is_compared_literally(diff: Diff) -> None:
 
 def test_field_names_match_schema_ignoring_case(diff: Diff) -> None:
     step = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"sourceColumn": "a"}}}
-    spelled = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"SourceColumn": "a"}}}
+    recased = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"SourceColumn": "a"}}}
     other = {"Action": {"Operation": "UPPER_CASE", "Parameters": {"SourceColumn": "b"}}}
-    assert diff("AWS::DataBrew::Recipe", {"Steps": [step]}, {"Steps": [spelled]}).changes == ()
+    assert diff("AWS::DataBrew::Recipe", {"Steps": [step]}, {"Steps": [recased]}).changes == ()
     assert diff("AWS::DataBrew::Recipe", {"Steps": [step]}, {"Steps": [other]}).changes
 
 

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Context, compare
-from driftwarden.model import Record
-from driftwarden.schema import Shape, known_types, schema_of
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.model import ResourceState
+from driftwarden.schema import Shape, get_schema, list_known_types
 
-SERVICES = sorted({name.split("::")[1] for name in known_types()})
+SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
 TEXTS = (
     *("alpha", "12", "007", "true", "8.0", "tcp", "default", "$LATEST", "ENABLED", "1700000000"),
     *("arn:aws:iam::111122223333:role/team/r", "arn:aws:logs:eu-west-1:111122223333:log-group:/g:*"),
@@ -28,33 +28,31 @@ STATEMENT = {
 }
 DOCUMENTS = ({"name": "text", "count": 5, "on": True, "list": ["x", "y"]}, {"Statement": [STATEMENT]})
 IDENTITIES = ("Key", "Name", "Id", "Priority")
-DEEP = 5
+MAX_DEPTH = 5
 
 
-def sample(shape: Shape, pick: random.Random, depth: int = 0) -> Any:
+def generate_value(shape: Shape, rng: random.Random, depth: int = 0) -> Any:
     """Generate a value for a schema shape, or None beyond the depth limit."""
-    if depth > DEEP:
+    if depth > MAX_DEPTH:
         return None
     if shape.properties:
-        members = {name: sample(shape.member(name), pick, depth + 1) for name in shape.properties}
+        members = {name: generate_value(shape.get_field(name), rng, depth + 1) for name in shape.properties}
         return {name: value for name, value in members.items() if value is not None} or None
-    if "array" in shape.kinds:
-        items = [sample(shape.element, pick, depth + 1) for _ in range(2)]
-        return told_apart([item for item in items if item is not None]) or None
-    if "object" in shape.kinds or shape.free_map:
-        return (
-            {"Some.key": "text", "Other": "12"} if shape.free_map else copy.deepcopy(pick.choice(DOCUMENTS))
-        )
-    return scalar(shape.kinds, pick)
+    if "array" in shape.json_types:
+        items = [generate_value(shape.element, rng, depth + 1) for _ in range(2)]
+        return make_identities_unique([item for item in items if item is not None]) or None
+    if "object" in shape.json_types or shape.is_map:
+        return {"Some.key": "text", "Other": "12"} if shape.is_map else copy.deepcopy(rng.choice(DOCUMENTS))
+    return generate_scalar(shape.json_types, rng)
 
 
-def scalar(kinds: tuple[str, ...], pick: random.Random) -> Any:
+def generate_scalar(kinds: tuple[str, ...], rng: random.Random) -> Any:
     if "boolean" in kinds:
-        return pick.choice((True, False))
-    return pick.choice((0, 5, 443, -1)) if {"integer", "number"} & set(kinds) else pick.choice(TEXTS)
+        return rng.choice((True, False))
+    return rng.choice((0, 5, 443, -1)) if {"integer", "number"} & set(kinds) else rng.choice(TEXTS)
 
 
-def told_apart(items: list[Any]) -> list[Any]:
+def make_identities_unique(items: list[Any]) -> list[Any]:
     for number, item in enumerate(items):
         for name in IDENTITIES if isinstance(item, dict) else ():
             if name in item:
@@ -62,15 +60,15 @@ def told_apart(items: list[Any]) -> list[Any]:
     return items
 
 
-def leaves(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
+def iter_leaf_paths(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
     if isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from leaves(item, (*path, key))
+            yield from iter_leaf_paths(item, (*path, key))
     else:
         yield path
 
 
-def edited(value: Any) -> Any:
+def edit_scalar(value: Any) -> Any:
     if isinstance(value, bool):
         return not value
     if isinstance(value, int):
@@ -80,29 +78,29 @@ def edited(value: Any) -> Any:
     return "false" if value == "true" else f"{value}-edited-by-hand"
 
 
-def with_edit(bag: Any, path: tuple[Any, ...]) -> Any:
-    live = copy.deepcopy(bag)
+def apply_edit(properties: Any, path: tuple[Any, ...]) -> Any:
+    live = copy.deepcopy(properties)
     node = live
     for step in path[:-1]:
         node = node[step]
-    node[path[-1]] = edited(node[path[-1]])
+    node[path[-1]] = edit_scalar(node[path[-1]])
     return live
 
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_an_edit_of_a_declared_value_is_reported(service: str) -> None:
-    pick = random.Random(service)  # noqa: S311
-    hidden: list[str] = []
-    for name in sorted(known_types()):
-        schema = schema_of(name)
+    rng = random.Random(service)  # noqa: S311
+    missed: list[str] = []
+    for name in sorted(list_known_types()):
+        schema = get_schema(name)
         if not name.startswith(f"AWS::{service}::") or schema is None:
             continue
-        bag = sample(schema.root, pick) or {}
-        record = Record(logical_id="R", resource_type=name, physical_id="r", properties=bag)
-        context = Context(region="eu-west-1", account_id="111122223333", siblings={"R": record})
-        places = list(leaves(bag))
-        for path in pick.sample(places, min(8, len(places))):
-            found = compare(record, bag, with_edit(bag, path), context)
-            if path[0] not in {change.path[0] for change in found.changes}:
-                hidden.append(f"{name}: {path}")
-    assert hidden == []
+        properties = generate_value(schema.root, rng) or {}
+        record = ResourceState(logical_id="R", resource_type=name, physical_id="r", properties=properties)
+        context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"R": record})
+        paths = list(iter_leaf_paths(properties))
+        for path in rng.sample(paths, min(8, len(paths))):
+            result = compare(record, properties, apply_edit(properties, path), context)
+            if path[0] not in {change.path[0] for change in result.changes}:
+                missed.append(f"{name}: {path}")
+    assert missed == []

@@ -6,30 +6,30 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.compare import names
-from driftwarden.compare.lists import ID_LISTS
-from driftwarden.compare.rules import Place, root
+from driftwarden.compare.lists import ID_LIST_FORMATS
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.model import ABSENT
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.registry import all_types, declared
-from driftwarden.schema import known_types, schema_of
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.schema import get_schema, list_known_types
 from tests.checks import Checks
 
-DEEPEST = 16
+MAX_DEPTH = 16
 
 each_described_type = Checks()
 
 
-def paths_of(resource_type: str) -> Any:
-    known = declared(resource_type)
-    assert known is not None
-    for path, prop in known.properties.items():
+def iter_declared_paths(resource_type: str) -> Any:
+    spec = get_declaration(resource_type)
+    assert spec is not None
+    for path, prop in spec.properties.items():
         if (
-            not known.has_reader
+            not spec.has_reader
             or prop.kind
             or prop.default is not ABSENT
-            or prop.unread
-            or prop.users_own
-            or prop.stores
+            or prop.unreadable_reason
+            or prop.never_defaulted
+            or prop.normalize
         ):
             yield path
         if prop.alternate or prop.substitutions:
@@ -38,101 +38,111 @@ def paths_of(resource_type: str) -> Any:
 
 @each_described_type
 def test_declared_paths_exist_in_schema(resource_type: str) -> None:
-    schema = schema_of(resource_type)
+    schema = get_schema(resource_type)
     assert schema is not None
-    for path in paths_of(resource_type):
+    for path in iter_declared_paths(resource_type):
         shape = schema.root
         for step in path.split("."):
-            shape = shape.element if step == "*" else shape.member(step)
+            shape = shape.element if step == "*" else shape.get_field(step)
         assert shape.known, f"{resource_type} has no {path}"
 
 
 @each_described_type
 def test_write_only_properties_are_not_redeclared(resource_type: str) -> None:
-    known = declared(resource_type)
-    schema = schema_of(resource_type)
-    assert known is not None
+    spec = get_declaration(resource_type)
+    schema = get_schema(resource_type)
+    assert spec is not None
     assert schema is not None
-    said = {".".join(path) for path in schema.write_only}
-    assert not said & {path for path, prop in known.properties.items() if prop.unread}
+    write_only = {".".join(path) for path in schema.write_only}
+    assert not write_only & {path for path, prop in spec.properties.items() if prop.unreadable_reason}
 
 
 @each_described_type
 def test_known_unordered_lists_are_not_redeclared(resource_type: str) -> None:
-    known = declared(resource_type)
-    assert known is not None
-    sets = [path for path, prop in known.properties.items() if prop.kind is Kind.SET]
-    places = {path: at(root(resource_type), path) for path in sets}
-    assert [path for path, place in places.items() if is_known_set(place)] == []
+    spec = get_declaration(resource_type)
+    assert spec is not None
+    sets = [path for path, prop in spec.properties.items() if prop.kind is ComparisonKind.SET]
+    contexts = {path: get_context(get_root_context(resource_type), path) for path in sets}
+    assert [path for path, context in contexts.items() if is_known_set(context)] == []
 
 
-def at(place: Place, path: str) -> Place:
+def get_context(context: PropertyContext, path: str) -> PropertyContext:
     for step in path.split("."):
-        place = place.element if step == "*" else place.member(step)
-    return place
+        context = context.element if step == "*" else context.get_child(step)
+    return context
 
 
-def is_known_set(place: Place) -> bool:
+def is_known_set(context: PropertyContext) -> bool:
     """Return whether the schema or a name rule already treats the list as unordered."""
-    shape, name = place.shape, place.list_name
-    if name in names.SEQUENCES or place.free or place.matcher:
+    shape, name = context.shape, context.list_name
+    if name in names.ORDERED_LISTS or context.free or context.matcher:
         return False
     element = shape.element
-    single = bool(element.kinds) and not {"object", "array"} & set(element.kinds)
+    single = bool(element.json_types) and not {"object", "array"} & set(element.json_types)
     pairs = any(
-        set(element.properties) <= set(pair) and element.member(pair[0]).required for pair in names.PAIRS
+        set(element.properties) <= set(pair) and element.get_field(pair[0]).required
+        for pair in names.NAME_VALUE_FIELDS
     )
     return (
         shape.unordered
-        or shape.format in ID_LISTS
-        or name in names.SETS
-        or names.ARNS.search(name) is not None
+        or shape.format in ID_LIST_FORMATS
+        or name in names.UNORDERED_LISTS
+        or names.ARN_LIST.search(name) is not None
         or pairs
-        or (single and not names.ORDERED.search(name))
+        or (single and not names.POSSIBLY_ORDERED_LIST.search(name))
     )
 
 
 def test_no_name_is_both_a_set_and_a_sequence() -> None:
-    assert not (names.SETS | names.HEADERS) & names.SEQUENCES
+    assert not (names.UNORDERED_LISTS | names.HEADER_LISTS) & names.ORDERED_LISTS
 
 
 def test_declared_order_overrides_schema() -> None:
-    functions = root("AWS::AppSync::Resolver").member("PipelineConfig").member("Functions")
+    functions = get_root_context("AWS::AppSync::Resolver").get_child("PipelineConfig").get_child("Functions")
     assert functions.shape.unordered
-    assert functions.list_name in names.SEQUENCES
-    assert root("AWS::Lambda::Function").member("Layers").rule is Kind.ORDERED
+    assert functions.list_name in names.ORDERED_LISTS
+    assert (
+        get_root_context("AWS::Lambda::Function").get_child("Layers").declared_kind is ComparisonKind.ORDERED
+    )
 
 
-def lists_in(place: Place, around: tuple[str, ...] = ()) -> Iterator[Place]:
+def iter_list_contexts(
+    context: PropertyContext, ancestors: tuple[str, ...] = ()
+) -> Iterator[PropertyContext]:
     """Yield every list in a schema, entering recursive definitions at most twice."""
-    if len(place.pattern) > DEEPEST:
+    if len(context.pattern) > MAX_DEPTH:
         return
-    if "items" in place.shape.node:
-        yield place
-        yield from lists_in(place.element, around)
-    if place.shape.free_map:
-        yield from lists_in(place.member("any key"), around)
-    for name, node in place.shape.properties.items():
+    if "items" in context.shape.node:
+        yield context
+        yield from iter_list_contexts(context.element, ancestors)
+    if context.shape.is_map:
+        yield from iter_list_contexts(context.get_child("any key"), ancestors)
+    for name, node in context.shape.properties.items():
         definition = node.get("ref") or node.get("items", {}).get("ref") or ""
-        if not definition or around.count(definition) < 2:
-            yield from lists_in(place.member(name), (*around, definition))
+        if not definition or ancestors.count(definition) < 2:
+            yield from iter_list_contexts(context.get_child(name), (*ancestors, definition))
 
 
-def needs_a_name(place: Place) -> bool:
+def needs_name_rule(context: PropertyContext) -> bool:
     """Return whether neither the schema nor a declaration defines the list's ordering."""
-    said = place.shape.unordered or place.shape.format in ID_LISTS or place.rule
-    return place.is_list and not (said or place.free)
+    has_rule = context.shape.unordered or context.shape.format in ID_LIST_FORMATS or context.declared_kind
+    return context.is_list and not (has_rule or context.free)
 
 
 def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:
-    places = [place for name in known_types() for place in lists_in(root(name)) if needs_a_name(place)]
-    for name in names.SETS:
-        reached = [place for place in places if place.list_name == name]
-        types = {place.rules.name for place in reached}
-        deep = any(place.pattern.count("Statement") > 1 for place in reached)
+    contexts = [
+        context
+        for name in list_known_types()
+        for context in iter_list_contexts(get_root_context(name))
+        if needs_name_rule(context)
+    ]
+    for name in names.UNORDERED_LISTS:
+        reached = [context for context in contexts if context.list_name == name]
+        types = {context.rules.name for context in reached}
+        deep = any(context.pattern.count("Statement") > 1 for context in reached)
         assert len(types) >= 4 or deep, f"{name} is needed by {sorted(types)}: declare it there"
 
 
 test_each_described_type = each_described_type.over(
-    {spec.name: (spec.name,) for spec in all_types() if spec.properties}
+    {spec.name: (spec.name,) for spec in list_types() if spec.properties}
 )

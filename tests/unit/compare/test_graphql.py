@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 KIND = "AWS::AppSync::GraphQLSchema"
 SCHEMA = """
@@ -21,7 +21,7 @@ type Query {
 type Item implements Node & Named { id: ID! name: String }
 enum Kind { NEW OLD }
 """
-SAME = {
+EQUIVALENT = {
     "in another order, laid out anew": """
 enum Kind { OLD NEW }
 type Item implements Named & Node {
@@ -56,7 +56,7 @@ def test_formatting_is_ignored_and_edits_are_drift(diff: Diff, captured: bool) -
         before = {"Definition": SCHEMA}
         return diff(KIND, before, {"Definition": text}, observed=before if captured else None).changes
 
-    assert {kind: changed(text) for kind, text in SAME.items() if changed(text)} == {}
+    assert {kind: changed(text) for kind, text in EQUIVALENT.items() if changed(text)} == {}
     assert {kind for kind, text in EDITED.items() if not changed(text)} == set()
 
 

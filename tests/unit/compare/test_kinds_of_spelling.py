@@ -8,53 +8,53 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 GROUP = "arn:aws:autoscaling:eu-west-1:111122223333:autoScalingGroup:d0d9b2b7:autoScalingGroupName/"
 LOGS = "arn:aws:logs:eu-west-1:111122223333:log-group:/search"
 
 
-def _costs(**tags: Any) -> dict[str, Any]:
+def _build_monitor(**tags: Any) -> dict[str, Any]:
     return {"MonitorSpecification": json.dumps({"Tags": tags})}
 
 
-def _cached(*headers: str) -> dict[str, Any]:
+def _build_cache_policy(*headers: str) -> dict[str, Any]:
     forwarded = {"HeadersConfig": {"HeaderBehavior": "whitelist", "Headers": list(headers)}}
     return {"CachePolicyConfig": {"ParametersInCacheKeyAndForwardedToOrigin": forwarded}}
 
 
-def _patches(*severities: str) -> dict[str, Any]:
+def _build_patch_rules(*severities: str) -> dict[str, Any]:
     filters = {"PatchFilters": [{"Key": "SEVERITY", "Values": list(severities)}]}
     return {"ApprovalRules": {"PatchRules": [{"PatchFilterGroup": filters}]}}
 
 
-def _sharing(*actions: str) -> dict[str, Any]:
+def _build_permissions(*actions: str) -> dict[str, Any]:
     return {"Permissions": [{"Principal": "p", "Actions": [f"quicksight:{action}" for action in actions]}]}
 
 
-def _search_logs(arn: str) -> dict[str, Any]:
+def _build_log_options(arn: str) -> dict[str, Any]:
     return {"LogPublishingOptions": {"ES_APPLICATION_LOGS": {"CloudWatchLogsLogGroupArn": arn}}}
 
 
-def _answer(temperature: Any) -> dict[str, Any]:
+def _build_prompt(temperature: Any) -> dict[str, Any]:
     return {"Variants": [{"Name": "v", "InferenceConfiguration": {"Text": {"Temperature": temperature}}}]}
 
 
 # (type, declared, equivalent live value, drifted live values)
-SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, Any]]]] = {
+EQUIVALENCE_CASES: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, Any]]]] = {
     "a condition on tags, which is no set of tags": (
         "AWS::CE::AnomalyMonitor",
-        _costs(Key="team", Values=["b", "a"]),
-        _costs(Key="team", Values=["b", "a"], MatchOptions=None),
-        [_costs(Key="team", Values=["b"]), _costs(Key="cost", Values=["b", "a"])],
+        _build_monitor(Key="team", Values=["b", "a"]),
+        _build_monitor(Key="team", Values=["b", "a"], MatchOptions=None),
+        [_build_monitor(Key="team", Values=["b"]), _build_monitor(Key="cost", Values=["b", "a"])],
     ),
     "the names of HTTP headers": (
         "AWS::CloudFront::CachePolicy",
-        _cached("Origin", "Accept"),
-        _cached("accept", "origin"),
-        [_cached("accept"), _cached("accept", "cookie")],
+        _build_cache_policy("Origin", "Accept"),
+        _build_cache_policy("accept", "origin"),
+        [_build_cache_policy("accept"), _build_cache_policy("accept", "cookie")],
     ),
     "a group by its name, where its ARN holds the name in a part of its own": (
         "AWS::ECS::CapacityProvider",
@@ -83,15 +83,15 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "alternatives of a filter": (
         "AWS::SSM::PatchBaseline",
-        _patches("Important", "Critical"),
-        _patches("Critical", "Important"),
-        [_patches("Critical"), _patches("Critical", "Low")],
+        _build_patch_rules("Important", "Critical"),
+        _build_patch_rules("Critical", "Important"),
+        [_build_patch_rules("Critical"), _build_patch_rules("Critical", "Low")],
     ),
     "permissions": (
         "AWS::QuickSight::DataSource",
-        _sharing("PassDataSource", "DescribeDataSource"),
-        _sharing("DescribeDataSource", "PassDataSource"),
-        [_sharing("DescribeDataSource"), _sharing("DescribeDataSource", "DeleteDataSource")],
+        _build_permissions("PassDataSource", "DescribeDataSource"),
+        _build_permissions("DescribeDataSource", "PassDataSource"),
+        [_build_permissions("DescribeDataSource"), _build_permissions("DescribeDataSource", "DeleteDataSource")],
     ),
     "an object stored as JSON with string values": (
         "AWS::Config::ConfigRule",
@@ -125,54 +125,62 @@ SPELLINGS: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "a field of a map value": (
         "AWS::OpenSearchService::Domain",
-        _search_logs(f"{LOGS}:*"),
-        _search_logs(LOGS),
-        [_search_logs(f"{LOGS}2")],
+        _build_log_options(f"{LOGS}:*"),
+        _build_log_options(LOGS),
+        [_build_log_options(f"{LOGS}2")],
     ),
     "a single-precision float": (
         "AWS::Bedrock::Prompt",
-        _answer(0.1),
-        _answer(0.10000000149011612),
-        [_answer(0.2), _answer(0.1001), _answer(1)],
+        _build_prompt(0.1),
+        _build_prompt(0.10000000149011612),
+        [_build_prompt(0.2), _build_prompt(0.1001), _build_prompt(1)],
     ),
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("kind", SPELLINGS)
-def test_equivalent_value_is_clean_and_edit_is_drift(diff: Diff, kind: str) -> None:
-    resource_type, declared, same, others = SPELLINGS[kind]
+@pytest.mark.parametrize("case", EQUIVALENCE_CASES)
+def test_equivalent_value_is_clean_and_edit_is_drift(diff: Diff, case: str) -> None:
+    resource_type, declared, same, others = EQUIVALENCE_CASES[case]
     assert diff(resource_type, declared, same).changes == ()
     for other in others:
         for observed in (None, same):
             assert diff(resource_type, declared, other, observed=observed).changes, other
 
 
-def _rule(**members: Any) -> dict[str, Any]:
+def _build_rule(**members: Any) -> dict[str, Any]:
     return {"Rules": [{"Name": "r", "Priority": 0, **members}]}
 
 
-def _matching(**field: Any) -> dict[str, Any]:
-    return _rule(Statement={"ByteMatchStatement": {"SearchString": "x", "FieldToMatch": field}})
+def _build_match_rule(**field: Any) -> dict[str, Any]:
+    return _build_rule(Statement={"ByteMatchStatement": {"SearchString": "x", "FieldToMatch": field}})
 
 
-CHOICES: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
+VARIANT_CASES: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
     "whether a firewall lets the rest through": (
         "AWS::WAFv2::WebACL",
         {"DefaultAction": {"Block": {}}},
         {"DefaultAction": {"Allow": {}}},
     ),
-    "what a rule does": ("AWS::WAFv2::WebACL", _rule(Action={"Block": {}}), _rule(Action={"Count": {}})),
+    "what a rule does": (
+        "AWS::WAFv2::WebACL",
+        _build_rule(Action={"Block": {}}),
+        _build_rule(Action={"Count": {}}),
+    ),
     "what a rule does, and how": (
         "AWS::WAFv2::RuleGroup",
-        _rule(Action={"Allow": {}}),
-        _rule(Action={"Block": {"CustomResponse": {"ResponseCode": 404}}}),
+        _build_rule(Action={"Allow": {}}),
+        _build_rule(Action={"Block": {"CustomResponse": {"ResponseCode": 404}}}),
     ),
     "whether a managed rule counts only": (
         "AWS::WAFv2::WebACL",
-        _rule(OverrideAction={"None": {}}),
-        _rule(OverrideAction={"Count": {}}),
+        _build_rule(OverrideAction={"None": {}}),
+        _build_rule(OverrideAction={"Count": {}}),
     ),
-    "what a rule looks at": ("AWS::WAFv2::WebACL", _matching(UriPath={}), _matching(QueryString={})),
+    "what a rule looks at": (
+        "AWS::WAFv2::WebACL",
+        _build_match_rule(UriPath={}),
+        _build_match_rule(QueryString={}),
+    ),
     "a new entity in a schema": (
         "AWS::VerifiedPermissions::PolicyStore",
         {"Schema": {"CedarJson": '{"App": {"entityTypes": {}}}'}},
@@ -181,10 +189,10 @@ CHOICES: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
 }
 
 
-@pytest.mark.parametrize("kind", CHOICES)
-def test_empty_object_that_selects_a_variant_is_compared(diff: Diff, kind: str) -> None:
-    resource_type, before, after = CHOICES[kind]
-    for one, other in ((before, after), (after, before)):
-        for observed in (None, one):
-            assert diff(resource_type, one, one, observed=observed).changes == ()
-            assert diff(resource_type, one, other, observed=observed).changes
+@pytest.mark.parametrize("case", VARIANT_CASES)
+def test_empty_object_that_selects_a_variant_is_compared(diff: Diff, case: str) -> None:
+    resource_type, before, after = VARIANT_CASES[case]
+    for recorded, other in ((before, after), (after, before)):
+        for observed in (None, recorded):
+            assert diff(resource_type, recorded, recorded, observed=observed).changes == ()
+            assert diff(resource_type, recorded, other, observed=observed).changes

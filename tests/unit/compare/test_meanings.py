@@ -14,41 +14,44 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison, Context, compare, names
-from driftwarden.compare.rules import Place, root
-from driftwarden.model import Record
-from driftwarden.resources.comparing import Kind
-from driftwarden.schema import known_types
+from driftwarden.compare import ComparisonContext, ComparisonResult, compare, names
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.model import ResourceState
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.schema import list_known_types
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 FULL = os.environ.get("DRIFTWARDEN_SWEEP") == "full"
-SERVICES = sorted({name.split("::")[1] for name in known_types()})
-PER_TYPE, DEEP = 2, 7
+SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
+PER_TYPE, MAX_DEPTH = 2, 7
 KEY = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/aaaaaaaa-0000-4000-8000-000000000001"
 
-ALIKE: dict[Kind | str, list[tuple[str, str]]] = {
-    Kind.RESOURCE: [
+EQUIVALENT_BY_KIND: dict[ComparisonKind | str, list[tuple[str, str]]] = {
+    ComparisonKind.RESOURCE: [
         (f"arn:aws:sns:{REGION}:{ACCOUNT}:alerts", "alerts"),
         (f"arn:aws:iam::{ACCOUNT}:role/team/crawler", "crawler"),
         (f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:/g:*", f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:/g"),
         ("/hostedzone/Z0EXAMPLE", "Z0EXAMPLE"),
         ("alias/aws/sns", KEY),
     ],
-    Kind.NETWORK: [("10.20.1.0/16", "10.20.0.0/16"), ("2001:DB8:0::/32", "2001:db8::/32")],
-    Kind.INSTANT: [("1800000000", "2027-01-15T08:00:00Z"), ("2030-01-01", "2030-01-01T00:00:00Z")],
-    Kind.SCHEDULE: [("rate(60 minutes)", "rate(1 hour)")],
-    Kind.PRINCIPAL: [(f"arn:aws:iam::{ACCOUNT}:root", ACCOUNT)],
-    Kind.PEM: [("-----BEGIN KEY-----\r\nQUJD", "-----BEGIN KEY-----\nQUJD\n")],
-    Kind.BUCKET_PATH: [("s3://lake/in", "lake/in")],
-    Kind.CHOSEN: [("LATEST", "1.4.0")],
-    Kind.UNITS: [("1 vCPU", "1024")],
-    Kind.ASSIGNMENTS: [("b=2;a=1;", "a=1;b=2")],
-    Kind.URL: [("https://token.example.com", "token.example.com")],
-    Kind.CUSTOM_NAME: [("custom:team", "team")],
-    Kind.PROTOCOL: [("6", "tcp")],
-    Kind.DNS_NAME: [("api.example.org.", "api.example.org"), (r"\052.example.org", "*.example.org")],
+    ComparisonKind.NETWORK: [("10.20.1.0/16", "10.20.0.0/16"), ("2001:DB8:0::/32", "2001:db8::/32")],
+    ComparisonKind.INSTANT: [("1800000000", "2027-01-15T08:00:00Z"), ("2030-01-01", "2030-01-01T00:00:00Z")],
+    ComparisonKind.SCHEDULE: [("rate(60 minutes)", "rate(1 hour)")],
+    ComparisonKind.PRINCIPAL: [(f"arn:aws:iam::{ACCOUNT}:root", ACCOUNT)],
+    ComparisonKind.PEM: [("-----BEGIN KEY-----\r\nQUJD", "-----BEGIN KEY-----\nQUJD\n")],
+    ComparisonKind.BUCKET_PATH: [("s3://lake/in", "lake/in")],
+    ComparisonKind.CHOSEN: [("LATEST", "1.4.0")],
+    ComparisonKind.UNITS: [("1 vCPU", "1024")],
+    ComparisonKind.ASSIGNMENTS: [("b=2;a=1;", "a=1;b=2")],
+    ComparisonKind.URL: [("https://token.example.com", "token.example.com")],
+    ComparisonKind.CUSTOM_NAME: [("custom:team", "team")],
+    ComparisonKind.PROTOCOL: [("6", "tcp")],
+    ComparisonKind.DNS_NAME: [
+        ("api.example.org.", "api.example.org"),
+        (r"\052.example.org", "*.example.org"),
+    ],
     "case": [("TextInputFormat", "textinputformat")],
     "version": [("8.0", "8.0.45")],
     "json": [('{"a": 1, "b": "x"}', '{"b":"x","a":1}')],
@@ -57,81 +60,98 @@ ALIKE: dict[Kind | str, list[tuple[str, str]]] = {
 """Pairs of strings that are equivalent only in properties of the given kind."""
 
 
-def positions(place: Place, depth: int = 0) -> Iterator[tuple[tuple[str, ...], Place]]:
+def iter_string_properties(
+    prop: PropertyContext, depth: int = 0
+) -> Iterator[tuple[tuple[str, ...], PropertyContext]]:
     """Yield the relative path and context of each string property. `*` denotes a list element."""
-    shape = place.shape
-    if depth > DEEP:
+    shape = prop.shape
+    if depth > MAX_DEPTH:
         return
     for name in shape.properties:
-        for path, inner in positions(place.member(name), depth + 1):
+        for path, inner in iter_string_properties(prop.get_child(name), depth + 1):
             yield (name, *path), inner
     if shape.element.known:
-        for path, inner in positions(place.element, depth + 1):
+        for path, inner in iter_string_properties(prop.element, depth + 1):
             yield ("*", *path), inner
-    if not shape.properties and shape.free_map:
-        yield ("Some.key",), place.member("Some.key")
-    elif "string" in shape.kinds:
-        yield (), place
+    if not shape.properties and shape.is_map:
+        yield ("Some.key",), prop.get_child("Some.key")
+    elif "string" in shape.json_types:
+        yield (), prop
 
 
-def holding(path: tuple[str, ...], text: str) -> Any:
+def wrap_at_path(path: tuple[str, ...], text: str) -> Any:
     """Build the smallest value that has `text` at `path`."""
     if not path:
         return text
-    inner = holding(path[1:], text)
+    inner = wrap_at_path(path[1:], text)
     return [inner] if path[0] == "*" else {path[0]: inner}
 
 
-def is_known(place: Place, thing: Kind | str, *, observed: bool) -> bool:
-    pattern = place.pattern
-    if not observed and any(pattern[:end] in place.rules.transforms for end in range(1, len(pattern) + 1)):
+def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | str, *, observed: bool) -> bool:
+    pattern = prop.pattern
+    if not observed and any(pattern[:end] in prop.rules.transforms for end in range(1, len(pattern) + 1)):
         return True
-    if thing == "case":
-        header = not names.HEADERS.isdisjoint(pattern[-3:])
+    if string_kind == "case":
+        header = not names.HEADER_LISTS.isdisjoint(pattern[-3:])
         return (
             header
-            or place.caseless
-            or (place.create_only and not observed)
-            or place.meaning in (Kind.CASELESS, Kind.DNS_NAME, Kind.PROTOCOL)
+            or prop.case_insensitive
+            or (prop.create_only and not observed)
+            or prop.value_kind in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
         )
-    if thing == "json":
-        kept = place.opaque and not place.object_or_text
-        return not kept and (not place.free or place.document)
-    if thing == "version":
-        return place.rule is Kind.VERSION or place.name.endswith("EngineVersion")
-    kept = thing in (Kind.ASSIGNMENTS, Kind.UNITS, Kind.URL, Kind.CUSTOM_NAME, Kind.PROTOCOL, Kind.DNS_NAME)
-    return place.meaning is thing and (kept or not observed)
+    if string_kind == "json":
+        kept = prop.opaque and not prop.accepts_object_or_string
+        return not kept and (not prop.free or prop.is_document)
+    if string_kind == "version":
+        return prop.declared_kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
+    kept = string_kind in (
+        ComparisonKind.ASSIGNMENTS,
+        ComparisonKind.UNITS,
+        ComparisonKind.URL,
+        ComparisonKind.CUSTOM_NAME,
+        ComparisonKind.PROTOCOL,
+        ComparisonKind.DNS_NAME,
+    )
+    return prop.value_kind is string_kind and (kept or not observed)
 
 
-def hidden(name: str, path: tuple[str, ...], place: Place) -> Iterator[str]:
-    for thing, pairs in ALIKE.items():
+def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -> Iterator[str]:
+    for string_kind, pairs in EQUIVALENT_BY_KIND.items():
         for before, after in pairs:
-            bag, live = holding(path, before), holding(path, after)
-            for observed in (None, bag):
-                if is_known(place, thing, observed=observed is not None):
+            baseline, live = wrap_at_path(path, before), wrap_at_path(path, after)
+            for observed in (None, baseline):
+                if has_equivalence_rule(prop, string_kind, observed=observed is not None):
                     continue
-                record = Record(
-                    logical_id="R", resource_type=name, physical_id="r", properties=bag, observed=observed
+                record = ResourceState(
+                    logical_id="R",
+                    resource_type=name,
+                    physical_id="r",
+                    properties=baseline,
+                    observed=observed,
                 )
-                context = Context(region=REGION, account_id=ACCOUNT, siblings={"R": record})
-                if not compare(record, bag, live, context).changes:
+                context = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"R": record})
+                if not compare(record, baseline, live, context).changes:
                     yield f"{name} {'.'.join(path)}: {before!r} -> {after!r}, captured {observed is not None}"
 
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
     missed: list[str] = []
-    for name in sorted(known_types()):
+    for name in sorted(list_known_types()):
         if not name.startswith(f"AWS::{service}::"):
             continue
-        found = list(positions(root(name)))
-        pick = random.Random(name)  # noqa: S311
-        for path, place in found if FULL else pick.sample(found, min(PER_TYPE, len(found))):
-            missed.extend(hidden(name, path, place))
+        string_properties = list(iter_string_properties(get_root_context(name)))
+        rng = random.Random(name)  # noqa: S311
+        for path, prop in (
+            string_properties
+            if FULL
+            else rng.sample(string_properties, min(PER_TYPE, len(string_properties)))
+        ):
+            missed.extend(find_missed_edits(name, path, prop))
     assert missed == []
 
 
-USERS_OWN = re.compile(
+USER_TEXT_NAME = re.compile(
     r"(Value|Values|Variables|Command|Commands|Input|Content|Description|Comment|Message|UserData|SecretString"
     r"|Args|Arguments|EntryPoint|Text|Script)$"
 )
@@ -141,34 +161,34 @@ def test_user_text_has_no_inferred_kind() -> None:
     for name in ("AWS::RDS::DBParameterGroup", "AWS::SSM::Parameter", "AWS::ECS::TaskDefinition",
                  "AWS::CloudWatch::Alarm", "AWS::Lambda::Function", "AWS::KinesisFirehose::DeliveryStream",
                  "AWS::Events::Rule", "AWS::Scheduler::Schedule", "AWS::Batch::JobDefinition"):  # fmt: skip
-        for path, place in positions(root(name)):
-            if USERS_OWN.search(place.name) and place.rule is None:
-                assert place.meaning is None, (name, path)
+        for path, prop in iter_string_properties(get_root_context(name)):
+            if USER_TEXT_NAME.search(prop.name) and prop.declared_kind is None:
+                assert prop.value_kind is None, (name, path)
 
 
 TARGET = {"Id": "T", "Arn": "arn:aws:lambda:eu-west-1:111122223333:function:consume"}
 CONTAINER = {"Name": "api", "Image": "shop/api:1"}
 
 
-def _container(**settings: Any) -> dict[str, Any]:
+def _build_task(**settings: Any) -> dict[str, Any]:
     return {"Family": "api", "ContainerDefinitions": [{**CONTAINER, **settings}]}
 
 
-OWN_TEXTS: dict[str, tuple[str, Callable[[str], Any]]] = {
+USER_TEXT_CASES: dict[str, tuple[str, Callable[[str], Any]]] = {
     "a parameter's value": ("AWS::SSM::Parameter", lambda text: {"Value": text}),
     "a container's variable": (
         "AWS::ECS::TaskDefinition",
-        lambda text: _container(Environment=[{"Name": "TARGET", "Value": text}]),
+        lambda text: _build_task(Environment=[{"Name": "TARGET", "Value": text}]),
     ),
-    "a container's command": ("AWS::ECS::TaskDefinition", lambda text: _container(Command=["run", text])),
-    "a container's entry point": ("AWS::ECS::TaskDefinition", lambda text: _container(EntryPoint=[text])),
+    "a container's command": ("AWS::ECS::TaskDefinition", lambda text: _build_task(Command=["run", text])),
+    "a container's entry point": ("AWS::ECS::TaskDefinition", lambda text: _build_task(EntryPoint=[text])),
     "a container's health check": (
         "AWS::ECS::TaskDefinition",
-        lambda text: _container(HealthCheck={"Command": ["CMD", text]}),
+        lambda text: _build_task(HealthCheck={"Command": ["CMD", text]}),
     ),
     "a container's log option": (
         "AWS::ECS::TaskDefinition",
-        lambda text: _container(LogConfiguration={"Options": {"awslogs-group": text}}),
+        lambda text: _build_task(LogConfiguration={"Options": {"awslogs-group": text}}),
     ),
     "a job's command": (
         "AWS::Batch::JobDefinition",
@@ -234,34 +254,34 @@ OWN_TEXTS: dict[str, tuple[str, Callable[[str], Any]]] = {
     ),
 }  # fmt: skip
 
-EDITS = [pair for thing, pairs in ALIKE.items() if thing != "json" for pair in pairs]
+EDITS = [pair for string_kind, pairs in EQUIVALENT_BY_KIND.items() if string_kind != "json" for pair in pairs]
 
 
-@pytest.mark.parametrize("kind", OWN_TEXTS)
+@pytest.mark.parametrize("kind", USER_TEXT_CASES)
 def test_user_text_is_compared_exactly(diff: Diff, kind: str) -> None:
-    resource_type, holds = OWN_TEXTS[kind]
+    resource_type, build = USER_TEXT_CASES[kind]
     missed = [
         (before, after)
         for before, after in EDITS
-        for observed in (None, holds(before))
-        if not diff(resource_type, holds(before), holds(after), observed=observed).changes
+        for observed in (None, build(before))
+        if not diff(resource_type, build(before), build(after), observed=observed).changes
     ]
     assert missed == []
 
 
-SPACED = {
+VERBATIM_JSON_CASES = {
     name: entry
-    for name, entry in OWN_TEXTS.items()
+    for name, entry in USER_TEXT_CASES.items()
     if name not in ("a step's parameter", "a searched string", "a text record", "a schedule's detail type")
 }
 
 
-@pytest.mark.parametrize("kind", SPACED)
+@pytest.mark.parametrize("kind", VERBATIM_JSON_CASES)
 def test_json_in_user_text_is_compared_verbatim(diff: Diff, kind: str) -> None:
-    resource_type, holds = SPACED[kind]
-    before, after = ALIKE["json"][0]
-    for observed in (None, holds(before)):
-        assert diff(resource_type, holds(before), holds(after), observed=observed).changes
+    resource_type, build = VERBATIM_JSON_CASES[kind]
+    before, after = EQUIVALENT_BY_KIND["json"][0]
+    for observed in (None, build(before)):
+        assert diff(resource_type, build(before), build(after), observed=observed).changes
 
 
 def test_template_normalization_does_not_apply_to_observed_baseline(diff: Diff) -> None:

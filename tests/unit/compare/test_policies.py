@@ -8,19 +8,19 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
-from driftwarden.compare.canonical.policy import policy
-from driftwarden.model import UNKNOWN, Record
+from driftwarden.compare import ComparisonResult
+from driftwarden.compare.canonical.policy import normalize_policy
+from driftwarden.model import UNKNOWN, ResourceState
 
-Diff = Callable[..., Comparison]
-Neighbour = Callable[..., Record]
+Diff = Callable[..., ComparisonResult]
+MakeSibling = Callable[..., ResourceState]
 
 
 ROLE = "arn:aws:iam::111122223333:role/reader"
 BUCKET = "arn:aws:s3:::invoices"
 
 
-def document(**changes: Any) -> Any:
+def build_policy(**changes: Any) -> Any:
     statement = {
         "Sid": "Read",
         "Effect": "Allow",
@@ -32,93 +32,97 @@ def document(**changes: Any) -> Any:
     return {"Version": "2012-10-17", "Statement": [{**statement, **changes}]}
 
 
-def changes(diff: Diff, template: Any, live: Any, **context: Any) -> Any:
+def diff_policies(diff: Diff, template: Any, live: Any, **context: Any) -> Any:
     kind = "AWS::S3::BucketPolicy"
     return diff(kind, {"PolicyDocument": template}, {"PolicyDocument": live}, **context).changes
 
 
-SAME = {
-    "one element or a list of one": (document(Action="s3:Get*"), document(Action=["s3:Get*"])),
+EQUIVALENT = {
+    "one element or a list of one": (build_policy(Action="s3:Get*"), build_policy(Action=["s3:Get*"])),
     "a statement that is not in a list": (
-        document(),
-        {"Version": "2012-10-17", "Statement": document()["Statement"][0]},
+        build_policy(),
+        {"Version": "2012-10-17", "Statement": build_policy()["Statement"][0]},
     ),
-    "the order of actions": (document(), document(Action=["s3:ListBucket", "s3:GetObject"])),
-    "the order of resources": (document(), document(Resource=[f"{BUCKET}/*", BUCKET])),
-    "the case of actions": (document(), document(Action=["S3:getobject", "s3:LISTBucket"])),
-    "an action named twice": (document(Action=["s3:Get*"]), document(Action=["s3:Get*", "s3:Get*"])),
+    "the order of actions": (build_policy(), build_policy(Action=["s3:ListBucket", "s3:GetObject"])),
+    "the order of resources": (build_policy(), build_policy(Resource=[f"{BUCKET}/*", BUCKET])),
+    "the case of actions": (build_policy(), build_policy(Action=["S3:getobject", "s3:LISTBucket"])),
+    "an action named twice": (build_policy(Action=["s3:Get*"]), build_policy(Action=["s3:Get*", "s3:Get*"])),
     "an account and its root": (
-        document(Principal={"AWS": "444455556666"}),
-        document(Principal={"AWS": "arn:aws:iam::444455556666:root"}),
+        build_policy(Principal={"AWS": "444455556666"}),
+        build_policy(Principal={"AWS": "arn:aws:iam::444455556666:root"}),
     ),
-    "everybody": (document(Principal="*"), document(Principal={"AWS": "*"})),
+    "everybody": (build_policy(Principal="*"), build_policy(Principal={"AWS": "*"})),
     "booleans in conditions": (
-        document(Condition={"Bool": {"aws:SecureTransport": False}}),
-        document(Condition={"Bool": {"aws:SecureTransport": ["false"]}}),
+        build_policy(Condition={"Bool": {"aws:SecureTransport": False}}),
+        build_policy(Condition={"Bool": {"aws:SecureTransport": ["false"]}}),
     ),
     "an empty condition and none": (
         {"Statement": [{"Effect": "Allow", "Action": "a:b", "Condition": {}}]},
         {"Statement": [{"Effect": "Allow", "Action": "a:b"}]},
     ),
-    "an object and its JSON text": (document(), json.dumps(document()).replace("/", "\\/")),
+    "an object and its JSON text": (build_policy(), json.dumps(build_policy()).replace("/", "\\/")),
 }
 
-OTHER = {
-    "a wider action": document(Action=["s3:*", "s3:ListBucket"]),
-    "one action more": document(Action=["s3:GetObject", "s3:ListBucket", "s3:PutObject"]),
-    "another resource": document(Resource=["*"]),
-    "the case of a resource": document(Resource=[BUCKET.upper(), f"{BUCKET}/*"]),
-    "deny for allow": document(Effect="Deny"),
-    "another principal": document(Principal={"AWS": "*"}),
-    "a service for an account": document(Principal={"Service": ROLE}),
+DIFFERENT = {
+    "a wider action": build_policy(Action=["s3:*", "s3:ListBucket"]),
+    "one action more": build_policy(Action=["s3:GetObject", "s3:ListBucket", "s3:PutObject"]),
+    "another resource": build_policy(Resource=["*"]),
+    "the case of a resource": build_policy(Resource=[BUCKET.upper(), f"{BUCKET}/*"]),
+    "deny for allow": build_policy(Effect="Deny"),
+    "another principal": build_policy(Principal={"AWS": "*"}),
+    "a service for an account": build_policy(Principal={"Service": ROLE}),
     "a NotAction for an Action": {
         "Version": "2012-10-17",
         "Statement": [
-            {"NotAction" if k == "Action" else k: v for k, v in document()["Statement"][0].items()}
+            {"NotAction" if k == "Action" else k: v for k, v in build_policy()["Statement"][0].items()}
         ],
     },
-    "a changed aws: condition": document(Condition={"StringEquals": {"aws:SourceAccount": "444455556666"}}),
-    "a laxer condition operator": document(Condition={"StringLike": {"aws:SourceAccount": "111122223333"}}),
+    "a changed aws: condition": build_policy(
+        Condition={"StringEquals": {"aws:SourceAccount": "444455556666"}}
+    ),
+    "a laxer condition operator": build_policy(
+        Condition={"StringLike": {"aws:SourceAccount": "111122223333"}}
+    ),
     "no condition": {
         "Version": "2012-10-17",
-        "Statement": [{k: v for k, v in document()["Statement"][0].items() if k != "Condition"}],
+        "Statement": [{k: v for k, v in build_policy()["Statement"][0].items() if k != "Condition"}],
     },
-    "an older policy language": {**document(), "Version": "2008-10-17"},
+    "an older policy language": {**build_policy(), "Version": "2008-10-17"},
     "one statement more": {
         "Version": "2012-10-17",
-        "Statement": [*document()["Statement"], {"Effect": "Allow", "Action": "*", "Resource": "*"}],
+        "Statement": [*build_policy()["Statement"], {"Effect": "Allow", "Action": "*", "Resource": "*"}],
     },
 }
 
 
-@pytest.mark.parametrize("what", SAME)
-def test_equivalent_policy_is_clean(diff: Diff, what: str) -> None:
-    left, right = SAME[what]
-    assert changes(diff, left, right) == ()
-    assert changes(diff, right, left) == ()
+@pytest.mark.parametrize("case", EQUIVALENT)
+def test_equivalent_policy_is_clean(diff: Diff, case: str) -> None:
+    left, right = EQUIVALENT[case]
+    assert diff_policies(diff, left, right) == ()
+    assert diff_policies(diff, right, left) == ()
 
 
-@pytest.mark.parametrize("what", OTHER)
-def test_different_policy_is_drift(diff: Diff, what: str) -> None:
-    for observed in (None, {"PolicyDocument": document()}):
-        assert changes(diff, document(), OTHER[what], observed=observed)
+@pytest.mark.parametrize("case", DIFFERENT)
+def test_different_policy_is_drift(diff: Diff, case: str) -> None:
+    for observed in (None, {"PolicyDocument": build_policy()}):
+        assert diff_policies(diff, build_policy(), DIFFERENT[case], observed=observed)
 
 
-@pytest.mark.parametrize("what", SAME)
-def test_normalization_is_idempotent(what: str) -> None:
-    once = policy(SAME[what][0])
-    assert policy(once) == once
+@pytest.mark.parametrize("case", EQUIVALENT)
+def test_normalization_is_idempotent(case: str) -> None:
+    once = normalize_policy(EQUIVALENT[case][0])
+    assert normalize_policy(once) == once
 
 
 def test_statement_order_is_ignored(diff: Diff) -> None:
-    both = [*document()["Statement"], *document(Effect="Deny", Sid="No")["Statement"]]
-    assert changes(diff, {"Statement": both}, {"Statement": both[::-1]}) == ()
+    both = [*build_policy()["Statement"], *build_policy(Effect="Deny", Sid="No")["Statement"]]
+    assert diff_policies(diff, {"Statement": both}, {"Statement": both[::-1]}) == ()
 
 
 def test_change_path_names_the_policy_element(diff: Diff) -> None:
-    (change,) = changes(diff, document(), OTHER["deny for allow"])
+    (change,) = diff_policies(diff, build_policy(), DIFFERENT["deny for allow"])
     assert change.path == ("PolicyDocument", "Statement")
-    assert change.state == document()["Statement"]
+    assert change.state == build_policy()["Statement"]
 
 
 def test_omitted_resource_means_the_attached_resource(diff: Diff) -> None:
@@ -134,45 +138,49 @@ def test_omitted_resource_means_the_attached_resource(diff: Diff) -> None:
 
 
 def test_stripped_aws_condition_keys_are_not_drift(diff: Diff) -> None:
-    lost = document(Condition={"StringEquals": {}})
-    assert changes(diff, document(), lost) == ()
-    owned = document(Condition={"StringEquals": {"s3:prefix": "a"}})
-    assert changes(diff, owned, lost)
+    lost = build_policy(Condition={"StringEquals": {}})
+    assert diff_policies(diff, build_policy(), lost) == ()
+    owned = build_policy(Condition={"StringEquals": {"s3:prefix": "a"}})
+    assert diff_policies(diff, owned, lost)
 
 
-class TestPrincipalsThatAwsWritesAsIds:
+class TestPrincipalIds:
     UNIQUE = "AROAEXAMPLEREADER0001"
 
-    def role(self, neighbour: Neighbour) -> Any:
+    def build_role(self, neighbour: MakeSibling) -> Any:
         return neighbour("AWS::IAM::Role", attributes={"Arn": ROLE, "RoleId": self.UNIQUE})
 
-    def test_recorded_role_id_matches_its_arn(self, diff: Diff, neighbour: Neighbour) -> None:
-        live = document(Principal={"AWS": self.UNIQUE})
-        assert changes(diff, document(), live, neighbours=(self.role(neighbour),)) == ()
+    def test_recorded_role_id_matches_its_arn(self, diff: Diff, make_sibling: MakeSibling) -> None:
+        live = build_policy(Principal={"AWS": self.UNIQUE})
+        assert diff_policies(diff, build_policy(), live, neighbours=(self.build_role(make_sibling),)) == ()
 
-    def test_unknown_role_id_is_drift(self, diff: Diff, neighbour: Neighbour) -> None:
-        live = document(Principal={"AWS": "AROAEXAMPLEGONE99999"})
-        assert changes(diff, document(), live, neighbours=(self.role(neighbour),))
-        assert changes(diff, document(), document(Principal={"AWS": self.UNIQUE}))
+    def test_unknown_role_id_is_drift(self, diff: Diff, make_sibling: MakeSibling) -> None:
+        live = build_policy(Principal={"AWS": "AROAEXAMPLEGONE99999"})
+        assert diff_policies(diff, build_policy(), live, neighbours=(self.build_role(make_sibling),))
+        assert diff_policies(diff, build_policy(), build_policy(Principal={"AWS": self.UNIQUE}))
 
-    def test_origin_access_identity_matches_its_canonical_id(self, diff: Diff, neighbour: Neighbour) -> None:
-        oai = neighbour(
+    def test_origin_access_identity_matches_its_canonical_id(
+        self, diff: Diff, make_sibling: MakeSibling
+    ) -> None:
+        oai = make_sibling(
             "AWS::CloudFront::CloudFrontOriginAccessIdentity",
             physical_id="E2EXAMPLE",
             attributes={"S3CanonicalUserId": "c0ffee"},
         )
-        declared = document(Principal={"CanonicalUser": "c0ffee"})
+        declared = build_policy(Principal={"CanonicalUser": "c0ffee"})
         prefix = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity "
-        same, other = (document(Principal={"AWS": prefix + name}) for name in ("E2EXAMPLE", "E9OTHER"))
-        assert changes(diff, declared, same, neighbours=(oai,)) == ()
-        assert changes(diff, declared, other, neighbours=(oai,))
+        same, other = (build_policy(Principal={"AWS": prefix + name}) for name in ("E2EXAMPLE", "E9OTHER"))
+        assert diff_policies(diff, declared, same, neighbours=(oai,)) == ()
+        assert diff_policies(diff, declared, other, neighbours=(oai,))
 
 
 def test_unknown_value_hides_no_other_policy_edit(diff: Diff) -> None:
-    unknown = document(Condition={"StringEquals": {"sts:ExternalId": UNKNOWN}})
-    live = document(Condition={"StringEquals": {"sts:ExternalId": "x-1"}})
-    assert changes(diff, unknown, live) == ()
-    assert changes(diff, unknown, document(Effect="Deny", Condition=live["Statement"][0]["Condition"]))
+    unknown = build_policy(Condition={"StringEquals": {"sts:ExternalId": UNKNOWN}})
+    live = build_policy(Condition={"StringEquals": {"sts:ExternalId": "x-1"}})
+    assert diff_policies(diff, unknown, live) == ()
+    assert diff_policies(
+        diff, unknown, build_policy(Effect="Deny", Condition=live["Statement"][0]["Condition"])
+    )
 
 
 class TestOtherDocuments:

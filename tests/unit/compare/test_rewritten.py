@@ -8,20 +8,20 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 LAMBDA = "arn:aws:lambda:eu-west-1:111122223333:function:enrich:$LATEST"
 API = "arn:aws:execute-api:eu-west-1:111122223333:subject"
 
 
-def _api_policy(resource: str, effect: str = "Allow") -> dict[str, Any]:
+def _build_api_policy(resource: str, effect: str = "Allow") -> dict[str, Any]:
     grant = {"Effect": effect, "Principal": "*", "Action": "execute-api:Invoke", "Resource": resource}
     return {"Version": "2012-10-17", "Statement": [grant]}
 
 
-def _queue_policy(*sids: str | None) -> dict[str, Any]:
+def _build_queue_policy(*sids: str | None) -> dict[str, Any]:
     grant = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}
     numbered = [
         {**grant, "Resource": f"q{number}"} | ({} if sid is None else {"Sid": sid})
@@ -30,55 +30,55 @@ def _queue_policy(*sids: str | None) -> dict[str, Any]:
     return {"PolicyDocument": {"Version": "2012-10-17", "Statement": numbered}}
 
 
-def _stream(kind: str, *parameters: tuple[str, str]) -> dict[str, Any]:
+def _build_stream(kind: str, *parameters: tuple[str, str]) -> dict[str, Any]:
     listed = [{"ParameterName": name, "ParameterValue": value} for name, value in parameters]
     processing = {"Enabled": True, "Processors": [{"Type": "Lambda", "Parameters": listed}]}
     return {f"{kind}DestinationConfiguration": {"ProcessingConfiguration": processing}}
 
 
-def _lifecycle(*rules: tuple[int, int]) -> dict[str, Any]:
+def _build_lifecycle(*rules: tuple[int, int]) -> dict[str, Any]:
     text = json.dumps({"rules": [{"rulePriority": rank, "countNumber": count} for rank, count in rules]})
     return {"LifecyclePolicy": {"LifecyclePolicyText": text}}
 
 
-def _guardrail(*filters: tuple[str, str]) -> dict[str, Any]:
+def _build_guardrail(*filters: tuple[str, str]) -> dict[str, Any]:
     return {"ContentPolicyConfig": {"FiltersConfig": [{"Type": t, "InputStrength": s} for t, s in filters]}}
 
 
-def _trigger(*branches: str) -> dict[str, Any]:
+def _build_trigger(*branches: str) -> dict[str, Any]:
     push = {"Branches": {"Includes": list(branches)}}
     return {"Triggers": [{"ProviderType": "CodeStar", "GitConfiguration": {"Push": [push]}}]}
 
 
-def _criterion(**tests: Any) -> dict[str, Any]:
+def _build_criterion(**tests: Any) -> dict[str, Any]:
     return {"FindingCriteria": {"Criterion": {"severity": tests}}}
 
 
-def _costs(*services: str, **more: str) -> dict[str, Any]:
-    return {"Rules": json.dumps([{"Value": "x", "Rule": {"Values": list(services)}, **more}], indent=2)}
+def _build_cost_rules(*services: str, **extra: str) -> dict[str, Any]:
+    return {"Rules": json.dumps([{"Value": "x", "Rule": {"Values": list(services)}, **extra}], indent=2)}
 
 
-def _mappings(*subnets: str) -> dict[str, Any]:
+def _build_mappings(*subnets: str) -> dict[str, Any]:
     return {"SubnetMappings": [{"SubnetId": subnet, "AllocationId": f"eip{subnet}"} for subnet in subnets]}
 
 
-def _ttl(**block: Any) -> dict[str, Any]:
+def _build_ttl(**block: Any) -> dict[str, Any]:
     return {"TimeToLiveSpecification": block}
 
 
-def _user(*names: str, mail: str = "a@example.org") -> dict[str, Any]:
+def _build_user(*names: str, mail: str = "a@example.org") -> dict[str, Any]:
     return {"UserAttributes": [{"Name": name, "Value": mail} for name in names]}
 
 
-def _document(content: Any) -> dict[str, Any]:
+def _build_document(content: Any) -> dict[str, Any]:
     return {"Content": content}
 
 
-def _replica(mode: str | None) -> dict[str, Any]:
+def _build_replica(mode: str | None) -> dict[str, Any]:
     return {"Replicas": [{"Region": "eu-west-1", "GlobalTableSettingsReplicationMode": mode}]}
 
 
-def _expiry(**rule: Any) -> dict[str, Any]:
+def _build_expiry(**rule: Any) -> dict[str, Any]:
     return {"LifecycleConfiguration": {"Rules": [{"Id": "old", "Status": "Enabled", **rule}]}}
 
 
@@ -87,7 +87,7 @@ LEVELS = {"BrokerLogs": {"CloudWatchLogs": {"Enabled": False}, "S3": {"Enabled":
 S3_LOGS = {"BrokerLogs": {"S3": {"Enabled": True, "Bucket": "b", "Prefix": ""}}}
 NO_LOGS = {"BrokerLogs": {"S3": {"Enabled": False, "Bucket": "b"}}}
 
-REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, Any]]]] = {
+NORMALIZATION_CASES: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, Any]]]] = {
     "an access string": (
         "AWS::ElastiCache::User",
         {"AccessString": "on ~app:* +@read"},
@@ -107,48 +107,48 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "an object that is kept as YAML": (
         "AWS::SSM::Document",
-        _document({"schemaVersion": "2.2", "count": 5, "steps": [{"run": ["ls", "pwd"], "on": True}]}),
-        _document("schemaVersion: '2.2'\ncount: 5\nsteps:\n- on: true\n  run: [ls, pwd]\n"),
+        _build_document({"schemaVersion": "2.2", "count": 5, "steps": [{"run": ["ls", "pwd"], "on": True}]}),
+        _build_document("schemaVersion: '2.2'\ncount: 5\nsteps:\n- on: true\n  run: [ls, pwd]\n"),
         [
-            _document("schemaVersion: '2.2'\ncount: 6\nsteps:\n- on: true\n  run: [ls, pwd]\n"),
-            _document("schemaVersion: '2.2'\ncount: 5\nsteps:\n- on: true\n  run: [pwd, ls]\n"),
-            _document("schemaVersion: '2.2'\ncount: 5\nsteps: []\n"),
-            _document("schemaVersion: '2.2'\ncount: 5\nsteps: [*nowhere]\n"),
-            _document("schemaVersion: '2.2\n"),
-            _document("a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]\n"),
-            _document(""),
+            _build_document("schemaVersion: '2.2'\ncount: 6\nsteps:\n- on: true\n  run: [ls, pwd]\n"),
+            _build_document("schemaVersion: '2.2'\ncount: 5\nsteps:\n- on: true\n  run: [pwd, ls]\n"),
+            _build_document("schemaVersion: '2.2'\ncount: 5\nsteps: []\n"),
+            _build_document("schemaVersion: '2.2'\ncount: 5\nsteps: [*nowhere]\n"),
+            _build_document("schemaVersion: '2.2\n"),
+            _build_document("a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]\n"),
+            _build_document(""),
         ],
     ),
     "deprecated members of a lifecycle rule": (
         "AWS::S3::Bucket",
-        _expiry(NoncurrentVersionExpirationInDays=30, Transition=_COLD, NoncurrentVersionTransition=_COLD),
-        _expiry(
+        _build_expiry(NoncurrentVersionExpirationInDays=30, Transition=_COLD, NoncurrentVersionTransition=_COLD),
+        _build_expiry(
             NoncurrentVersionExpiration={"NoncurrentDays": 30},
             Transitions=[_COLD],
             NoncurrentVersionTransitions=[_COLD],
         ),
         [
-            _expiry(
+            _build_expiry(
                 NoncurrentVersionExpiration={"NoncurrentDays": days},
                 Transitions=[_COLD | {"TransitionInDays": later}],
                 NoncurrentVersionTransitions=[_COLD | {"TransitionInDays": last}],
             )
             for days, later, last in ((3, 90, 90), (30, 9, 90), (30, 90, 9))
         ]
-        + [_expiry(Transitions=[_COLD], NoncurrentVersionTransitions=[_COLD]), _expiry()],
+        + [_build_expiry(Transitions=[_COLD], NoncurrentVersionTransitions=[_COLD]), _build_expiry()],
     ),
     "a replica's default replication mode": (
         "AWS::DynamoDB::GlobalTable",
-        _replica("ENABLED"),
-        _replica("ENABLED"),
-        [_replica("DISABLED"), _replica("ENABLED_WITH_OVERRIDES"), _replica(None)],
+        _build_replica("ENABLED"),
+        _build_replica("ENABLED"),
+        [_build_replica("DISABLED"), _build_replica("ENABLED_WITH_OVERRIDES"), _build_replica(None)],
     ),
     "a timestamp without milliseconds": (
         "AWS::S3::Bucket",
-        _expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00.000Z"}]),
-        _expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00Z"}]),
+        _build_expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00.000Z"}]),
+        _build_expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": "2030-01-01T00:00:00Z"}]),
         [
-            _expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": date}])
+            _build_expiry(Transitions=[{"StorageClass": "GLACIER", "TransitionDate": date}])
             for date in ("2030-01-01T00:00:01Z", "2031-01-01T00:00:00Z", "tomorrow")
         ],
     ),
@@ -182,72 +182,72 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "an API's own ARN in its policy": (
         "AWS::ApiGateway::RestApi",
-        {"Policy": _api_policy("execute-api:/*")},
-        {"Policy": json.dumps(_api_policy(f"{API}/*"))},
+        {"Policy": _build_api_policy("execute-api:/*")},
+        {"Policy": json.dumps(_build_api_policy(f"{API}/*"))},
         [
-            {"Policy": json.dumps(_api_policy(f"{API}/*/GET/admin"))},
-            {"Policy": json.dumps(_api_policy(f"{API}2/*"))},
-            {"Policy": json.dumps(_api_policy(f"{API}/*", "Deny"))},
-            {"Policy": json.dumps(_api_policy("*"))},
+            {"Policy": json.dumps(_build_api_policy(f"{API}/*/GET/admin"))},
+            {"Policy": json.dumps(_build_api_policy(f"{API}2/*"))},
+            {"Policy": json.dumps(_build_api_policy(f"{API}/*", "Deny"))},
+            {"Policy": json.dumps(_build_api_policy("*"))},
         ],
     ),
     "statements without an id": (
         "AWS::SQS::QueuePolicy",
-        _queue_policy(None, None),
-        _queue_policy("0", "1"),
-        [_queue_policy("0"), _queue_policy("Admin", "1"), _queue_policy("0", "1", "2")],
+        _build_queue_policy(None, None),
+        _build_queue_policy("0", "1"),
+        [_build_queue_policy("0"), _build_queue_policy("Admin", "1"), _build_queue_policy("0", "1", "2")],
     ),
     "statements with an id": (
         "AWS::SQS::QueuePolicy",
-        _queue_policy("1", None),
-        _queue_policy("1", None),
-        [_queue_policy("2", None), _queue_policy("1", "2")],
+        _build_queue_policy("1", None),
+        _build_queue_policy("1", None),
+        [_build_queue_policy("2", None), _build_queue_policy("1", "2")],
     ),
     **{
         f"a processor of {kind}": (
             "AWS::KinesisFirehose::DeliveryStream",
-            _stream(kind, ("RoleArn", "r"), ("LambdaArn", LAMBDA)),
-            _stream(kind, ("LambdaArn", LAMBDA), ("NumberOfRetries", "3"), ("RoleArn", "r")),
+            _build_stream(kind, ("RoleArn", "r"), ("LambdaArn", LAMBDA)),
+            _build_stream(kind, ("LambdaArn", LAMBDA), ("NumberOfRetries", "3"), ("RoleArn", "r")),
             [
-                _stream(kind, ("LambdaArn", f"{LAMBDA}x"), ("NumberOfRetries", "3"), ("RoleArn", "r")),
-                _stream(kind, ("LambdaArn", LAMBDA), ("NumberOfRetries", "3")),
+                _build_stream(kind, ("LambdaArn", f"{LAMBDA}x"), ("NumberOfRetries", "3"), ("RoleArn", "r")),
+                _build_stream(kind, ("LambdaArn", LAMBDA), ("NumberOfRetries", "3")),
             ],
         )
         for kind in ("ExtendedS3", "HttpEndpoint", "Redshift", "Splunk", "Snowflake", "Iceberg")
     },
     "lifecycle rules by their rank": (
         "AWS::ECR::Repository",
-        _lifecycle((2, 30), (1, 14)),
-        _lifecycle((1, 14), (2, 30)),
-        [_lifecycle((1, 30), (2, 14)), _lifecycle((1, 14)), _lifecycle((1, 14), (2, 31))],
+        _build_lifecycle((2, 30), (1, 14)),
+        _build_lifecycle((1, 14), (2, 30)),
+        [_build_lifecycle((1, 30), (2, 14)), _build_lifecycle((1, 14)), _build_lifecycle((1, 14), (2, 31))],
     ),
     "filters keyed by type": (
         "AWS::Bedrock::Guardrail",
-        _guardrail(("HATE", "HIGH"), ("VIOLENCE", "MEDIUM")),
-        _guardrail(("VIOLENCE", "MEDIUM"), ("HATE", "HIGH")),
+        _build_guardrail(("HATE", "HIGH"), ("VIOLENCE", "MEDIUM")),
+        _build_guardrail(("VIOLENCE", "MEDIUM"), ("HATE", "HIGH")),
         [
-            _guardrail(("VIOLENCE", "HIGH"), ("HATE", "MEDIUM")),
-            _guardrail(("HATE", "HIGH")),
-            _guardrail(("HATE", "HIGH"), ("VIOLENCE", "MEDIUM"), ("INSULTS", "LOW")),
+            _build_guardrail(("VIOLENCE", "HIGH"), ("HATE", "MEDIUM")),
+            _build_guardrail(("HATE", "HIGH")),
+            _build_guardrail(("HATE", "HIGH"), ("VIOLENCE", "MEDIUM"), ("INSULTS", "LOW")),
         ],
     ),
     "names that no schema calls a set": (
         "AWS::CodePipeline::Pipeline",
-        _trigger("main", "release/*"),
-        _trigger("release/*", "main"),
-        [_trigger("main", "release/*", "dev"), _trigger("main"), _trigger("main", "main")],
+        _build_trigger("main", "release/*"),
+        _build_trigger("release/*", "main"),
+        [_build_trigger("main", "release/*", "dev"), _build_trigger("main"), _build_trigger("main", "main")],
     ),
     "the new name of a criterion": (
         "AWS::GuardDuty::Filter",
-        _criterion(Gte=4),
-        _criterion(GreaterThanOrEqual=4),
-        [_criterion(GreaterThanOrEqual=9), _criterion(LessThanOrEqual=4), _criterion(GreaterThan=4)],
+        _build_criterion(Gte=4),
+        _build_criterion(GreaterThanOrEqual=4),
+        [_build_criterion(GreaterThanOrEqual=9), _build_criterion(LessThanOrEqual=4), _build_criterion(GreaterThan=4)],
     ),
     "a reformatted document with added defaults": (
         "AWS::CE::CostCategory",
         {"Rules": '[{"Value":"x","Rule":{"Values":["a","b"]}}]'},
-        _costs("a", "b", Type="REGULAR"),
-        [_costs("a"), _costs("a", "c", Type="REGULAR"), _costs("a", "b", Value="y"), {"Rules": "[]"}],
+        _build_cost_rules("a", "b", Type="REGULAR"),
+        [_build_cost_rules("a"), _build_cost_rules("a", "c", Type="REGULAR"), _build_cost_rules("a", "b", Value="y"), {"Rules": "[]"}],
     ),
     "a number in a service's own settings": (
         "AWS::SNS::Topic",
@@ -257,27 +257,27 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "subnets under another name": (
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
-        _mappings("a", "b"),
+        _build_mappings("a", "b"),
         {"Subnets": ["b", "a"]},
         [{"Subnets": ["a"]}, {"Subnets": ["a", "c"]}, {"Subnets": ["a", "b", "c"]}, {}],
     ),
     "a block that is off, and left out": (
         "AWS::DynamoDB::Table",
-        _ttl(AttributeName="gone_at", Enabled=False),
+        _build_ttl(AttributeName="gone_at", Enabled=False),
         {},
-        [_ttl(AttributeName="gone_at", Enabled=True), _ttl(AttributeName="other", Enabled=True)],
+        [_build_ttl(AttributeName="gone_at", Enabled=True), _build_ttl(AttributeName="other", Enabled=True)],
     ),
     "a disabled object without its other fields": (
         "AWS::DynamoDB::Table",
-        _ttl(AttributeName="gone_at", Enabled=False),
-        _ttl(Enabled=False),
-        [_ttl(Enabled=True), _ttl(AttributeName="other", Enabled=False)],
+        _build_ttl(AttributeName="gone_at", Enabled=False),
+        _build_ttl(Enabled=False),
+        [_build_ttl(Enabled=True), _build_ttl(AttributeName="other", Enabled=False)],
     ),
     "a block that is on": (
         "AWS::DynamoDB::Table",
-        _ttl(AttributeName="gone_at", Enabled=True),
-        _ttl(AttributeName="gone_at", Enabled=True),
-        [{}, _ttl(AttributeName="gone_at", Enabled=False), _ttl(Enabled=True)],
+        _build_ttl(AttributeName="gone_at", Enabled=True),
+        _build_ttl(AttributeName="gone_at", Enabled=True),
+        [{}, _build_ttl(AttributeName="gone_at", Enabled=False), _build_ttl(Enabled=True)],
     ),
     "a block that is off inside of another": (
         "AWS::MSK::Cluster",
@@ -288,9 +288,9 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
     ),
     "attributes that a directory adds": (
         "AWS::Cognito::UserPoolUser",
-        _user("email"),
-        _user("sub", "email"),
-        [_user("sub"), _user("email", mail="eve@example.org")],
+        _build_user("email"),
+        _build_user("sub", "email"),
+        [_build_user("sub"), _build_user("email", mail="eve@example.org")],
     ),
     "a name with cdkd's stack prefix": (
         "AWS::Events::EventBus",
@@ -301,9 +301,9 @@ REWRITTEN: dict[str, tuple[str, dict[str, Any], dict[str, Any], list[dict[str, A
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("kind", REWRITTEN)
+@pytest.mark.parametrize("kind", NORMALIZATION_CASES)
 def test_rewritten_value_is_clean_and_edit_is_drift(diff: Diff, kind: str) -> None:
-    resource_type, template, same, others = REWRITTEN[kind]
+    resource_type, template, same, others = NORMALIZATION_CASES[kind]
     assert diff(resource_type, template, same).changes == ()
     for other in others:
         assert diff(resource_type, template, other).changes, other
@@ -325,17 +325,17 @@ PATTERNS: list[tuple[str, Callable[[Any], dict[str, Any]]]] = [
 ]
 
 
-@pytest.mark.parametrize(("resource_type", "holds"), PATTERNS)
+@pytest.mark.parametrize(("resource_type", "build"), PATTERNS)
 def test_event_patterns_ignore_only_list_order(
-    diff: Diff, resource_type: str, holds: Callable[[Any], dict[str, Any]]
+    diff: Diff, resource_type: str, build: Callable[[Any], dict[str, Any]]
 ) -> None:
     def detail(**changed: Any) -> dict[str, Any]:
         return {**PATTERN, "detail": {**PATTERN["detail"], **changed}}
 
-    template = holds(PATTERN)
+    template = build(PATTERN)
     shuffled = detail(**{"state": [{"prefix": "run"}, "stopped"], "$or": [{"b": [2]}, {"a": [1]}]})
     for observed in (None, template):
-        assert diff(resource_type, template, holds(shuffled), observed=observed).changes == ()
+        assert diff(resource_type, template, build(shuffled), observed=observed).changes == ()
         for other in (
             detail(state=["stopped"]),
             detail(state=["stopped", {"prefix": "run"}, "pending"]),
@@ -345,7 +345,7 @@ def test_event_patterns_ignore_only_list_order(
             detail(more=["x"]),
             {"source": ["aws.ec2"]},
         ):
-            assert diff(resource_type, template, holds(other), observed=observed).changes, other
+            assert diff(resource_type, template, build(other), observed=observed).changes, other
 
 
 def test_numeric_operator_list_is_ordered(diff: Diff) -> None:
@@ -356,9 +356,13 @@ def test_numeric_operator_list_is_ordered(diff: Diff) -> None:
 
 
 def test_scalar_lists_are_unordered_with_observed_baseline(diff: Diff) -> None:
-    before, after = _trigger("main", "release/*"), _trigger("release/*", "main")
+    before, after = _build_trigger("main", "release/*"), _build_trigger("release/*", "main")
     assert diff("AWS::CodePipeline::Pipeline", before, after, observed=before).changes == ()
-    for other in (_trigger("release/*"), _trigger("release/*", "dev"), _trigger("main", "main")):
+    for other in (
+        _build_trigger("release/*"),
+        _build_trigger("release/*", "dev"),
+        _build_trigger("main", "main"),
+    ):
         assert diff("AWS::CodePipeline::Pipeline", before, other, observed=before).changes
 
 

@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 from driftwarden.model import ABSENT, UNKNOWN, SecretText
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 
 DB, FUNCTION = "AWS::RDS::DBInstance", "AWS::Lambda::Function"
 
 
-def variables(**values: Any) -> Any:
+def build_environment(**values: Any) -> Any:
     return {"Environment": {"Variables": values}}
 
 
@@ -39,8 +39,13 @@ def test_an_unknown_value_inside_a_list_element_hides_no_other_edit(diff: Diff) 
 
 
 def test_secret_is_compared_by_value(diff: Diff) -> None:
-    assert diff(FUNCTION, variables(PIN=SecretText("s3cret")), variables(PIN="s3cret")).changes == ()
-    (change,) = diff(FUNCTION, variables(PIN=SecretText("s3cret")), variables(PIN="other")).changes
+    assert (
+        diff(FUNCTION, build_environment(PIN=SecretText("s3cret")), build_environment(PIN="s3cret")).changes
+        == ()
+    )
+    (change,) = diff(
+        FUNCTION, build_environment(PIN=SecretText("s3cret")), build_environment(PIN="other")
+    ).changes
     assert change.path == ("Environment", "Variables", "PIN")
     assert isinstance(change.state, SecretText)
     assert "s3cret" not in repr(change)
@@ -59,9 +64,9 @@ def test_missing_write_only_secret_is_not_drift(diff: Diff) -> None:
 
 @pytest.mark.parametrize("value", [SecretText("s3cret"), UNKNOWN])
 def test_missing_readable_secret_is_drift(diff: Diff, value: Any) -> None:
-    both = variables(PIN=value, MODE="live")
+    both = build_environment(PIN=value, MODE="live")
     for observed in (both, None):
-        (change,) = diff(FUNCTION, both, variables(MODE="live"), observed=observed).changes
+        (change,) = diff(FUNCTION, both, build_environment(MODE="live"), observed=observed).changes
         assert (change.path, change.aws) == (("Environment", "Variables", "PIN"), ABSENT)
 
 
@@ -87,7 +92,7 @@ def test_secret_is_compared_as_its_schema_type(
 
 
 def test_removed_object_with_secret_is_drift(diff: Diff) -> None:
-    baseline = variables(PIN=SecretText("s3cret"))
+    baseline = build_environment(PIN=SecretText("s3cret"))
     (change,) = diff(FUNCTION, baseline, {}, observed=baseline).changes
     assert change.path == ("Environment",)
     assert change.aws is ABSENT

@@ -7,14 +7,14 @@ from typing import Any, ClassVar
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 
 SUBNETS = ["subnet-0706a713159293eeb", "subnet-024caa6a688f4b709"]
 
-REORDERED_ALIKE = {
+UNORDERED_CASES = {
     "a set by its schema": ("AWS::IAM::Role", {"ManagedPolicyArns": ["arn:a", "arn:b"]}),
     "lists of EC2 ids": ("AWS::Lambda::Function", {"VpcConfig": {"SubnetIds": SUBNETS}}),
     "HTTP methods": (
@@ -45,7 +45,7 @@ REORDERED_ALIKE = {
     "values of DNS records": ("AWS::Route53::RecordSet", {"ResourceRecords": ["192.0.2.1", "192.0.2.2"]}),
 }
 
-REORDERED_ALIKE |= {
+UNORDERED_CASES |= {
     "countries": (
         "AWS::CloudFront::Distribution",
         {"DistributionConfig": {"Restrictions": {"GeoRestriction": {"Locations": ["CA", "US"]}}}},
@@ -134,7 +134,7 @@ REORDERED_ALIKE |= {
     ),
 }
 
-ORDER_MATTERS = {
+ORDERED_CASES = {
     "the columns of a file": ("AWS::Glue::Classifier", {"CsvClassifier": {"Header": ["id", "total"]}}),
     "values for the places in a query": (
         "AWS::CloudTrail::Dashboard",
@@ -199,36 +199,38 @@ ORDER_MATTERS = {
 }
 
 
-def reordered(value: Any) -> Any:
+def reverse_lists(value: Any) -> Any:
     if isinstance(value, dict):
-        return {key: reordered(item) for key, item in value.items()}
+        return {key: reverse_lists(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [reordered(item) for item in reversed(value)]
+        return [reverse_lists(item) for item in reversed(value)]
     return value
 
 
-def edited(value: Any) -> Any:
+def edit_one_value(value: Any) -> Any:
     if isinstance(value, dict):
         first, *rest = value
-        return {first: edited(value[first]), **{key: value[key] for key in rest}}
+        return {first: edit_one_value(value[first]), **{key: value[key] for key in rest}}
     if isinstance(value, list):
-        return [*value[:-1], edited(value[-1])]
+        return [*value[:-1], edit_one_value(value[-1])]
     return f"{value}-edited"
 
 
-@pytest.mark.parametrize("kind", REORDERED_ALIKE)
+@pytest.mark.parametrize("kind", UNORDERED_CASES)
 def test_unordered_list_ignores_order_but_detects_edits(diff: Diff, kind: str) -> None:
-    resource_type, properties = REORDERED_ALIKE[kind]
+    resource_type, properties = UNORDERED_CASES[kind]
     for observed in (None, properties):
-        assert diff(resource_type, properties, reordered(properties), observed=observed).changes == ()
-        assert diff(resource_type, properties, edited(reordered(properties)), observed=observed).changes
+        assert diff(resource_type, properties, reverse_lists(properties), observed=observed).changes == ()
+        assert diff(
+            resource_type, properties, edit_one_value(reverse_lists(properties)), observed=observed
+        ).changes
 
 
-@pytest.mark.parametrize("kind", ORDER_MATTERS)
+@pytest.mark.parametrize("kind", ORDERED_CASES)
 def test_reordering_an_ordered_list_is_drift(diff: Diff, kind: str) -> None:
-    resource_type, properties = ORDER_MATTERS[kind]
+    resource_type, properties = ORDERED_CASES[kind]
     for observed in (None, properties):
-        assert diff(resource_type, properties, reordered(properties), observed=observed).changes
+        assert diff(resource_type, properties, reverse_lists(properties), observed=observed).changes
 
 
 def test_numeric_keys_match_their_string_form(diff: Diff) -> None:
@@ -262,25 +264,25 @@ def test_subset_list_must_contain_declared_elements(diff: Diff) -> None:
     assert diff("AWS::EC2::Instance", {"Volumes": [declared]}, {"Volumes": [more]}).changes
 
 
-class TestAttributesOfALoadBalancer:
+class TestLoadBalancerAttributes:
     KIND = "AWS::ElasticLoadBalancingV2::LoadBalancer"
     TIMEOUT: ClassVar[dict[str, str]] = {"Key": "idle_timeout.timeout_seconds", "Value": "60"}
     HTTP2: ClassVar[dict[str, str]] = {"Key": "routing.http2.enabled", "Value": "true"}
 
-    def changes(self, diff: Diff, live: Any, observed: list[dict[str, str]] | None = None) -> Any:
+    def get_changes(self, diff: Diff, live: Any, observed: list[dict[str, str]] | None = None) -> Any:
         template = {"LoadBalancerAttributes": [self.TIMEOUT]}
         baseline = None if observed is None else {"LoadBalancerAttributes": observed}
         return diff(self.KIND, template, {"LoadBalancerAttributes": live}, observed=baseline).changes
 
     def test_undeclared_attribute_is_compared_only_if_observed(self, diff: Diff) -> None:
         off = {**self.HTTP2, "Value": "false"}
-        assert self.changes(diff, [self.HTTP2, self.TIMEOUT]) == ()
-        assert self.changes(diff, [self.HTTP2, self.TIMEOUT], observed=[self.TIMEOUT]) == ()
-        assert self.changes(diff, [off, self.TIMEOUT], observed=[self.TIMEOUT, self.HTTP2])
+        assert self.get_changes(diff, [self.HTTP2, self.TIMEOUT]) == ()
+        assert self.get_changes(diff, [self.HTTP2, self.TIMEOUT], observed=[self.TIMEOUT]) == ()
+        assert self.get_changes(diff, [off, self.TIMEOUT], observed=[self.TIMEOUT, self.HTTP2])
 
     def test_only_undeclared_attributes_may_disappear(self, diff: Diff) -> None:
-        assert self.changes(diff, [self.TIMEOUT], observed=[self.HTTP2, self.TIMEOUT]) == ()
-        assert self.changes(diff, [self.HTTP2], observed=[self.HTTP2, self.TIMEOUT])
+        assert self.get_changes(diff, [self.TIMEOUT], observed=[self.HTTP2, self.TIMEOUT]) == ()
+        assert self.get_changes(diff, [self.HTTP2], observed=[self.HTTP2, self.TIMEOUT])
 
     def test_declared_attribute_is_compared(self, diff: Diff) -> None:
-        assert self.changes(diff, [{**self.TIMEOUT, "Value": "900"}])
+        assert self.get_changes(diff, [{**self.TIMEOUT, "Value": "900"}])

@@ -7,22 +7,22 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
-from driftwarden.model import Record
+from driftwarden.compare import ComparisonResult
+from driftwarden.model import ResourceState
 
-Diff = Callable[..., Comparison]
-Neighbour = Callable[..., Record]
+Diff = Callable[..., ComparisonResult]
+MakeSibling = Callable[..., ResourceState]
 
 
 ROLE = "arn:aws:iam::111122223333:role/team/crawler"
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/aaaaaaaa-0000-4000-8000-000000000001"
-STRANGER = "arn:aws:kms:eu-west-1:444455556666:key/aaaaaaaa-0000-4000-8000-000000000001"
+CROSS_ACCOUNT_KEY = "arn:aws:kms:eu-west-1:444455556666:key/aaaaaaaa-0000-4000-8000-000000000001"
 TASKS = "arn:aws:ecs:eu-west-1:111122223333:task-definition/"
 SECRET = "arn:aws:secretsmanager:eu-west-1:111122223333:secret:git"
 GROUP = "arn:aws:logs:eu-west-1:111122223333:log-group:/sfn/refunds"
 
 # (type, property, declared, equivalent live value, drifted live value)
-SPELLINGS = [
+EQUIVALENCE_CASES = [
     ("AWS::SQS::Queue", "DelaySeconds", 5, "5", "50"),
     ("AWS::SQS::Queue", "DelaySeconds", "5.0", 5, 6),
     ("AWS::SQS::Queue", "FifoQueue", "true", True, False),
@@ -50,8 +50,8 @@ SPELLINGS = [
      f"{TASKS}web:7"),
     ("AWS::SageMaker::CodeRepository", "GitConfig", {"SecretArn": SECRET}, {"SecretArn": f"{SECRET}-AbCdEf"},
      {"SecretArn": f"{SECRET}s-AbCdEf"}),
-    ("AWS::SNS::Topic", "KmsMasterKeyId", "alias/aws/sns", KEY, STRANGER),
-    ("AWS::SNS::Topic", "KmsMasterKeyId", KEY.split("/")[1], KEY, STRANGER),
+    ("AWS::SNS::Topic", "KmsMasterKeyId", "alias/aws/sns", KEY, CROSS_ACCOUNT_KEY),
+    ("AWS::SNS::Topic", "KmsMasterKeyId", KEY.split("/")[1], KEY, CROSS_ACCOUNT_KEY),
     ("AWS::Logs::SubscriptionFilter", "DestinationArn", f"{GROUP}:*", GROUP, f"{GROUP}2"),
     ("AWS::SES::EmailIdentity", "EmailIdentity", "Shop.example.org", "shop.example.org", "shop.example.com"),
     ("AWS::Synthetics::Canary", "Name", "probe", "probe", "Probe2"),
@@ -94,7 +94,7 @@ SPELLINGS = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("resource_type", "name", "declared", "same", "other"), SPELLINGS)
+@pytest.mark.parametrize(("resource_type", "name", "declared", "same", "other"), EQUIVALENCE_CASES)
 def test_equivalent_value_is_clean_and_different_value_is_drift(
     diff: Diff, resource_type: str, name: str, declared: Any, same: Any, other: Any
 ) -> None:
@@ -108,7 +108,7 @@ def test_only_latest_platform_version_matches_any_version(diff: Diff) -> None:
     assert diff(kind, {"PlatformVersion": "1.3.0"}, live).changes
 
 
-FREE = [
+SIMILAR_STRINGS = [
     ("0042", "42"),
     ("true", "True"),
     ("1", "1.0"),
@@ -121,7 +121,7 @@ FREE = [
 ]
 
 
-@pytest.mark.parametrize(("before", "after"), FREE)
+@pytest.mark.parametrize(("before", "after"), SIMILAR_STRINGS)
 def test_environment_variables_are_compared_exactly(diff: Diff, before: str, after: str) -> None:
     def function(text: str) -> dict[str, object]:
         return {"Environment": {"Variables": {"SETTING": text}}}
@@ -145,8 +145,8 @@ def test_question_marks_match_only_fully_non_ascii_text(
         assert diff(kind, {"Description": before}, {"Description": after}).changes
 
 
-def test_declared_alias_matches_only_its_target_key(diff: Diff, neighbour: Neighbour) -> None:
-    alias = neighbour("AWS::KMS::Alias", properties={"AliasName": "alias/shop", "TargetKeyId": KEY})
+def test_declared_alias_matches_only_its_target_key(diff: Diff, make_sibling: MakeSibling) -> None:
+    alias = make_sibling("AWS::KMS::Alias", properties={"AliasName": "alias/shop", "TargetKeyId": KEY})
     template = {"KmsMasterKeyId": "alias/shop"}
     assert diff("AWS::SNS::Topic", template, {"KmsMasterKeyId": KEY}, neighbours=(alias,)).changes == ()
     for observed in (None, template):
@@ -160,7 +160,7 @@ def test_observed_alias_is_compared_exactly(diff: Diff) -> None:
 
 
 def test_a_key_of_another_account_is_drift(diff: Diff) -> None:
-    before, after = ({"SSESpecification": {"KMSMasterKeyId": key}} for key in (KEY, STRANGER))
+    before, after = ({"SSESpecification": {"KMSMasterKeyId": key}} for key in (KEY, CROSS_ACCOUNT_KEY))
     assert diff("AWS::DynamoDB::Table", {}, after, observed=before).changes
 
 
@@ -220,8 +220,8 @@ def test_key_pair_comment_is_replaced_by_key_name(diff: Diff) -> None:
         ("ssh-rsa AAAA you", True),
         ("ssh-rsa BBBB ops", True),
     ):
-        found = diff("AWS::EC2::KeyPair", template, {"KeyName": "ops", "PublicKeyMaterial": live})
-        assert bool(found.changes) is drifted
+        result = diff("AWS::EC2::KeyPair", template, {"KeyName": "ops", "PublicKeyMaterial": live})
+        assert bool(result.changes) is drifted
 
 
 def test_appsync_rounds_an_expiry_down_to_the_hour(diff: Diff) -> None:
@@ -260,7 +260,7 @@ def test_custom_attribute_prefix_is_ignored(diff: Diff) -> None:
     assert diff(kind, pool("team", True), pool("custom:tribe", True)).changes
 
 
-FILLED = '{"Logging": {"EnableLogging": true}, "Tables": [1, 2]}'
+TASK_SETTINGS = '{"Logging": {"EnableLogging": true}, "Tables": [1, 2]}'
 
 
 @pytest.mark.parametrize(
@@ -275,7 +275,7 @@ FILLED = '{"Logging": {"EnableLogging": true}, "Tables": [1, 2]}'
 def test_service_completed_document_is_compared_by_declared_keys(
     diff: Diff, live: str, drifted: bool
 ) -> None:
-    template, after = ({"ReplicationTaskSettings": text} for text in (FILLED, live))
+    template, after = ({"ReplicationTaskSettings": text} for text in (TASK_SETTINGS, live))
     assert bool(diff("AWS::DMS::ReplicationTask", template, after).changes) is drifted
     observed = diff("AWS::DMS::ReplicationTask", template, after, observed=template)
     assert observed.changes

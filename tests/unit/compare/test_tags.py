@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
+from driftwarden.compare import ComparisonResult
 from driftwarden.model import ABSENT, UNKNOWN, Change, SecretText
 
-Diff = Callable[..., Comparison]
+Diff = Callable[..., ComparisonResult]
 
 
 QUEUE = "AWS::SQS::Queue"
@@ -69,8 +69,8 @@ def test_numeric_and_missing_values_are_compared_as_strings(diff: Diff) -> None:
 def test_tags_in_a_map_are_reported_key_by_key(diff: Diff) -> None:
     before = {"Tags": {"Team": "pay"}}
     after = {"Tags": {"Team": "pay", "edited-by": "console", "aws:x": "y"}}
-    found = diff("AWS::SSM::Parameter", before, after, observed=before)
-    assert found.changes == (Change(path=("Tags", "edited-by"), state=ABSENT, aws="console"),)
+    result = diff("AWS::SSM::Parameter", before, after, observed=before)
+    assert result.changes == (Change(path=("Tags", "edited-by"), state=ABSENT, aws="console"),)
 
 
 def test_unknown_and_secret_tag_values(diff: Diff) -> None:

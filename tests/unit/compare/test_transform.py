@@ -6,31 +6,33 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from driftwarden.compare.canonical.transform import reproduces
+from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.model import ABSENT, UNKNOWN, SecretText
 
 
 @pytest.mark.parametrize("live", [ABSENT, None])
 def test_missing_value_never_matches(live: object) -> None:
-    assert not reproduces(["Missing"], {"Name": "x"}, live)
+    assert not matches_transform(["Missing"], {"Name": "x"}, live)
 
 
 def test_result_is_not_treated_as_a_regex() -> None:
-    assert not reproduces(['$join([Version, ".*"])'], {"Version": "8.0"}, "8.0.45")
+    assert not matches_transform(['$join([Version, ".*"])'], {"Version": "8.0"}, "8.0.45")
 
 
 def test_failing_expression_does_not_match() -> None:
     for expression in ("$split(Name, '/')[", "$number(Name)", "$nonsense(Name)"):
-        assert not reproduces([expression], {"Name": {"a": 1}}, "x")
+        assert not matches_transform([expression], {"Name": {"a": 1}}, "x")
 
 
 def test_unknown_and_secret_values_are_excluded() -> None:
-    assert not reproduces(["$lowercase(Name)"], {"Name": SecretText("ABC")}, "abc")
-    assert not reproduces(["$lowercase(Name)"], {"Name": UNKNOWN}, "abc")
+    assert not matches_transform(["$lowercase(Name)"], {"Name": SecretText("ABC")}, "abc")
+    assert not matches_transform(["$lowercase(Name)"], {"Name": UNKNOWN}, "abc")
 
 
 def test_evaluation_is_thread_safe() -> None:
     names = [f"Name{number}" for number in range(200)]
     with ThreadPoolExecutor(8) as pool:
-        answers = pool.map(lambda name: reproduces(["$lowercase(Name)"], {"Name": name}, name.lower()), names)
-    assert all(answers)
+        results = pool.map(
+            lambda name: matches_transform(["$lowercase(Name)"], {"Name": name}, name.lower()), names
+        )
+    assert all(results)

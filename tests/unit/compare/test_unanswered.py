@@ -6,27 +6,27 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.unanswered import NOWHERE, unanswered
-from driftwarden.model import Record
+from driftwarden.compare.unanswered import NOT_RETURNED_REASON, find_unreturned
+from driftwarden.model import ResourceState
 from tests.unit.compare.conftest import Diff
 
 
-def told(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tuple[Any, ...], str]:
-    record = Record(
+def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tuple[Any, ...], str]:
+    record = ResourceState(
         logical_id="R",
         resource_type=f"AWS::{kind}",
         physical_id="r",
         properties=declared,
         observed=captured,
     )
-    return {each.path: each.reason for each in unanswered(record, live)}
+    return {entry.path: entry.reason for entry in find_unreturned(record, live)}
 
 
 @pytest.mark.parametrize("captured", [None, {"DBInstanceIdentifier": "r"}])
 def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
     declared = {"AutomaticBackupReplicationRetentionPeriod": 7}
-    found = told("RDS::DBInstance", declared, {"DBInstanceIdentifier": "r"}, captured)
-    assert found == {
+    result = get_reasons("RDS::DBInstance", declared, {"DBInstanceIdentifier": "r"}, captured)
+    assert result == {
         ("AutomaticBackupReplicationRetentionPeriod",): "returned only in the backup's destination region"
     }
 
@@ -34,15 +34,15 @@ def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
 def test_list_field_is_listed_with_its_index() -> None:
     queries = [{"Id": "a"}, {"Id": "b", "Label": "requests"}]
     declared = {"MetricMathAnomalyDetector": {"MetricDataQueries": queries}}
-    assert list(told("CloudWatch::AnomalyDetector", declared, {}, declared)) == [
+    assert list(get_reasons("CloudWatch::AnomalyDetector", declared, {}, declared)) == [
         ("MetricMathAnomalyDetector", "MetricDataQueries", 1, "Label")
     ]
 
 
 def test_property_missing_from_baseline_and_response_is_listed() -> None:
-    assert told(
+    assert get_reasons(
         "SQS::Queue", {"DelaySeconds": 5, "QueueName": "q"}, {"QueueName": "q"}, {"QueueName": "q"}
-    ) == {("DelaySeconds",): NOWHERE}
+    ) == {("DelaySeconds",): NOT_RETURNED_REASON}
 
 
 @pytest.mark.parametrize(
@@ -55,13 +55,13 @@ def test_property_missing_from_baseline_and_response_is_listed() -> None:
     ],
 )
 def test_write_only_and_empty_properties_are_not_listed(kind: str, declared: Any) -> None:
-    assert told(kind, declared, {"Name": "n"}, {"Name": "n"}) == {}
+    assert get_reasons(kind, declared, {"Name": "n"}, {"Name": "n"}) == {}
 
 
 def test_returned_or_observed_property_is_not_listed() -> None:
     declared = {"DelaySeconds": 5}
-    assert told("SQS::Queue", declared, {"DelaySeconds": 9}, {}) == {}
-    assert told("SQS::Queue", declared, {}, {"DelaySeconds": 5}) == {}
+    assert get_reasons("SQS::Queue", declared, {"DelaySeconds": 9}, {}) == {}
+    assert get_reasons("SQS::Queue", declared, {}, {"DelaySeconds": 5}) == {}
 
 
 @pytest.mark.parametrize(("live", "drifted"), [({"Days": 1}, False), ({"Days": 2}, True), (None, True)])
@@ -71,10 +71,10 @@ def test_unobserved_field_is_compared_with_template_even_if_null(
     def lock(**members: Any) -> dict[str, Any]:
         return {"ObjectLockConfiguration": {"Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", **members}}}}
 
-    found = diff(
+    result = diff(
         "AWS::S3::Bucket", lock(DefaultEventHold={"Days": 1}), lock(DefaultEventHold=live), observed=lock()
     )
-    assert bool(found.changes) is drifted
+    assert bool(result.changes) is drifted
 
 
 @pytest.mark.parametrize("captured", [None, {"UserName": "ann"}])
@@ -92,5 +92,5 @@ def test_login_profile_is_compared_without_its_password(
     diff: Diff, captured: Any, reset: bool, live: Any, drifted: bool
 ) -> None:
     template = {"UserName": "ann", "LoginProfile": {"Password": "x", "PasswordResetRequired": reset}}
-    found = diff("AWS::IAM::User", template, {"UserName": "ann", "LoginProfile": live}, observed=captured)
-    assert bool(found.changes) is drifted
+    result = diff("AWS::IAM::User", template, {"UserName": "ann", "LoginProfile": live}, observed=captured)
+    assert bool(result.changes) is drifted

@@ -7,18 +7,18 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Comparison
-from driftwarden.model import Record
+from driftwarden.compare import ComparisonResult
+from driftwarden.model import ResourceState
 
-Diff = Callable[..., Comparison]
-Neighbour = Callable[..., Record]
+Diff = Callable[..., ComparisonResult]
+MakeSibling = Callable[..., ResourceState]
 
 ROLE = "arn:aws:iam::111122223333:role/"
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/aaaaaaaa-0000-4000-8000-000000000001"
-EVERYBODY = {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}
+PUBLIC_STATEMENT = {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}
 
 # (type, live properties, reported path)
-SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
+USER_ADDED: dict[str, tuple[str, dict[str, Any], str]] = {
     "a Lambda layer": ("AWS::Lambda::Function", {"Layers": ["arn"]}, "Layers"),
     "a network": (
         "AWS::Lambda::Function",
@@ -53,7 +53,7 @@ SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
     "another retention": ("AWS::Logs::LogGroup", {"RetentionInDays": 1}, "RetentionInDays"),
     "a policy of a type without a declaration": (
         "AWS::MediaStore::Container",
-        {"Policy": {"Statement": [EVERYBODY]}},
+        {"Policy": {"Statement": [PUBLIC_STATEMENT]}},
         "Policy",
     ),
     "a list of a type without a declaration": (
@@ -70,15 +70,15 @@ SOMEBODYS: dict[str, tuple[str, dict[str, Any], str]] = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("kind", SOMEBODYS)
-def test_user_added_value_is_reported(diff: Diff, kind: str) -> None:
-    resource_type, live, path = SOMEBODYS[kind]
-    found = diff(resource_type, {}, live)
-    assert found.changes == ()
-    assert [".".join(map(str, change.path)) for change in found.appeared] == [path]
+@pytest.mark.parametrize("case", USER_ADDED)
+def test_user_added_value_is_reported(diff: Diff, case: str) -> None:
+    resource_type, live, path = USER_ADDED[case]
+    result = diff(resource_type, {}, live)
+    assert result.changes == ()
+    assert [".".join(map(str, change.path)) for change in result.undeclared] == [path]
 
 
-FILLED_IN: dict[str, tuple[str, dict[str, Any]]] = {
+SERVICE_DEFAULTS: dict[str, tuple[str, dict[str, Any]]] = {
     "where something runs": (
         "AWS::MSK::Cluster",
         {"BrokerNodeGroupInfo": {"SecurityGroups": ["sg-1"], "ClientSubnets": ["subnet-1"]}},
@@ -109,7 +109,7 @@ FILLED_IN: dict[str, tuple[str, dict[str, Any]]] = {
          "PublicAccessBlockConfiguration": {"BlockPublicAcls": True, "BlockPublicPolicy": True,
                                             "IgnorePublicAcls": True, "RestrictPublicBuckets": True}},
     ),
-    "a key's first policy": ("AWS::KMS::Key", {"KeyPolicy": {"Statement": [EVERYBODY]}}),
+    "a key's first policy": ("AWS::KMS::Key", {"KeyPolicy": {"Statement": [PUBLIC_STATEMENT]}}),
     "a trail's usual events": (
         "AWS::CloudTrail::Trail",
         {"EventSelectors": [{"ReadWriteType": "All", "IncludeManagementEvents": True, "DataResources": []}]},
@@ -117,18 +117,18 @@ FILLED_IN: dict[str, tuple[str, dict[str, Any]]] = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("kind", FILLED_IN)
-def test_service_default_is_ignored(diff: Diff, kind: str) -> None:
-    resource_type, live = FILLED_IN[kind]
-    found = diff(resource_type, {}, live)
-    assert (found.changes, found.appeared) == ((), ())
+@pytest.mark.parametrize("case", SERVICE_DEFAULTS)
+def test_service_default_is_ignored(diff: Diff, case: str) -> None:
+    resource_type, live = SERVICE_DEFAULTS[case]
+    result = diff(resource_type, {}, live)
+    assert (result.changes, result.undeclared) == ((), ())
 
 
 def test_unchanged_list_has_no_undeclared_values(diff: Diff) -> None:
     plain = {"ResourceType": "launch-template"}
     declared = {"TagSpecifications": [plain, {**plain, "Tags": [{"Key": "team", "Value": "shop"}]}]}
-    found = diff("AWS::EC2::LaunchTemplate", declared, {**declared, "LaunchTemplateName": "web"})
-    assert (found.changes, found.appeared) == ((), ())
+    result = diff("AWS::EC2::LaunchTemplate", declared, {**declared, "LaunchTemplateName": "web"})
+    assert (result.changes, result.undeclared) == ((), ())
 
 
 def test_removing_a_declared_default_is_drift(diff: Diff) -> None:
@@ -137,19 +137,19 @@ def test_removing_a_declared_default_is_drift(diff: Diff) -> None:
     assert diff("AWS::S3::Bucket", declared, {}).changes
 
 
-def test_sibling_subscription_is_ignored(diff: Diff, neighbour: Neighbour) -> None:
+def test_sibling_subscription_is_ignored(diff: Diff, make_sibling: MakeSibling) -> None:
     topic = "arn:aws:sns:eu-west-1:111122223333:alerts"
     endpoint = {"Endpoint": "arn:aws:sqs:eu-west-1:111122223333:inbox", "Protocol": "sqs"}
-    subscription = neighbour("AWS::SNS::Subscription", properties={"TopicArn": topic, **endpoint})
-    for neighbours, appears in (((subscription,), False), ((), True)):
-        found = diff(
+    subscription = make_sibling("AWS::SNS::Subscription", properties={"TopicArn": topic, **endpoint})
+    for neighbours, is_reported in (((subscription,), False), ((), True)):
+        result = diff(
             "AWS::SNS::Topic", {}, {"Subscription": [endpoint]}, neighbours=neighbours, physical_id=topic
         )
-        assert bool(found.appeared) is appears
+        assert bool(result.undeclared) is is_reported
 
 
 # (target group properties, default health check)
-GROUPS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
+TARGET_GROUPS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
     "of instances": (
         {"TargetType": "instance", "Protocol": "HTTP"},
         {"HealthCheckEnabled": True, "HealthCheckIntervalSeconds": 30, "HealthCheckPath": "/",
@@ -172,27 +172,29 @@ GROUPS: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("kind", GROUPS)
-def test_health_check_defaults_depend_on_target_group(diff: Diff, kind: str) -> None:
-    beside, usual = GROUPS[kind]
-    found = diff("AWS::ElasticLoadBalancingV2::TargetGroup", beside, beside | usual)
-    assert (found.changes, found.appeared) == ((), ())
-    for name, value in usual.items():
+@pytest.mark.parametrize("case", TARGET_GROUPS)
+def test_health_check_defaults_depend_on_target_group(diff: Diff, case: str) -> None:
+    declared, defaults = TARGET_GROUPS[case]
+    result = diff("AWS::ElasticLoadBalancingV2::TargetGroup", declared, declared | defaults)
+    assert (result.changes, result.undeclared) == ((), ())
+    for name, value in defaults.items():
         changed = (not value) if isinstance(value, bool) else 77 if isinstance(value, int) else "8080"
-        found = diff("AWS::ElasticLoadBalancingV2::TargetGroup", beside, beside | usual | {name: changed})
-        assert [change.path for change in found.appeared] == [(name,)]
+        result = diff(
+            "AWS::ElasticLoadBalancingV2::TargetGroup", declared, declared | defaults | {name: changed}
+        )
+        assert [change.path for change in result.undeclared] == [(name,)]
 
 
 def test_legacy_network_load_balancer_defaults_are_ignored(diff: Diff) -> None:
     group = {"TargetType": "instance", "Protocol": "TCP"}
-    usual = {"HealthyThresholdCount": 3, "UnhealthyThresholdCount": 3, "HealthCheckTimeoutSeconds": 10}
-    assert diff("AWS::ElasticLoadBalancingV2::TargetGroup", group, group | usual).appeared == ()
+    defaults = {"HealthyThresholdCount": 3, "UnhealthyThresholdCount": 3, "HealthCheckTimeoutSeconds": 10}
+    assert diff("AWS::ElasticLoadBalancingV2::TargetGroup", group, group | defaults).undeclared == ()
 
 
 def test_only_gp3_has_fixed_performance_defaults(diff: Diff) -> None:
-    usual = {"Iops": 3000, "Throughput": 125}
+    defaults = {"Iops": 3000, "Throughput": 125}
     gp3, gp2 = {"VolumeType": "gp3", "Size": 100}, {"VolumeType": "gp2", "Size": 100}
-    assert diff("AWS::EC2::Volume", gp3, gp3 | usual).appeared == ()
-    assert diff("AWS::EC2::Volume", gp2, gp2 | {"Iops": 300}).appeared == ()
-    found = diff("AWS::EC2::Volume", gp3, gp3 | {"Iops": 16000, "Throughput": 1000}).appeared
-    assert [change.path for change in found] == [("Iops",), ("Throughput",)]
+    assert diff("AWS::EC2::Volume", gp3, gp3 | defaults).undeclared == ()
+    assert diff("AWS::EC2::Volume", gp2, gp2 | {"Iops": 300}).undeclared == ()
+    result = diff("AWS::EC2::Volume", gp3, gp3 | {"Iops": 16000, "Throughput": 1000}).undeclared
+    assert [change.path for change in result] == [("Iops",), ("Throughput",)]

@@ -14,33 +14,35 @@ from typing import Any
 
 from driftwarden.cli.compare_lines import compare_lines
 
-PLACE = {"region": "eu-west-1", "accountId": "111122223333", "stack": "Shop"}
+STACK_FIELDS = {"region": "eu-west-1", "accountId": "111122223333", "stack": "Shop"}
 
 
 @cache
-def cases() -> tuple[dict[str, Any], ...]:
+def load_cases() -> tuple[dict[str, Any], ...]:
     lines = Path(__file__).with_name("untouched.jsonl").read_text(encoding="utf-8").splitlines()
-    return tuple(PLACE | json.loads(line) for line in lines)
+    return tuple(STACK_FIELDS | json.loads(line) for line in lines)
 
 
-def drifted(*resources: Mapping[str, Any]) -> Iterator[set[str]]:
-    for answer in compare_lines(map(json.dumps, resources)):
-        assert answer["outcome"] in ("clean", "drifted"), answer
-        yield {change["path"].split(".")[0].split("[")[0] for change in answer["changes"]}
+def iter_drifted_properties(*resources: Mapping[str, Any]) -> Iterator[set[str]]:
+    for result in compare_lines(map(json.dumps, resources)):
+        assert result["outcome"] in ("clean", "drifted"), result
+        yield {change["path"].split(".")[0].split("[")[0] for change in result["changes"]}
 
 
 def test_unmodified_resource_is_clean() -> None:
-    found = zip(cases(), drifted(*cases()), strict=True)
-    assert {case["id"]: sorted(names) for case, names in found if names} == {}
+    results = zip(load_cases(), iter_drifted_properties(*load_cases()), strict=True)
+    assert {case["id"]: sorted(names) for case, names in results if names} == {}
 
 
 def test_edit_is_reported_at_its_property() -> None:
     edits = [
-        (case, name, value) for case in cases() for edit in case["edits"] for name, value in edit.items()
+        (case, name, value) for case in load_cases() for edit in case["edits"] for name, value in edit.items()
     ]
-    found = drifted(*({**case, "aws": {**case["aws"], name: value}} for case, name, value in edits))
+    results = iter_drifted_properties(
+        *({**case, "aws": {**case["aws"], name: value}} for case, name, value in edits)
+    )
     missed = [
-        (case["id"], name) for (case, name, _), names in zip(edits, found, strict=True) if name not in names
+        (case["id"], name) for (case, name, _), names in zip(edits, results, strict=True) if name not in names
     ]
     assert missed == []
-    assert len(edits) > len(cases())
+    assert len(edits) > len(load_cases())

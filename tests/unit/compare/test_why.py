@@ -14,8 +14,8 @@ from driftwarden.cli.main import program
 SECRET = "tr0ub4dor-and-3"
 
 
-def whys(
-    kind: str, properties: dict[str, Any], aws: dict[str, Any], **more: Any
+def get_traces(
+    kind: str, properties: dict[str, Any], aws: dict[str, Any], **extra: Any
 ) -> dict[str, dict[str, Any]]:
     case = {
         "id": 1,
@@ -24,14 +24,14 @@ def whys(
         "accountId": "111122223333",
         "properties": properties,
         "aws": aws,
-        **more,
+        **extra,
     }
-    (answer,) = compare_lines([json.dumps(case)], why=True)
-    return {one["path"]: one for one in answer["why"]}
+    (response,) = compare_lines([json.dumps(case)], why=True)
+    return {trace["path"]: trace for trace in response["why"]}
 
 
 @pytest.mark.parametrize(
-    ("kind", "name", "state", "aws", "said", "declared"),
+    ("kind", "name", "state", "aws", "expected_text", "declared"),
     [
         ("SQS::Queue", "DelaySeconds", "5", 5, "its string form", "compare/values.py"),
         ("SQS::Queue", "RedrivePolicy", {"a": 1}, '{"a":1}', "JSON document", "resources/sqs.py"),
@@ -46,65 +46,65 @@ def whys(
     ],
 )  # fmt: skip
 def test_accepted_difference_names_rule_and_file(
-    kind: str, name: str, state: object, aws: object, said: str, declared: str
+    kind: str, name: str, state: object, aws: object, expected_text: str, declared: str
 ) -> None:
-    one = whys(f"AWS::{kind}", {name: state}, {} if aws is None else {name: aws})[name]
-    assert one["accepted"]
-    assert said in one["rule"]
-    assert declared in one["declared"]
+    trace = get_traces(f"AWS::{kind}", {name: state}, {} if aws is None else {name: aws})[name]
+    assert trace["accepted"]
+    assert expected_text in trace["rule"]
+    assert declared in trace["declared"]
 
 
 def test_drift_names_comparison_kind() -> None:
-    one = whys("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "2 GB"})["Memory"]
-    assert not one["accepted"]
-    assert "with its unit" in one["rule"]
-    assert one["declared"] == "resources/ecs/task_definition.py"
+    trace = get_traces("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "2 GB"})["Memory"]
+    assert not trace["accepted"]
+    assert "with its unit" in trace["rule"]
+    assert trace["declared"] == "resources/ecs/task_definition.py"
 
 
 def test_unmatched_difference_names_type_module() -> None:
-    one = whys("AWS::AppSync::ApiKey", {"Description": "a"}, {"Description": "b"})["Description"]
-    assert (one["accepted"], one["declared"]) == (False, "resources/appsync.py")
+    trace = get_traces("AWS::AppSync::ApiKey", {"Description": "a"}, {"Description": "b"})["Description"]
+    assert (trace["accepted"], trace["declared"]) == (False, "resources/appsync.py")
 
 
 def test_declaration_cites_its_evidence() -> None:
-    one = whys("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "1024"})["Memory"]
-    assert one["evidence"] == "RegisterTaskDefinition reference"
-    schema_says_it = whys("AWS::ECS::Service", {"Cluster": "c"}, {"Cluster": "d"})["Cluster"]
-    assert "evidence" not in schema_says_it
+    trace = get_traces("AWS::ECS::TaskDefinition", {"Memory": "1 GB"}, {"Memory": "1024"})["Memory"]
+    assert trace["evidence"] == "RegisterTaskDefinition reference"
+    schema_trace = get_traces("AWS::ECS::Service", {"Cluster": "c"}, {"Cluster": "d"})["Cluster"]
+    assert "evidence" not in schema_trace
 
 
 def test_aws_default_is_explained_as_undeclared() -> None:
-    one = whys("AWS::SQS::Queue", {}, {"VisibilityTimeout": 30})["VisibilityTimeout"]
-    assert one["accepted"]
-    assert one["rule"].startswith("The value is undeclared")
+    trace = get_traces("AWS::SQS::Queue", {}, {"VisibilityTimeout": 30})["VisibilityTimeout"]
+    assert trace["accepted"]
+    assert trace["rule"].startswith("The value is undeclared")
 
 
 def test_user_added_value_is_explained_as_undeclared() -> None:
     boundary = "arn:aws:iam::111122223333:policy/limit"
-    one = whys("AWS::IAM::User", {}, {"PermissionsBoundary": boundary})["PermissionsBoundary"]
-    assert not one["accepted"]
-    assert one["rule"].startswith("The value is undeclared")
+    trace = get_traces("AWS::IAM::User", {}, {"PermissionsBoundary": boundary})["PermissionsBoundary"]
+    assert not trace["accepted"]
+    assert trace["rule"].startswith("The value is undeclared")
 
 
 def test_sibling_element_is_attributed_to_sibling() -> None:
     rule = {"IpProtocol": "tcp", "FromPort": 1, "ToPort": 2, "CidrIp": "10.0.0.0/8"}
     sibling = {"resourceType": "AWS::EC2::SecurityGroupIngress", "properties": {**rule, "GroupId": "sg-1"}}
-    found = whys(
+    traces = get_traces(
         "AWS::EC2::SecurityGroup",
         {"SecurityGroupIngress": []},
         {"SecurityGroupIngress": [rule]},
         physicalId="sg-1",
         siblings={"Rule": sibling},
     )
-    assert "Other resources of the stack" in found["SecurityGroupIngress"]["rule"]
+    assert "Other resources of the stack" in traces["SecurityGroupIngress"]["rule"]
 
 
 def test_equal_values_need_no_rule() -> None:
-    assert whys("AWS::SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5}) == {}
+    assert get_traces("AWS::SQS::Queue", {"DelaySeconds": 5}, {"DelaySeconds": 5}) == {}
 
 
 def test_explanations_contain_no_values() -> None:
-    found = whys(
+    traces = get_traces(
         "AWS::Lambda::Function",
         {"Environment": {"Variables": {"PASSWORD": SECRET, "OTHER": 1}}, "Description": SECRET},
         {
@@ -112,19 +112,19 @@ def test_explanations_contain_no_values() -> None:
             "Description": f" {SECRET} ",
         },
     )
-    assert found
-    assert SECRET not in json.dumps(found)
+    assert traces
+    assert SECRET not in json.dumps(traces)
 
 
 def test_explanations_are_opt_in() -> None:
     line = json.dumps({"id": 1, "resourceType": "AWS::SQS::Queue", "aws": {"DelaySeconds": 5}})
-    (answer,) = compare_lines([line])
-    assert "why" not in answer
-    done = CliRunner().invoke(program, ["compare", "--jsonl", "--why"], input=line)
-    assert done.exit_code == 0
+    (response,) = compare_lines([line])
+    assert "why" not in response
+    result = CliRunner().invoke(program, ["compare", "--jsonl", "--why"], input=line)
+    assert result.exit_code == 0
 
 
 def test_why_requires_one_stack_and_no_remediation() -> None:
     for arguments in (["drift", "--why", "Q"], ["drift", "A", "--why", "Q", "--revert"]):
-        done = CliRunner().invoke(program, arguments, obj=None)
-        assert "one stack" in str(done.exception)
+        result = CliRunner().invoke(program, arguments, obj=None)
+        assert "one stack" in str(result.exception)

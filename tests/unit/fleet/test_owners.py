@@ -6,47 +6,47 @@ from typing import Any
 
 import pytest
 
-from driftwarden.fleet.owners import owner_by_tag
-from driftwarden.model import Record, StackRef, StackState, StateOrigin
+from driftwarden.fleet.owners import get_owner_from_tag
+from driftwarden.model import ResourceState, StackRef, StackState, StateOrigin
 
-THEIRS = [{"Key": "team", "Value": "shop"}]
+TEAM_TAGS = [{"Key": "team", "Value": "shop"}]
 
 
-def owner(*resources: dict[str, Any]) -> str:
+def get_owner(*resources: dict[str, Any]) -> str:
     """Return the owner of a stack whose resources have these properties."""
     records = {
-        f"R{number}": Record(
+        f"R{number}": ResourceState(
             logical_id=f"R{number}", resource_type="AWS::SQS::Queue", physical_id="q", properties=properties
         )
         for number, properties in enumerate(resources)
     }
     origin = StateOrigin(bucket="states", key="state.json", etag='"1"')
     state = StackState(ref=StackRef("Shop", "eu-west-1"), version=8, records=records, origin=origin)
-    return owner_by_tag(state, "team")
+    return get_owner_from_tag(state, "team")
 
 
 @pytest.mark.parametrize(
     "resources",
     [
-        [{"Tags": THEIRS}],
-        [{"Tags": THEIRS}, {"Tags": [{"Key": "Name", "Value": "subnet-1"}, *THEIRS]}],
-        [{"Tags": THEIRS}, {"UserPoolTags": {"team": "shop"}}, {"QueueName": "takes none"}],
-        [{"Tags": THEIRS}, {"Tags": []}, {"CopyTagsToSnapshot": True, "EnableECSManagedTags": True}],
+        [{"Tags": TEAM_TAGS}],
+        [{"Tags": TEAM_TAGS}, {"Tags": [{"Key": "Name", "Value": "subnet-1"}, *TEAM_TAGS]}],
+        [{"Tags": TEAM_TAGS}, {"UserPoolTags": {"team": "shop"}}, {"QueueName": "takes none"}],
+        [{"Tags": TEAM_TAGS}, {"Tags": []}, {"CopyTagsToSnapshot": True, "EnableECSManagedTags": True}],
     ],
 )
 def test_consistent_tag_sets_owner(resources: list[dict[str, Any]]) -> None:
-    assert owner(*resources) == "shop"
+    assert get_owner(*resources) == "shop"
 
 
 @pytest.mark.parametrize(
     "resources",
     [
         [],
-        [{"Tags": THEIRS}, {"Tags": [{"Key": "team", "Value": "data"}]}],
-        [{"Tags": THEIRS}, {"Tags": [{"Key": "Name", "Value": "somebody tagged the other one"}]}],
+        [{"Tags": TEAM_TAGS}, {"Tags": [{"Key": "team", "Value": "data"}]}],
+        [{"Tags": TEAM_TAGS}, {"Tags": [{"Key": "Name", "Value": "somebody tagged the other one"}]}],
         [{"Tags": [{"Key": "team", "Value": "***"}]}],
         [{"Tags": [{"Key": "team", "Value": "{{resolve:ssm:team}}"}]}],
     ],
 )
 def test_inconsistent_or_masked_tag_gives_no_owner(resources: list[dict[str, Any]]) -> None:
-    assert owner(*resources) == ""
+    assert get_owner(*resources) == ""

@@ -8,27 +8,27 @@ from typing import Any
 
 import pytest
 
-from driftwarden.gate.chosen import Wanted
+from driftwarden.gate.chosen import ApprovedSelection
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
-    Approval,
+    ApprovalRequest,
     Decision,
     PlanDocument,
-    Proof,
     ResourceResult,
     Verification,
+    VerificationStatus,
     VerifiedResource,
 )
-from driftwarden.gate.notice import Where
-from driftwarden.gate.rules import Answered, decide, plan_document
-from driftwarden.remedy.steps import PlanContent, Status
+from driftwarden.gate.notice import NotificationLinks
+from driftwarden.gate.rules import DecisionRequest, build_decision, build_plan_document
+from driftwarden.remedy.steps import PlanContent, RevertStatus
 from driftwarden.reports_bucket.location import ReportLocation
 
 NOW = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
 EXECUTION = "arn:aws:states:eu-central-1:111122223333:execution:Driftwarden-revert:run"
 
 
-def resource(name: str, **more: Any) -> dict[str, Any]:
+def make_resource(name: str, **overrides: Any) -> dict[str, Any]:
     return {
         "logicalId": name,
         "type": "AWS::SQS::Queue",
@@ -40,11 +40,11 @@ def resource(name: str, **more: Any) -> dict[str, Any]:
         "kept": [],
         "warnings": [],
         "liveDigest": "d" * 64,
-        **more,
+        **overrides,
     }
 
 
-def refusal(name: str, **more: Any) -> dict[str, Any]:
+def make_refusal(name: str, **overrides: Any) -> dict[str, Any]:
     return {
         "logicalId": name,
         "type": "AWS::SNS::Topic",
@@ -53,22 +53,22 @@ def refusal(name: str, **more: Any) -> dict[str, Any]:
         "reason": "the resource was deleted; deploy the stack",
         "changes": [],
         "leftAlone": [],
-        **more,
+        **overrides,
     }
 
 
 @pytest.fixture
 def content() -> Callable[..., PlanContent]:
-    def make(**more: Any) -> PlanContent:
+    def make(**overrides: Any) -> PlanContent:
         return PlanContent.model_validate(
             {
                 "account": "111122223333",
                 "stack": "Shop",
                 "region": "eu-central-1",
                 "state": {"bucket": "state", "key": "k", "etag": '"e"', "versionId": None},
-                "resources": [resource("Orders"), resource("Returns")],
-                "refused": [refusal("Events")],
-                **more,
+                "resources": [make_resource("Orders"), make_resource("Returns")],
+                "refused": [make_refusal("Events")],
+                **overrides,
             }
         )
 
@@ -77,13 +77,13 @@ def content() -> Callable[..., PlanContent]:
 
 @pytest.fixture
 def plan(content: Callable[..., PlanContent]) -> PlanDocument:
-    return plan_document(content(), now=NOW)
+    return build_plan_document(content(), now=NOW)
 
 
 @pytest.fixture
-def approval(plan: PlanDocument) -> Callable[..., Approval]:
-    def make(**more: Any) -> Approval:
-        known = {
+def approval(plan: PlanDocument) -> Callable[..., ApprovalRequest]:
+    def make(**overrides: Any) -> ApprovalRequest:
+        defaults = {
             "schema_version": SCHEMA_VERSION,
             "plan_id": plan.plan_id,
             "number": 1,
@@ -96,17 +96,17 @@ def approval(plan: PlanDocument) -> Callable[..., Approval]:
             "requested_at": "2025-01-31T08:15:00Z",
             "expires_at": "2025-02-01T08:15:00Z",
         }
-        return Approval.model_validate(known | more)
+        return ApprovalRequest.model_validate(defaults | overrides)
 
     return make
 
 
 @pytest.fixture
-def answered() -> Callable[..., Answered]:
-    def make(decision: Any = "approve", **wanted: Any) -> Answered:
-        return Answered(
+def decision_request() -> Callable[..., DecisionRequest]:
+    def make(decision: Any = "approve", **selection: Any) -> DecisionRequest:
+        return DecisionRequest(
             decision=decision,
-            wanted=Wanted.model_validate(wanted),
+            selection=ApprovedSelection.model_validate(selection),
             reason="fine",
             decided_by="bob",
             execution=EXECUTION,
@@ -117,15 +117,17 @@ def answered() -> Callable[..., Answered]:
 
 @pytest.fixture
 def decision(
-    approval: Callable[..., Approval], plan: PlanDocument, answered: Callable[..., Answered]
+    approval: Callable[..., ApprovalRequest],
+    plan: PlanDocument,
+    decision_request: Callable[..., DecisionRequest],
 ) -> Decision:
-    return decide(approval(), plan, answered(), now=NOW)
+    return build_decision(approval(), plan, decision_request(), now=NOW)
 
 
 @pytest.fixture
 def result(decision: Decision) -> Callable[..., ResourceResult]:
-    def make(name: str, status: Status = Status.REVERTED, **more: Any) -> ResourceResult:
-        known: dict[str, Any] = {
+    def make(name: str, status: RevertStatus = RevertStatus.REVERTED, **overrides: Any) -> ResourceResult:
+        defaults: dict[str, Any] = {
             "reason": "",
             "remaining": [],
             "at": "2025-01-31T08:20:00Z",
@@ -133,12 +135,12 @@ def result(decision: Decision) -> Callable[..., ResourceResult]:
         }
         return ResourceResult.model_validate(
             {
-                **_head(decision),
+                **_get_run_fields(decision),
                 "logicalId": name,
                 "type": "AWS::SQS::Queue",
                 "status": status,
-                **known,
-                **more,
+                **defaults,
+                **overrides,
             }
         )
 
@@ -147,23 +149,23 @@ def result(decision: Decision) -> Callable[..., ResourceResult]:
 
 @pytest.fixture
 def verification(decision: Decision) -> Callable[..., Verification]:
-    def make(**proofs: Proof) -> Verification:
-        resources = [VerifiedResource(logical_id=n, proof=p, reason="") for n, p in proofs.items()]
+    def make(**statuses: VerificationStatus) -> Verification:
+        resources = [VerifiedResource(logical_id=n, proof=p, reason="") for n, p in statuses.items()]
         return Verification.model_validate(
-            {**_head(decision), "verifiedAt": "2025-01-31T08:21:00Z", "resources": resources}
+            {**_get_run_fields(decision), "verifiedAt": "2025-01-31T08:21:00Z", "resources": resources}
         )
 
     return make
 
 
 @pytest.fixture
-def where() -> Where:
-    return Where(
+def links() -> NotificationLinks:
+    return NotificationLinks(
         document=ReportLocation(bucket="reports", key="plans/Shop/p.json", region="eu-central-1"),
         decide="arn:aws:states:eu-central-1:111122223333:stateMachine:Driftwarden-decide",
     )
 
 
-def _head(decision: Decision) -> dict[str, Any]:
+def _get_run_fields(decision: Decision) -> dict[str, Any]:
     names = ("schemaVersion", "planId", "number", "stack", "region")
-    return {name: value for name, value in decision.plain().items() if name in names}
+    return {name: value for name, value in decision.to_dict().items() if name in names}

@@ -12,37 +12,39 @@ import pytest
 from pydantic import ValidationError
 
 from driftwarden.gate.documents import (
-    DOCUMENTS,
-    Approval,
+    DOCUMENT_MODELS,
+    ApprovalRequest,
     Decision,
-    Ending,
     PlanDocument,
-    Proof,
     ResourceResult,
     RunOutcome,
+    RunStatus,
     Verification,
-    schema_text,
+    VerificationStatus,
+    render_schema,
 )
 
 
-@pytest.mark.parametrize("name", sorted(DOCUMENTS))
+@pytest.mark.parametrize("name", sorted(DOCUMENT_MODELS))
 def test_published_schema_matches_model(name: str) -> None:
-    kept = files("driftwarden.gate").joinpath("schemas", f"{name}.schema.json").read_text(encoding="utf-8")
-    assert kept == schema_text(name), "run: python -m driftwarden.gate.documents"
+    published = (
+        files("driftwarden.gate").joinpath("schemas", f"{name}.schema.json").read_text(encoding="utf-8")
+    )
+    assert published == render_schema(name), "run: python -m driftwarden.gate.documents"
 
 
 def test_documents_validate_and_round_trip(
     plan: PlanDocument,
-    approval: Callable[..., Approval],
+    approval: Callable[..., ApprovalRequest],
     decision: Decision,
     result: Callable[..., ResourceResult],
     verification: Callable[..., Verification],
 ) -> None:
-    proved = verification(Orders=Proof.IN_SYNC)
+    verified = verification(Orders=VerificationStatus.IN_SYNC)
     results = [result("Orders", remaining=[{"path": "P", "from": 1}])]
     outcome = RunOutcome(
         schema_version=1,
-        ending=Ending.PARTIALLY_REVERTED,
+        ending=RunStatus.PARTIALLY_REVERTED,
         stack="Shop",
         region="eu-central-1",
         plan_id=plan.plan_id,
@@ -53,29 +55,29 @@ def test_documents_validate_and_round_trip(
         reason="undo",
         decision=decision,
         results=results,
-        verification=proved,
+        verification=verified,
         error=None,
     )
-    made = {
+    built = {
         "plan": plan,
         "approval": approval(),
         "decision": decision,
         "result": results[0],
-        "verification": proved,
+        "verification": verified,
         "outcome": outcome,
     }
-    assert set(made) == set(DOCUMENTS)
-    for name, document in made.items():
-        stored: dict[str, Any] = json.loads(document.json_bytes())
-        jsonschema.validate(stored, json.loads(schema_text(name)))
-        assert DOCUMENTS[name].model_validate(stored) == document
+    assert set(built) == set(DOCUMENT_MODELS)
+    for name, document in built.items():
+        stored: dict[str, Any] = json.loads(document.to_json_bytes())
+        jsonschema.validate(stored, json.loads(render_schema(name)))
+        assert DOCUMENT_MODELS[name].model_validate(stored) == document
 
 
 def test_absent_value_is_omitted(result: Callable[..., ResourceResult]) -> None:
-    made = result("Orders", remaining=[{"path": "P", "to": None}])
-    assert json.loads(made.json_bytes())["remaining"] == [{"path": "P", "to": None}]
+    built = result("Orders", remaining=[{"path": "P", "to": None}])
+    assert json.loads(built.to_json_bytes())["remaining"] == [{"path": "P", "to": None}]
 
 
 def test_unknown_fields_are_rejected(plan: PlanDocument) -> None:
     with pytest.raises(ValidationError):
-        PlanDocument.model_validate({**plan.plain(), "approved": True})
+        PlanDocument.model_validate({**plan.to_dict(), "approved": True})

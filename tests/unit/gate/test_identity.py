@@ -11,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.errors import IdentityUnknown, NotAllowed
-from driftwarden.gate.identity import People, caller, identity_of
+from driftwarden.gate.identity import ApproverPolicy, lookup_execution_caller, parse_identity
 
 STS = "arn:aws:sts::111122223333:assumed-role"
 IAM = "arn:aws:iam::111122223333"
@@ -19,65 +19,67 @@ NOW = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
 EXECUTION = "arn:aws:states:eu-central-1:111122223333:execution:Driftwarden-decide:x"
 
 
-def user(name: str) -> dict[str, Any]:
+def make_user(name: str) -> dict[str, Any]:
     return {"type": "IAMUser", "arn": f"{IAM}:user/{name}"}
 
 
-def session(role: str, name: str, source: str = "", *, path: str = "") -> dict[str, Any]:
+def make_session(role: str, name: str, source: str = "", *, path: str = "") -> dict[str, Any]:
     context = {"sessionIssuer": {"arn": f"{IAM}:role/{path}{role}"}} | (
         {"sourceIdentity": source} if source else {}
     )
     return {"type": "AssumedRole", "arn": f"{STS}/{role}/{name}", "sessionContext": context}
 
 
-def sso(role: str, name: str) -> dict[str, Any]:
-    return session(f"AWSReservedSSO_{role}", name, path="aws-reserved/sso.amazonaws.com/eu-central-1/")
+def make_sso_session(role: str, name: str) -> dict[str, Any]:
+    return make_session(f"AWSReservedSSO_{role}", name, path="aws-reserved/sso.amazonaws.com/eu-central-1/")
 
 
-def federated(name: str, by: str) -> dict[str, Any]:
+def make_federated_user(name: str, by: str) -> dict[str, Any]:
     context = {"sessionIssuer": {"type": "IAMUser", "arn": f"{IAM}:user/{by}"}}
     arn = "arn:aws:sts::111122223333:federated-user"
     return {"type": "FederatedUser", "arn": f"{arn}/{name}", "sessionContext": context}
 
 
-EVERYBODY = People(groups={})
-PERSONAL = People(groups={}, personal=[f"{STS}/Ops/*", f"{STS}/Leads/*", f"{IAM}:user/robot"])
+DEFAULT_POLICY = ApproverPolicy(groups={})
+PERSONAL_POLICY = ApproverPolicy(
+    groups={}, personal_identities=[f"{STS}/Ops/*", f"{STS}/Leads/*", f"{IAM}:user/robot"]
+)
 
 
-def check(people: People, first: dict[str, Any], *others: dict[str, Any]) -> None:
-    requester, *approvers = (identity_of(one, people.personal) for one in (first, *others))
-    people.check(requester, approvers)
+def check(policy: ApproverPolicy, first: dict[str, Any], *others: dict[str, Any]) -> None:
+    requester, *approvers = (parse_identity(item, policy.personal_identities) for item in (first, *others))
+    policy.check(requester, approvers)
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "apart"),
+    ("first", "second", "distinct"),
     [
-        (user("ann"), user("bob"), True),
-        (user("ann"), user("ann"), False),
-        (sso("Ops_1", "ann@x"), sso("Ops_1", "bob@x"), True),
-        (sso("Ops_1", "ann@x"), sso("Leads_2", "ann@x"), False),
-        (federated("bob", by="ann"), user("ann"), False),
-        (federated("bob", by="ann"), federated("eve", by="ann"), False),
-        (federated("bob", by="ann"), user("bob"), True),
-        (user("ann"), sso("Ops_1", "bob@x"), False),
+        (make_user("ann"), make_user("bob"), True),
+        (make_user("ann"), make_user("ann"), False),
+        (make_sso_session("Ops_1", "ann@x"), make_sso_session("Ops_1", "bob@x"), True),
+        (make_sso_session("Ops_1", "ann@x"), make_sso_session("Leads_2", "ann@x"), False),
+        (make_federated_user("bob", by="ann"), make_user("ann"), False),
+        (make_federated_user("bob", by="ann"), make_federated_user("eve", by="ann"), False),
+        (make_federated_user("bob", by="ann"), make_user("bob"), True),
+        (make_user("ann"), make_sso_session("Ops_1", "bob@x"), False),
     ],
 )
 def test_requester_and_approver_must_be_distinct(
-    first: dict[str, Any], second: dict[str, Any], apart: bool
+    first: dict[str, Any], second: dict[str, Any], distinct: bool
 ) -> None:
-    if apart:
-        check(EVERYBODY, first, second)
+    if distinct:
+        check(DEFAULT_POLICY, first, second)
         return
     with pytest.raises(NotAllowed, match="may be the same person"):
-        check(EVERYBODY, first, second)
+        check(DEFAULT_POLICY, first, second)
 
 
 @pytest.mark.parametrize(
-    "hat",
+    "principal",
     [
-        session("Admin", "bob"),
-        session("Admin", "bob", "bob"),
-        session("AWSReservedSSO_Mine", "bob@x"),
+        make_session("Admin", "bob"),
+        make_session("Admin", "bob", "bob"),
+        make_session("AWSReservedSSO_Mine", "bob@x"),
         {"type": "AWSService", "invokedBy": "events.amazonaws.com"},
         {"type": "Root", "arn": f"{IAM}:root"},
     ],
@@ -89,36 +91,36 @@ def test_requester_and_approver_must_be_distinct(
         "the account's root",
     ],
 )
-def test_shared_principal_is_rejected(hat: dict[str, Any]) -> None:
+def test_shared_principal_is_rejected(principal: dict[str, Any]) -> None:
     """One person could request as a user and then approve in a role session with any name."""
-    for pair in ((user("ann"), hat), (hat, user("ann")), (hat, hat)):
+    for pair in ((make_user("ann"), principal), (principal, make_user("ann")), (principal, principal)):
         with pytest.raises(NotAllowed, match="does not identify an individual"):
-            check(EVERYBODY, *pair)
+            check(DEFAULT_POLICY, *pair)
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "apart"),
+    ("first", "second", "distinct"),
     [
-        (session("Ops", "ann"), session("Leads", "bob"), True),
-        (session("Ops", "ann"), session("Ops", "bob"), False),
-        (session("Ops", "x", "ann"), session("Ops", "y", "bob"), True),
-        (session("Ops", "x", "ann"), session("Leads", "y", "ann"), False),
-        (user("robot"), sso("Ops_1", "ann@x"), True),
-        (session("Ops", "x"), sso("Ops_1", "ann@x"), True),
+        (make_session("Ops", "ann"), make_session("Leads", "bob"), True),
+        (make_session("Ops", "ann"), make_session("Ops", "bob"), False),
+        (make_session("Ops", "x", "ann"), make_session("Ops", "y", "bob"), True),
+        (make_session("Ops", "x", "ann"), make_session("Leads", "y", "ann"), False),
+        (make_user("robot"), make_sso_session("Ops_1", "ann@x"), True),
+        (make_session("Ops", "x"), make_sso_session("Ops_1", "ann@x"), True),
     ],
 )
 def test_personal_identities_count_as_individuals(
-    first: dict[str, Any], second: dict[str, Any], apart: bool
+    first: dict[str, Any], second: dict[str, Any], distinct: bool
 ) -> None:
-    if apart:
-        check(PERSONAL, first, second)
+    if distinct:
+        check(PERSONAL_POLICY, first, second)
         return
     with pytest.raises(NotAllowed, match="may be the same person"):
-        check(PERSONAL, first, second)
+        check(PERSONAL_POLICY, first, second)
 
 
 @pytest.mark.parametrize(
-    ("allowed", "may"),
+    ("allowed", "accepted"),
     [
         ([], True),
         ([f"{STS}/Leads/*"], True),
@@ -127,16 +129,16 @@ def test_personal_identities_count_as_individuals(
     ],
     ids=["everybody", "the role", "others", "a name that any session can have"],
 )
-def test_only_configured_approvers_count(allowed: list[str], may: bool) -> None:
-    people = replace(PERSONAL, approvers=allowed)
-    if may:
-        check(people, user("ann"), session("Leads", "bob"))
+def test_only_configured_approvers_count(allowed: list[str], accepted: bool) -> None:
+    policy = replace(PERSONAL_POLICY, approvers=allowed)
+    if accepted:
+        check(policy, make_user("ann"), make_session("Leads", "bob"))
         return
     with pytest.raises(NotAllowed, match="not an allowed approver"):
-        check(people, user("ann"), session("Leads", "bob"))
+        check(policy, make_user("ann"), make_session("Leads", "bob"))
 
 
-class Trail:
+class FakeCloudTrail:
     """Fake CloudTrail that returns two pages and records the request."""
 
     def __init__(self, *events: dict[str, Any], error: Exception | None = None) -> None:
@@ -147,50 +149,56 @@ class Trail:
         self.error = error
         self.request: dict[str, Any] = {}
 
-    def reader(self, service: str) -> Trail:
+    def retrying_client(self, service: str) -> FakeCloudTrail:
         assert service == "cloudtrail"
         return self
 
-    def get_paginator(self, name: str) -> Trail:
+    def get_paginator(self, name: str) -> FakeCloudTrail:
         assert name == "lookup_events"
         return self
 
-    def paginate(self, **asked: Any) -> list[dict[str, Any]]:
-        self.request = asked
+    def paginate(self, **requested: Any) -> list[dict[str, Any]]:
+        self.request = requested
         if self.error:
             raise self.error
         return self.pages
 
 
-def event(execution: str, who: dict[str, Any]) -> dict[str, Any]:
-    return {"responseElements": {"executionArn": execution}, "userIdentity": who}
+def make_event(execution: str, identity: dict[str, Any]) -> dict[str, Any]:
+    return {"responseElements": {"executionArn": execution}, "userIdentity": identity}
 
 
 def test_caller_is_matched_by_execution_arn() -> None:
-    denied = {"responseElements": None, "userIdentity": user("eve")}
-    trail: Any = Trail(denied, event(f"{EXECUTION}2", user("eve")), event(EXECUTION, user("ann")))
-    assert caller(trail, EXECUTION, NOW) == user("ann")
+    denied = {"responseElements": None, "userIdentity": make_user("eve")}
+    trail: Any = FakeCloudTrail(
+        denied, make_event(f"{EXECUTION}2", make_user("eve")), make_event(EXECUTION, make_user("ann"))
+    )
+    assert lookup_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
     assert trail.request["StartTime"] < NOW < trail.request["EndTime"]
 
 
 def test_repeated_start_does_not_change_caller() -> None:
     """StartExecution succeeds for both callers, and CloudTrail lists the newest event first."""
-    trail: Any = Trail(event(EXECUTION, user("eve")), event(EXECUTION, user("ann")))
-    assert caller(trail, EXECUTION, NOW) == user("ann")
+    trail: Any = FakeCloudTrail(
+        make_event(EXECUTION, make_user("eve")), make_event(EXECUTION, make_user("ann"))
+    )
+    assert lookup_execution_caller(trail, EXECUTION, NOW) == make_user("ann")
 
 
 @pytest.mark.parametrize(
     "trail",
     [
-        Trail(),
-        Trail(error=ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, "LookupEvents")),
+        FakeCloudTrail(),
+        FakeCloudTrail(
+            error=ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, "LookupEvents")
+        ),
     ],
 )
 def test_missing_event_or_failed_lookup_raises(trail: Any) -> None:
     with pytest.raises(IdentityUnknown):
-        caller(trail, EXECUTION, NOW)
+        lookup_execution_caller(trail, EXECUTION, NOW)
 
 
 def test_identity_without_arn_raises() -> None:
     with pytest.raises(IdentityUnknown):
-        identity_of({"type": "Unknown"})
+        parse_identity({"type": "Unknown"})

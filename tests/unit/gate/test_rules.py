@@ -13,36 +13,36 @@ from hypothesis import strategies as st
 
 from driftwarden.errors import ApprovalExpired, NotInPlan, PlanMismatch, UsageError
 from driftwarden.gate.documents import (
-    Approval,
+    ApprovalRequest,
     Decision,
-    Ending,
     PlanDocument,
-    Proof,
     ResourceResult,
+    RunStatus,
     Verification,
+    VerificationStatus,
 )
 from driftwarden.gate.rules import (
-    Answered,
-    checked,
-    decide,
-    ending,
-    is_claimed,
-    plan_document,
-    unchanged,
-    verified,
-    what_changed,
+    DecisionRequest,
+    build_decision,
+    build_plan_document,
+    describe_plan_change,
+    determine_run_status,
+    is_unchanged,
+    matches_execution_input,
+    validate_plan,
+    verify_resources,
 )
 from driftwarden.model import StackRef
-from driftwarden.remedy.steps import PlanContent, PlannedResource, Status
-from tests.unit.gate.conftest import NOW, refusal, resource
+from driftwarden.remedy.steps import PlanContent, PlannedResource, RevertStatus
+from tests.unit.gate.conftest import NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]
 REF = StackRef("Shop", "eu-central-1")
 
 
-class TestThePlanId:
+class TestPlanId:
     def test_id_is_independent_of_time(self, plan: PlanDocument) -> None:
-        later = plan_document(plan.plan, now=NOW + timedelta(days=1))
+        later = build_plan_document(plan.plan, now=NOW + timedelta(days=1))
         assert later.plan_id == plan.plan_id
 
     @pytest.mark.parametrize(
@@ -53,21 +53,21 @@ class TestThePlanId:
             {"region": "eu-west-1"},
             {"state": {"bucket": "state", "key": "k", "etag": '"f"', "versionId": None}},
             {"state": {"bucket": "state", "key": "k", "etag": '"e"', "versionId": "v2"}},
-            {"resources": [resource("Orders")]},
-            {"resources": [resource("Orders"), resource("Returns", liveDigest="e" * 64)]},
-            {"resources": [resource("Orders"), resource("Returns", preserved=["aws:x"])]},
+            {"resources": [make_resource("Orders")]},
+            {"resources": [make_resource("Orders"), make_resource("Returns", liveDigest="e" * 64)]},
+            {"resources": [make_resource("Orders"), make_resource("Returns", preserved=["aws:x"])]},
             {"refused": []},
-            {"refused": [refusal("Events", reason="another")]},
+            {"refused": [make_refusal("Events", reason="another")]},
         ],
     )
     def test_id_depends_on_all_content(
         self, plan: PlanDocument, content: Make, change: dict[str, Any]
     ) -> None:
-        assert plan_document(content(**change), now=NOW).plan_id != plan.plan_id
+        assert build_plan_document(content(**change), now=NOW).plan_id != plan.plan_id
 
     def test_id_survives_round_trip(self, plan: PlanDocument) -> None:
-        stored = PlanDocument.model_validate_json(plan.json_bytes())
-        assert checked(stored, plan.plan_id, REF) == plan
+        stored = PlanDocument.model_validate_json(plan.to_json_bytes())
+        assert validate_plan(stored, plan.plan_id, REF) == plan
 
     @given(st.recursive(st.none() | st.integers(-(2**53), 2**53) | st.text(), st.lists))
     def test_id_survives_round_trip_with_any_value(self, value: Any) -> None:
@@ -78,69 +78,78 @@ class TestThePlanId:
                 "stack": "Shop",
                 "region": "eu-central-1",
                 "state": {"bucket": "b", "key": "k", "etag": "e", "versionId": None},
-                "resources": [resource("Orders", changes=changes)],
+                "resources": [make_resource("Orders", changes=changes)],
                 "refused": [],
             }
         )
-        plan = plan_document(content, now=NOW)
-        stored = PlanDocument.model_validate_json(plan.json_bytes())
-        assert checked(stored, plan.plan_id, REF)
+        plan = build_plan_document(content, now=NOW)
+        stored = PlanDocument.model_validate_json(plan.to_json_bytes())
+        assert validate_plan(stored, plan.plan_id, REF)
 
     def test_modified_content_is_rejected(self, plan: PlanDocument, content: Make) -> None:
-        forged = plan.model_copy(update={"plan": content(resources=[resource("Secrets")])})
+        forged = plan.model_copy(update={"plan": content(resources=[make_resource("Secrets")])})
         with pytest.raises(PlanMismatch, match="content"):
-            checked(forged, plan.plan_id, REF)
+            validate_plan(forged, plan.plan_id, REF)
 
     def test_a_plan_of_another_stack_is_refused(self, plan: PlanDocument) -> None:
         with pytest.raises(PlanMismatch, match="is for stack Shop"):
-            checked(plan, plan.plan_id, replace(REF, name="Other"))
+            validate_plan(plan, plan.plan_id, replace(REF, name="Other"))
 
     def test_id_ignores_per_run_mask_suffix(self, content: Make) -> None:
         def planned(mark: str) -> PlanDocument:
             changes = [{"path": "Password", "from": f"*** (#{mark})", "to": "{{resolve:x}}"}]
-            return plan_document(content(resources=[resource("Db", changes=changes)]), now=NOW)
+            return build_plan_document(content(resources=[make_resource("Db", changes=changes)]), now=NOW)
 
         first, second = planned("1f3a"), planned("77aa")
         assert first.plan_id == second.plan_id
-        assert b"1f3a" not in first.json_bytes()
-        stored = PlanDocument.model_validate_json(first.json_bytes())
+        assert b"1f3a" not in first.to_json_bytes()
+        stored = PlanDocument.model_validate_json(first.to_json_bytes())
         assert stored.plan.resources[0].changes[0].from_ == "***"
-        assert unchanged(stored.plan.resources[0], second.plan.resources[0])
+        assert is_unchanged(stored.plan.resources[0], second.plan.resources[0])
 
 
-class TestADecision:
+class TestDecision:
     def test_default_approval_lists_all_resources(
-        self, approval: Make, plan: PlanDocument, answered: Make
+        self, approval: Make, plan: PlanDocument, decision_request: Make
     ) -> None:
-        assert decide(approval(), plan, answered(), now=NOW).resources == ["Orders", "Returns"]
+        assert build_decision(approval(), plan, decision_request(), now=NOW).resources == [
+            "Orders",
+            "Returns",
+        ]
 
-    def test_selection_is_deduplicated(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
-        named = answered(resources=["Returns", "Returns"])
-        assert decide(approval(), plan, named, now=NOW).resources == ["Returns"]
+    def test_selection_is_deduplicated(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
+        submitted = decision_request(resources=["Returns", "Returns"])
+        assert build_decision(approval(), plan, submitted, now=NOW).resources == ["Returns"]
 
     def test_refused_resource_cannot_be_approved(
-        self, approval: Make, plan: PlanDocument, answered: Make
+        self, approval: Make, plan: PlanDocument, decision_request: Make
     ) -> None:
         with pytest.raises(NotInPlan, match="cannot revert: Events"):
-            decide(approval(), plan, answered(resources=["Events"]), now=NOW)
+            build_decision(approval(), plan, decision_request(resources=["Events"]), now=NOW)
 
-    def test_unknown_resource_is_rejected(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
+    def test_unknown_resource_is_rejected(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
         with pytest.raises(NotInPlan, match="Invoices"):
-            decide(approval(), plan, answered(resources=["Orders", "Invoices"]), now=NOW)
+            build_decision(approval(), plan, decision_request(resources=["Orders", "Invoices"]), now=NOW)
 
     def test_hidden_warnings_require_digest_to_approve_all(
-        self, approval: Make, plan: PlanDocument, answered: Make
+        self, approval: Make, plan: PlanDocument, decision_request: Make
     ) -> None:
-        blind = approval(hidden_warnings=3)
+        truncated = approval(hidden_warnings=3)
         with pytest.raises(UsageError, match=f'3 warnings .* "digest": "{plan.plan_id}"'):
-            decide(blind, plan, answered(), now=NOW)
-        read = replace(answered(), digest=plan.plan_id)
-        assert decide(blind, plan, read, now=NOW).resources == ["Orders", "Returns"]
-        assert decide(blind, plan, answered(resources=["Orders"]), now=NOW).resources == ["Orders"]
-        assert decide(blind, None, answered("reject"), now=NOW).resources == []
+            build_decision(truncated, plan, decision_request(), now=NOW)
+        acknowledged = replace(decision_request(), digest=plan.plan_id)
+        assert build_decision(truncated, plan, acknowledged, now=NOW).resources == ["Orders", "Returns"]
+        assert build_decision(truncated, plan, decision_request(resources=["Orders"]), now=NOW).resources == [
+            "Orders"
+        ]
+        assert build_decision(truncated, None, decision_request("reject"), now=NOW).resources == []
 
     @pytest.mark.parametrize(
-        ("said", "by_approver", "claimed"),
+        ("execution_input", "by_approver", "expected"),
         [
             ({"decision": "approve"}, True, True),
             ({"decision": "approve", "resources": None}, True, True),
@@ -154,35 +163,42 @@ class TestADecision:
         ],
     )
     def test_decision_must_match_execution_input(
-        self, decision: Decision, said: dict[str, Any], by_approver: bool, claimed: bool
+        self, decision: Decision, execution_input: dict[str, Any], by_approver: bool, expected: bool
     ) -> None:
-        assert is_claimed(decision, {"planId": decision.plan_id, **said}, by_approver=by_approver) is claimed
+        assert (
+            matches_execution_input(
+                decision, {"planId": decision.plan_id, **execution_input}, by_approver=by_approver
+            )
+            is expected
+        )
 
-    def test_rejection_has_no_resources(self, approval: Make, plan: PlanDocument, answered: Make) -> None:
-        assert decide(approval(), plan, answered("reject"), now=NOW).resources == []
+    def test_rejection_has_no_resources(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
+        assert build_decision(approval(), plan, decision_request("reject"), now=NOW).resources == []
         with pytest.raises(UsageError):
-            decide(approval(), plan, answered("reject", resources=["Orders"]), now=NOW)
+            build_decision(approval(), plan, decision_request("reject", resources=["Orders"]), now=NOW)
 
     def test_request_expires_exactly_at_deadline(
-        self, approval: Make, plan: PlanDocument, answered: Callable[..., Answered]
+        self, approval: Make, plan: PlanDocument, decision_request: Callable[..., DecisionRequest]
     ) -> None:
         end = datetime(2025, 2, 1, 8, 15, tzinfo=UTC)
-        question: Approval = approval()
-        assert decide(question, plan, answered(), now=end - timedelta(seconds=1))
+        pending: ApprovalRequest = approval()
+        assert build_decision(pending, plan, decision_request(), now=end - timedelta(seconds=1))
         with pytest.raises(ApprovalExpired):
-            decide(question, plan, answered(), now=end)
+            build_decision(pending, plan, decision_request(), now=end)
 
 
-class TestAnApprovedResource:
+class TestPlanEntryComparison:
     @staticmethod
-    def planned(**more: Any) -> PlannedResource:
-        return PlannedResource.model_validate(resource("Orders", **more))
+    def make_entry(**overrides: Any) -> PlannedResource:
+        return PlannedResource.model_validate(make_resource("Orders", **overrides))
 
     def test_identical_entry_is_unchanged(self) -> None:
-        assert unchanged(self.planned(), self.planned())
+        assert is_unchanged(self.make_entry(), self.make_entry())
 
     @pytest.mark.parametrize(
-        ("change", "says"),
+        ("change", "message"),
         [
             ({"liveDigest": "e" * 64}, "its live values changed"),
             ({"physicalId": "other"}, "its record changed"),
@@ -191,44 +207,49 @@ class TestAnApprovedResource:
             ({"leftAlone": ["X"]}, "its planned update changed"),
         ],
     )
-    def test_difference_is_described(self, change: dict[str, Any], says: str) -> None:
-        assert not unchanged(self.planned(), self.planned(**change))
-        assert what_changed(self.planned(), self.planned(**change)) == says
+    def test_difference_is_described(self, change: dict[str, Any], message: str) -> None:
+        assert not is_unchanged(self.make_entry(), self.make_entry(**change))
+        assert describe_plan_change(self.make_entry(), self.make_entry(**change)) == message
 
 
-class TestTheEnding:
-    PROVED = Proof.IN_SYNC
+class TestRunStatus:
+    IN_SYNC = VerificationStatus.IN_SYNC
 
     def test_reverted_if_all_are_reverted_and_verified(
         self, decision: Decision, result: Callable[..., ResourceResult], verification: Make
     ) -> None:
         results = [result("Orders"), result("Returns")]
-        proof = verification(Orders=self.PROVED, Returns=self.PROVED)
-        assert ending(decision, results, proof) is Ending.REVERTED
+        proof = verification(Orders=self.IN_SYNC, Returns=self.IN_SYNC)
+        assert determine_run_status(decision, results, proof) is RunStatus.REVERTED
 
-    @pytest.mark.parametrize("status", [s for s in Status if s is not Status.REVERTED])
+    @pytest.mark.parametrize("status", [s for s in RevertStatus if s is not RevertStatus.REVERTED])
     def test_partial_if_one_is_not_reverted(
-        self, decision: Decision, result: Make, verification: Make, status: Status
+        self, decision: Decision, result: Make, verification: Make, status: RevertStatus
     ) -> None:
         results = [result("Orders"), result("Returns", status)]
-        proof = verification(Orders=self.PROVED, Returns=self.PROVED)
-        assert ending(decision, results, proof) is Ending.PARTIALLY_REVERTED
+        proof = verification(Orders=self.IN_SYNC, Returns=self.IN_SYNC)
+        assert determine_run_status(decision, results, proof) is RunStatus.PARTIALLY_REVERTED
 
-    @pytest.mark.parametrize("proof", [Proof.DRIFTED, Proof.UNKNOWN])
+    @pytest.mark.parametrize("proof", [VerificationStatus.DRIFTED, VerificationStatus.UNKNOWN])
     def test_partial_if_one_is_not_verified(
-        self, decision: Decision, result: Make, verification: Make, proof: Proof
+        self, decision: Decision, result: Make, verification: Make, proof: VerificationStatus
     ) -> None:
         results = [result("Orders"), result("Returns")]
-        looked: Verification = verification(Orders=self.PROVED, Returns=proof)
-        assert ending(decision, results, looked) is Ending.PARTIALLY_REVERTED
+        rescan: Verification = verification(Orders=self.IN_SYNC, Returns=proof)
+        assert determine_run_status(decision, results, rescan) is RunStatus.PARTIALLY_REVERTED
 
     def test_partial_without_result_and_verification(self, decision: Decision, result: Make) -> None:
-        assert ending(decision, [result("Orders")], None) is Ending.PARTIALLY_REVERTED
+        assert determine_run_status(decision, [result("Orders")], None) is RunStatus.PARTIALLY_REVERTED
 
     def test_verification_uses_a_new_plan(self, decision: Decision, content: Make) -> None:
         now = content(
-            resources=[resource("Orders")], refused=[refusal("Returns", kind="notCompared", reason="denied")]
+            resources=[make_resource("Orders")],
+            refused=[make_refusal("Returns", kind="notCompared", reason="denied")],
         )
         approved = decision.model_copy(update={"resources": ["Orders", "Returns", "Quiet"]})
-        proofs = {one.logical_id: one.proof for one in verified(approved, now)}
-        assert proofs == {"Orders": Proof.DRIFTED, "Returns": Proof.UNKNOWN, "Quiet": Proof.IN_SYNC}
+        proofs = {resource.logical_id: resource.proof for resource in verify_resources(approved, now)}
+        assert proofs == {
+            "Orders": VerificationStatus.DRIFTED,
+            "Returns": VerificationStatus.UNKNOWN,
+            "Quiet": VerificationStatus.IN_SYNC,
+        }

@@ -8,83 +8,83 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError, ReadTimeoutError
 
-from driftwarden.errors import ForgedCall, NotAnswered
-from driftwarden.gate.witness import Machines, Witness
+from driftwarden.errors import ServiceUnavailableError, UnverifiedInvocationError
+from driftwarden.gate.witness import ExecutionVerifier, StateMachineArns
 
 MACHINE = "arn:aws:states:eu-central-1:1:stateMachine:Driftwarden"
 RUN = "arn:aws:states:eu-central-1:1:execution:Driftwarden-run:p-1"
 NOW = datetime(2025, 1, 31, tzinfo=UTC)
 
 
-class States:
+class LaggingStepFunctions:
     """Fake Step Functions whose first reads return stale data."""
 
-    def __init__(self, *states: str, late: int = 0, error: Exception | None = None) -> None:
+    def __init__(self, *states: str, stale_reads: int = 0, error: Exception | None = None) -> None:
         self.states = states
-        self.late = late
+        self.stale_reads = stale_reads
         self.error = error
         self.slept: list[float] = []
 
-    def reader(self, service: str) -> States:
+    def retrying_client(self, service: str) -> LaggingStepFunctions:
         assert service == "stepfunctions"
         return self
 
     def describe_execution(self, *, executionArn: str) -> dict[str, Any]:
-        self._answer()
-        if self._early():
+        self._raise_if_failing()
+        if self._is_stale():
             raise ClientError(
                 {"Error": {"Code": "ExecutionDoesNotExist", "Message": "?"}}, "DescribeExecution"
             )
-        known = {"stateMachineArn": f"{MACHINE}-run", "status": "RUNNING", "startDate": NOW}
-        return {**known, "executionArn": executionArn, "input": "{}"}
+        fields = {"stateMachineArn": f"{MACHINE}-run", "status": "RUNNING", "startDate": NOW}
+        return {**fields, "executionArn": executionArn, "input": "{}"}
 
-    def get_paginator(self, name: str) -> States:
+    def get_paginator(self, name: str) -> LaggingStepFunctions:
         assert name == "get_execution_history"
         return self
 
     def paginate(self, *, executionArn: str) -> list[dict[str, Any]]:
-        self._answer()
-        seen = self.states[:1] if self._early() else self.states
+        self._raise_if_failing()
+        seen = self.states[:1] if self._is_stale() else self.states
         details = [{"name": name, "input": "not JSON"} for name in seen]
-        return [{"events": [{"timestamp": NOW, "stateEnteredEventDetails": each}]} for each in details]
+        return [{"events": [{"timestamp": NOW, "stateEnteredEventDetails": detail}]} for detail in details]
 
-    def _early(self) -> bool:
-        self.late -= 1
-        return self.late >= 0
+    def _is_stale(self) -> bool:
+        self.stale_reads -= 1
+        return self.stale_reads >= 0
 
-    def _answer(self) -> None:
+    def _raise_if_failing(self) -> None:
         if self.error:
             raise self.error
 
 
-def witness(states: States) -> Witness:
+def make_verifier(states: LaggingStepFunctions) -> ExecutionVerifier:
     clients: Any = states
-    machines = Machines(**{name: f"{MACHINE}-{name}" for name in ("revert", "run", "decide")})
-    return Witness(clients=clients, machines=machines, sleep=states.slept.append)
+    machines = StateMachineArns(**{name: f"{MACHINE}-{name}" for name in ("revert", "run", "decide")})
+    return ExecutionVerifier(clients=clients, machines=machines, sleep=states.slept.append)
 
 
-@pytest.mark.parametrize("late", [0, 1, 4])
-def test_new_execution_is_polled_until_visible(late: int) -> None:
-    states = States(late=late)
-    assert witness(states).running(RUN, f"{MACHINE}-run").name == "p-1"
-    assert len(states.slept) == late
+@pytest.mark.parametrize("stale_reads", [0, 1, 4])
+def test_new_execution_is_polled_until_visible(stale_reads: int) -> None:
+    states = LaggingStepFunctions(stale_reads=stale_reads)
+    assert make_verifier(states).require_running(RUN, f"{MACHINE}-run").name == "p-1"
+    assert len(states.slept) == stale_reads
 
 
 def test_unknown_execution_is_rejected() -> None:
-    with pytest.raises(ForgedCall, match="was not found"):
-        witness(States(late=99)).running(RUN, f"{MACHINE}-run")
+    with pytest.raises(UnverifiedInvocationError, match="was not found"):
+        make_verifier(LaggingStepFunctions(stale_reads=99)).require_running(RUN, f"{MACHINE}-run")
 
 
-@pytest.mark.parametrize("late", [0, 2])
-def test_new_state_is_polled_until_visible(late: int) -> None:
-    states = States("WaitForApproval", "Execute", late=late)
-    assert witness(states).state(RUN, "Execute").given == {}
-    assert len(states.slept) == late
+@pytest.mark.parametrize("stale_reads", [0, 2])
+def test_new_state_is_polled_until_visible(stale_reads: int) -> None:
+    states = LaggingStepFunctions("WaitForApproval", "Execute", stale_reads=stale_reads)
+    assert make_verifier(states).require_state(RUN, "Execute").input == {}
+    assert len(states.slept) == stale_reads
 
 
 def test_previous_state_is_rejected() -> None:
-    with pytest.raises(ForgedCall, match="is not in state Execute"):
-        witness(States("Execute", "Verify")).state(RUN, "Execute")
+    with pytest.raises(UnverifiedInvocationError, match="is not in state Execute"):
+        make_verifier(LaggingStepFunctions("Execute", "Verify")).require_state(RUN, "Execute")
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,10 @@ def test_previous_state_is_rejected() -> None:
     ],
 )
 def test_api_failure_raises_service_unavailable(error: Exception) -> None:
-    silent = witness(States(error=error))
-    for ask in (lambda: silent.running(RUN, f"{MACHINE}-run"), lambda: silent.state(RUN, "Execute")):
-        with pytest.raises(NotAnswered, match="Failed to get the status"):
-            ask()
+    verifier = make_verifier(LaggingStepFunctions(error=error))
+    for check in (
+        lambda: verifier.require_running(RUN, f"{MACHINE}-run"),
+        lambda: verifier.require_state(RUN, "Execute"),
+    ):
+        with pytest.raises(ServiceUnavailableError, match="Failed to get the status"):
+            check()

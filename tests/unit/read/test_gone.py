@@ -9,10 +9,10 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.clients import Clients
-from driftwarden.model import Gone, ReadResult, Record, Unreadable, Unsupported
-from driftwarden.read.api import read_record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import DeletedResource, ReadFailure, ReadResult, ResourceState, UnsupportedResource
+from driftwarden.read.api import read_resource
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 
 BUCKET = "arn:aws:s3tables:eu-west-1:123456789012:bucket/b"
 
@@ -20,25 +20,29 @@ BUCKET = "arn:aws:s3tables:eu-west-1:123456789012:bucket/b"
 def read(
     kind: str,
     physical_id: str,
-    answers: dict[str, Any],
+    responses: dict[str, Any],
     monkeypatch: pytest.MonkeyPatch,
     **properties: Any,
 ) -> ReadResult:
     """Read a resource with stubbed responses per operation; a string is an error code."""
 
     def call(client: Any, operation: str, params: Any) -> Any:
-        answer = answers[operation]
-        if isinstance(answer, str):
-            raise ClientError({"Error": {"Code": answer, "Message": "no"}}, operation)
-        return answer
+        response = responses[operation]
+        if isinstance(response, str):
+            raise ClientError({"Error": {"Code": response, "Message": "no"}}, operation)
+        return response
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
-    record = Record(logical_id="It", resource_type=kind, physical_id=physical_id, properties=properties)
-    return read_record(record, Access(region="eu-west-1", clients=Clients(), limits=Limits()), {})
+    record = ResourceState(
+        logical_id="It", resource_type=kind, physical_id=physical_id, properties=properties
+    )
+    return read_resource(
+        record, ReadAccess(region="eu-west-1", clients=Clients(), rate_limiter=RateLimiter()), {}
+    )
 
 
 @pytest.mark.parametrize(
-    ("kind", "answers", "operation"),
+    ("kind", "responses", "operation"),
     [
         (
             "AWS::SQS::Queue",
@@ -72,25 +76,28 @@ def read(
     ],
 )
 def test_not_found_in_sub_call_is_read_failure(
-    kind: str, answers: dict[str, Any], operation: str, monkeypatch: pytest.MonkeyPatch
+    kind: str, responses: dict[str, Any], operation: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    result = read(kind, "it", answers, monkeypatch)
-    assert isinstance(result, Unreadable)
+    result = read(kind, "it", responses, monkeypatch)
+    assert isinstance(result, ReadFailure)
     assert operation in result.reason
     assert result.operation == operation
 
 
 def test_not_found_in_main_call_is_deletion(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert read("AWS::SQS::Queue", "u", {"GetQueueAttributes": "QueueDoesNotExist"}, monkeypatch) == Gone()
+    assert (
+        read("AWS::SQS::Queue", "u", {"GetQueueAttributes": "QueueDoesNotExist"}, monkeypatch)
+        == DeletedResource()
+    )
 
 
 @pytest.mark.parametrize("physical_id", ["b|sales|orders", "arn:aws:s3:::b|sales|orders"])
 def test_malformed_table_id_is_unsupported(physical_id: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = {"GetTable": "NotFoundException"}
-    assert isinstance(read("AWS::S3Tables::Table", physical_id, answers, monkeypatch), Unsupported)
+    responses = {"GetTable": "NotFoundException"}
+    assert isinstance(read("AWS::S3Tables::Table", physical_id, responses, monkeypatch), UnsupportedResource)
 
 
 def test_malformed_table_bucket_id_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = {"GetTableBucket": "NotFoundException"}
-    assert isinstance(read("AWS::S3Tables::TableBucket", "b", answers, monkeypatch), Unsupported)
-    assert read("AWS::S3Tables::TableBucket", BUCKET, answers, monkeypatch) == Gone()
+    responses = {"GetTableBucket": "NotFoundException"}
+    assert isinstance(read("AWS::S3Tables::TableBucket", "b", responses, monkeypatch), UnsupportedResource)
+    assert read("AWS::S3Tables::TableBucket", BUCKET, responses, monkeypatch) == DeletedResource()

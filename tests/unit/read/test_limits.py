@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.read.limits import Limits, quota_for
+from driftwarden.read.limits import RateLimiter, get_quota
 
 
 def test_requests_beyond_burst_are_delayed(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr("driftwarden.read.limits.time.monotonic", lambda: 100.0)
     monkeypatch.setattr("driftwarden.read.limits.time.sleep", slept.append)
-    throttle = Limits()
+    throttle = RateLimiter()
     for _ in range(20):
         throttle.wait("cloudwatch", "DescribeAlarms", "us-east-1")
     free = 20 - len(slept)
@@ -24,7 +24,7 @@ def test_regions_and_quota_groups_do_not_share_a_bucket(monkeypatch: pytest.Monk
     slept: list[float] = []
     monkeypatch.setattr("driftwarden.read.limits.time.monotonic", lambda: 100.0)
     monkeypatch.setattr("driftwarden.read.limits.time.sleep", slept.append)
-    throttle = Limits()
+    throttle = RateLimiter()
     for region in ("us-east-1", "eu-west-1"):
         for _ in range(8):
             throttle.wait("cloudwatch", "DescribeAlarms", region)
@@ -36,7 +36,7 @@ def test_idle_bucket_refills(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr("driftwarden.read.limits.time.monotonic", lambda: now[0])
     monkeypatch.setattr("driftwarden.read.limits.time.sleep", slept.append)
-    throttle = Limits()
+    throttle = RateLimiter()
     for _ in range(8):
         throttle.wait("cloudwatch", "DescribeAlarms", "us-east-1")
     now[0] += 1.0
@@ -55,10 +55,10 @@ def test_idle_bucket_refills(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_quota_groups(one: tuple[str, str], other: tuple[str, str], shared: bool) -> None:
-    first, second = quota_for(*one), quota_for(*other)
+    first, second = get_quota(*one), get_quota(*other)
     assert first and second
     assert (first.group == second.group) is shared
 
 
 def test_undocumented_quota_is_none() -> None:
-    assert quota_for("sqs", "GetQueueAttributes") is None
+    assert get_quota("sqs", "GetQueueAttributes") is None

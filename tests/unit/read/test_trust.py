@@ -15,44 +15,44 @@ from botocore.parsers import ResponseParserFactory
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError
-from driftwarden.trust import DamagedAnswer, checked_session
-from tests.caller import from_nowhere
+from driftwarden.trust import MalformedResponseError, create_validating_session
+from tests.caller import use_fake_credentials
 
-Answer = tuple[int, dict[str, str], bytes]
+HttpResponse = tuple[int, dict[str, str], bytes]
 
-SIGNED = {"x-amzn-requestid": "1"}
+REQUEST_ID = {"x-amzn-requestid": "1"}
 SIGN_IN_PAGE = (200, {"content-type": "text/html"}, b"<html>Sign in</html>")
-ATTRIBUTES = (200, SIGNED, b'{"Attributes": {"VisibilityTimeout": "30"}}')
-CUT = (200, SIGNED, ATTRIBUTES[2][:20])
-NO_QUEUE: Answer = (400, {}, b'{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"no"}')
-TIMES = ShapeResolver({"T": {"type": "timestamp"}})
+ATTRIBUTES = (200, REQUEST_ID, b'{"Attributes": {"VisibilityTimeout": "30"}}')
+TRUNCATED = (200, REQUEST_ID, ATTRIBUTES[2][:20])
+NO_QUEUE: HttpResponse = (400, {}, b'{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"no"}')
+TIMESTAMP_SHAPES = ShapeResolver({"T": {"type": "timestamp"}})
 IDENTITY = (
     b"<GetCallerIdentityResponse><GetCallerIdentityResult><Account>123456789012</Account><Arn>a</Arn>"
     b"</GetCallerIdentityResult></GetCallerIdentityResponse>"
 )
 
 
-class Raw(io.BytesIO):
+class RawBody(io.BytesIO):
     def stream(self, **_: Any) -> Iterator[bytes]:
         yield self.read()
 
 
 @pytest.fixture
-def answered(monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
+def stub_responses(monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
     """Serve the given responses in order, repeating the last, and record the requested URLs."""
     monkeypatch.setattr("botocore.endpoint.time.sleep", lambda seconds: None)
-    from_nowhere(monkeypatch)
+    use_fake_credentials(monkeypatch)
 
-    def prepare(*answers: Answer) -> list[str]:
-        asked: list[str] = []
+    def prepare(*responses: HttpResponse) -> list[str]:
+        requested: list[str] = []
 
         def send(_: Any, request: Any) -> AWSResponse:
-            status, headers, body = answers[min(len(asked), len(answers) - 1)]
-            asked.append(request.url)
-            return AWSResponse(request.url, status, headers, Raw(body))
+            status, headers, body = responses[min(len(requested), len(responses) - 1)]
+            requested.append(request.url)
+            return AWSResponse(request.url, status, headers, RawBody(body))
 
         monkeypatch.setattr("botocore.httpsession.URLLib3Session.send", send)
-        return asked
+        return requested
 
     return prepare
 
@@ -62,118 +62,130 @@ def clients() -> Clients:
     return Clients(region="eu-west-1")
 
 
-def attributes(client: Any) -> Any:
+def get_attributes(client: Any) -> Any:
     return client.get_queue_attributes(QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q")["Attributes"]
 
 
-@pytest.mark.parametrize("damaged", [SIGN_IN_PAGE, CUT, (204, {}, b""), (200, {}, b"{}"), (404, {}, b"")])
+@pytest.mark.parametrize(
+    "malformed", [SIGN_IN_PAGE, TRUNCATED, (204, {}, b""), (200, {}, b"{}"), (404, {}, b"")]
+)
 def test_malformed_response_is_retried(
-    damaged: Answer, answered: Callable[..., list[str]], clients: Clients
+    malformed: HttpResponse, stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    asked = answered(damaged, damaged, ATTRIBUTES)
-    assert attributes(clients.reader("sqs")) == {"VisibilityTimeout": "30"}
-    assert len(asked) == 3
+    requested = stub_responses(malformed, malformed, ATTRIBUTES)
+    assert get_attributes(clients.retrying_client("sqs")) == {"VisibilityTimeout": "30"}
+    assert len(requested) == 3
 
 
 def test_persistent_malformed_response_raises_connection_error(
-    answered: Callable[..., list[str]], clients: Clients
+    stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    asked = answered(SIGN_IN_PAGE)
-    with pytest.raises(DamagedAnswer, match=r"sqs:GetQueueAttributes.*an HTML page") as raised:
-        attributes(clients.reader("sqs"))
+    requested = stub_responses(SIGN_IN_PAGE)
+    with pytest.raises(MalformedResponseError, match=r"sqs:GetQueueAttributes.*an HTML page") as raised:
+        get_attributes(clients.retrying_client("sqs"))
     assert isinstance(raised.value, HTTPClientError)
-    assert len(asked) == 10
+    assert len(requested) == 10
 
 
 def test_retries_continue_after_retry_quota_is_exhausted(
-    answered: Callable[..., list[str]], clients: Clients
+    stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    nothing = (404, SIGNED, b"<Error><Code>NoSuchLifecycleConfiguration</Code></Error>")
-    bucket = clients.reader("s3")
+    not_configured = (404, REQUEST_ID, b"<Error><Code>NoSuchLifecycleConfiguration</Code></Error>")
+    bucket = clients.retrying_client("s3")
     for _ in range(200):
-        answered(SIGN_IN_PAGE, SIGN_IN_PAGE, SIGN_IN_PAGE, nothing)
+        stub_responses(SIGN_IN_PAGE, SIGN_IN_PAGE, SIGN_IN_PAGE, not_configured)
         with pytest.raises(ClientError, match="NoSuchLifecycleConfiguration"):
             bucket.get_bucket_lifecycle_configuration(Bucket="b")
 
 
-def test_write_is_not_retried(answered: Callable[..., list[str]], clients: Clients) -> None:
-    asked = answered((200, {}, b""))
+def test_write_is_not_retried(stub_responses: Callable[..., list[str]], clients: Clients) -> None:
+    requested = stub_responses((200, {}, b""))
     with pytest.raises(BotoCoreError, match="no request id"):
-        clients.writer("sqs").tag_queue(QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"})
-    assert len(asked) == 1
+        clients.single_attempt_client("sqs").tag_queue(
+            QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"}
+        )
+    assert len(requested) == 1
 
 
 def test_empty_write_response_with_request_id_is_valid(
-    answered: Callable[..., list[str]], clients: Clients
+    stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    answered((200, SIGNED, b""))
-    clients.writer("sqs").tag_queue(QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"})
+    stub_responses((200, REQUEST_ID, b""))
+    clients.single_attempt_client("sqs").tag_queue(
+        QueueUrl="https://sqs.eu-west-1.amazonaws.com/1/q", Tags={"a": "b"}
+    )
 
 
-def test_service_error_passes_through(answered: Callable[..., list[str]], clients: Clients) -> None:
-    asked = answered(NO_QUEUE)
+def test_service_error_passes_through(stub_responses: Callable[..., list[str]], clients: Clients) -> None:
+    requested = stub_responses(NO_QUEUE)
     with pytest.raises(ClientError, match="QueueDoesNotExist"):
-        attributes(clients.reader("sqs"))
-    assert len(asked) == 1
+        get_attributes(clients.retrying_client("sqs"))
+    assert len(requested) == 1
 
 
-def test_unknown_field_is_accepted(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, SIGNED, b'{"Attributes": {}, "NewInTheYear3000": [1]}'))
-    assert attributes(clients.reader("sqs")) == {}
+def test_unknown_field_is_accepted(stub_responses: Callable[..., list[str]], clients: Clients) -> None:
+    stub_responses((200, REQUEST_ID, b'{"Attributes": {}, "NewInTheYear3000": [1]}'))
+    assert get_attributes(clients.retrying_client("sqs")) == {}
 
 
-def test_lone_surrogate_in_json_is_accepted(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, SIGNED, b'{"Attributes": {"a": "\\ud800"}}'))
-    assert attributes(clients.reader("sqs")) == {"a": "\ud800"}
-
-
-@pytest.mark.parametrize("signed", [{}, SIGNED])
-def test_object_requires_etag(
-    signed: dict[str, str], answered: Callable[..., list[str]], clients: Clients
+def test_lone_surrogate_in_json_is_accepted(
+    stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    answered((200, signed, SIGN_IN_PAGE[2]))
-    with pytest.raises(DamagedAnswer, match=r"s3:GetObject.*ETag"):
-        clients.reader("s3").get_object(Bucket="state", Key="k")
+    stub_responses((200, REQUEST_ID, b'{"Attributes": {"a": "\\ud800"}}'))
+    assert get_attributes(clients.retrying_client("sqs")) == {"a": "\ud800"}
 
 
-def test_object_content_is_not_validated(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, SIGNED | {"etag": '"e"'}, SIGN_IN_PAGE[2]))
-    assert clients.reader("s3").get_object(Bucket="state", Key="k")["Body"].read() == SIGN_IN_PAGE[2]
+@pytest.mark.parametrize("headers", [{}, REQUEST_ID])
+def test_object_requires_etag(
+    headers: dict[str, str], stub_responses: Callable[..., list[str]], clients: Clients
+) -> None:
+    stub_responses((200, headers, SIGN_IN_PAGE[2]))
+    with pytest.raises(MalformedResponseError, match=r"s3:GetObject.*ETag"):
+        clients.retrying_client("s3").get_object(Bucket="state", Key="k")
+
+
+def test_object_content_is_not_validated(stub_responses: Callable[..., list[str]], clients: Clients) -> None:
+    stub_responses((200, REQUEST_ID | {"etag": '"e"'}, SIGN_IN_PAGE[2]))
+    assert clients.retrying_client("s3").get_object(Bucket="state", Key="k")["Body"].read() == SIGN_IN_PAGE[2]
 
 
 def test_s3_error_with_control_character_keeps_status(
-    answered: Callable[..., list[str]], clients: Clients
+    stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    answered((404, {"x-amz-request-id": "1"}, b"<Error><Code>NoSuchKey</Code><Key>\x01</Key></Error>"))
+    stub_responses((404, {"x-amz-request-id": "1"}, b"<Error><Code>NoSuchKey</Code><Key>\x01</Key></Error>"))
     with pytest.raises(ClientError, match="404"):
-        clients.reader("s3").get_object(Bucket="state", Key="k")
+        clients.retrying_client("s3").get_object(Bucket="state", Key="k")
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"<html/>", IDENTITY[:60], b"<GetCallerIdentityResponse/>"])
 def test_malformed_identity_raises_configuration_error(
-    body: bytes, answered: Callable[..., list[str]], clients: Clients
+    body: bytes, stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    asked = answered((200, {}, body))
+    requested = stub_responses((200, {}, body))
     with pytest.raises(ConfigurationError, match="sts:GetCallerIdentity failed"):
         assert clients.account_id
-    assert len(asked) == 4
+    assert len(requested) == 4
 
 
-def test_assume_role_response_is_validated(answered: Callable[..., list[str]]) -> None:
-    answered(SIGN_IN_PAGE)
+def test_assume_role_response_is_validated(stub_responses: Callable[..., list[str]]) -> None:
+    stub_responses(SIGN_IN_PAGE)
     with pytest.raises(ConfigurationError, match=r"could not be assumed.*sts:AssumeRole"):
-        Clients(region="eu-west-1", role_arn="arn:aws:iam::123456789012:role/scanner").reader("sqs")
+        Clients(region="eu-west-1", role_arn="arn:aws:iam::123456789012:role/scanner").retrying_client("sqs")
 
 
-def test_expected_output_needs_no_request_id(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, {}, IDENTITY))
+def test_expected_output_needs_no_request_id(
+    stub_responses: Callable[..., list[str]], clients: Clients
+) -> None:
+    stub_responses((200, {}, IDENTITY))
     assert clients.account_id == "123456789012"
 
 
-def test_object_listing_requires_is_truncated(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, SIGNED, b"<ListBucketResult><Name>state</Name></ListBucketResult>"))
-    with pytest.raises(DamagedAnswer, match="IsTruncated"):
-        clients.reader("s3").list_objects_v2(Bucket="state")
+def test_object_listing_requires_is_truncated(
+    stub_responses: Callable[..., list[str]], clients: Clients
+) -> None:
+    stub_responses((200, REQUEST_ID, b"<ListBucketResult><Name>state</Name></ListBucketResult>"))
+    with pytest.raises(MalformedResponseError, match="IsTruncated"):
+        clients.retrying_client("s3").list_objects_v2(Bucket="state")
 
 
 @pytest.mark.parametrize(
@@ -193,26 +205,26 @@ def test_object_listing_requires_is_truncated(answered: Callable[..., list[str]]
         ("iam", "put_role_policy", {"RoleName": "r", "PolicyName": "p", "PolicyDocument": "{}"}),
     ],
 )
-@pytest.mark.parametrize("damaged", [SIGN_IN_PAGE, (200, {}, b""), (502, {}, b"<html>Bad Gateway</html>")])
+@pytest.mark.parametrize("malformed", [SIGN_IN_PAGE, (200, {}, b""), (502, {}, b"<html>Bad Gateway</html>")])
 def test_proxy_response_is_rejected_for_every_protocol(
     service: str,
     call: str,
     params: dict[str, Any],
-    damaged: Answer,
-    answered: Callable[..., list[str]],
+    malformed: HttpResponse,
+    stub_responses: Callable[..., list[str]],
     clients: Clients,
 ) -> None:
-    answered(damaged)
-    with pytest.raises(DamagedAnswer):
-        getattr(clients.writer(service), call)(**params)
+    stub_responses(malformed)
+    with pytest.raises(MalformedResponseError):
+        getattr(clients.single_attempt_client(service), call)(**params)
 
 
-def test_throttle_count_includes_retries(answered: Callable[..., list[str]], clients: Clients) -> None:
-    throttling = (400, SIGNED, b'{"__type":"ThrottlingException","message":"Rate exceeded"}')
-    answered(throttling, throttling, ATTRIBUTES)
-    attributes(clients.reader("sqs"))
-    assert clients.throttled("sqs", "GetQueueAttributes", "eu-west-1") == 2
-    assert clients.throttled("sqs", "GetQueueAttributes", "us-east-1") == 0
+def test_throttle_count_includes_retries(stub_responses: Callable[..., list[str]], clients: Clients) -> None:
+    throttling = (400, REQUEST_ID, b'{"__type":"ThrottlingException","message":"Rate exceeded"}')
+    stub_responses(throttling, throttling, ATTRIBUTES)
+    get_attributes(clients.retrying_client("sqs"))
+    assert clients.get_throttle_count("sqs", "GetQueueAttributes", "eu-west-1") == 2
+    assert clients.get_throttle_count("sqs", "GetQueueAttributes", "us-east-1") == 0
 
 
 @pytest.mark.parametrize(
@@ -228,17 +240,17 @@ def test_throttle_count_includes_retries(answered: Callable[..., list[str]], cli
     ],
 )
 def test_timestamps_match_botocore(written: str | float) -> None:
-    parsers = checked_session().get_component("response_parser_factory")
+    parsers = create_validating_session().get_component("response_parser_factory")
     body = json.dumps({"LastChangedDate": written}).encode()
     shape = StructureShape(
-        "Answer", {"type": "structure", "members": {"LastChangedDate": {"shape": "T"}}}, TIMES
+        "Answer", {"type": "structure", "members": {"LastChangedDate": {"shape": "T"}}}, TIMESTAMP_SHAPES
     )
     response = {"status_code": 200, "headers": {}, "body": body, "context": {}}
-    (read, usual) = (
-        each.create_parser("json").parse(response, shape) for each in (parsers, ResponseParserFactory())
+    (read, expected) = (
+        factory.create_parser("json").parse(response, shape) for factory in (parsers, ResponseParserFactory())
     )
-    assert read == usual
-    assert read["LastChangedDate"].utcoffset() == usual["LastChangedDate"].utcoffset()
+    assert read == expected
+    assert read["LastChangedDate"].utcoffset() == expected["LastChangedDate"].utcoffset()
 
 
 @pytest.mark.parametrize(
@@ -259,14 +271,14 @@ def test_response_without_known_fields_is_valid_only_with_request_id(
     method: str,
     params: dict[str, Any],
     body: bytes,
-    answered: Callable[..., list[str]],
+    stub_responses: Callable[..., list[str]],
     clients: Clients,
 ) -> None:
-    call = getattr(clients.reader(service), method)
-    answered((200, SIGNED, body))
+    call = getattr(clients.retrying_client(service), method)
+    stub_responses((200, REQUEST_ID, body))
     assert call(**params)["ResponseMetadata"]["RetryAttempts"] == 0
-    answered((200, {"x-amz-cf-id": "a CDN, not the service"}, body))
-    with pytest.raises(DamagedAnswer, match="no request id"):
+    stub_responses((200, {"x-amz-cf-id": "a CDN, not the service"}, body))
+    with pytest.raises(MalformedResponseError, match="no request id"):
         call(**params)
 
 
@@ -281,23 +293,25 @@ def test_response_without_known_fields_is_valid_only_with_request_id(
     ],
 )
 def test_malformed_xml_is_rejected_despite_request_id(
-    status: int, body: bytes, answered: Callable[..., list[str]], clients: Clients
+    status: int, body: bytes, stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    answered((status, SIGNED, body))
-    with pytest.raises(DamagedAnswer):
-        clients.reader("s3").get_bucket_versioning(Bucket="b")
+    stub_responses((status, REQUEST_ID, body))
+    with pytest.raises(MalformedResponseError):
+        clients.retrying_client("s3").get_bucket_versioning(Bucket="b")
 
 
 @pytest.mark.parametrize("body", [b"<UnknownOperationException/>", b"<Denied><Message>no</Message></Denied>"])
 def test_complete_error_may_have_any_root(
-    body: bytes, answered: Callable[..., list[str]], clients: Clients
+    body: bytes, stub_responses: Callable[..., list[str]], clients: Clients
 ) -> None:
-    answered((403, SIGNED, body))
+    stub_responses((403, REQUEST_ID, body))
     with pytest.raises(ClientError):
-        attributes(clients.reader("sqs"))
+        get_attributes(clients.retrying_client("sqs"))
 
 
-def test_missing_list_is_not_read_as_deleted(answered: Callable[..., list[str]], clients: Clients) -> None:
-    answered((200, SIGNED, b"{}"))
-    with pytest.raises(DamagedAnswer, match="no logGroups field"):
-        clients.reader("logs").describe_log_groups()
+def test_missing_list_is_not_read_as_deleted(
+    stub_responses: Callable[..., list[str]], clients: Clients
+) -> None:
+    stub_responses((200, REQUEST_ID, b"{}"))
+    with pytest.raises(MalformedResponseError, match="no logGroups field"):
+        clients.retrying_client("logs").describe_log_groups()

@@ -11,58 +11,58 @@ from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
 from driftwarden.clients import Clients
-from driftwarden.model import Record
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access, Reading
-from driftwarden.remedy.update import Patience, Update
-from driftwarden.remedy.writes import push
-from driftwarden.resources.registry import find
+from driftwarden.model import ResourceState
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess, ReadContext
+from driftwarden.remedy.update import RevertTimeouts, UpdateContext
+from driftwarden.remedy.writes import apply_update
+from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec import ResourceType
-from tests.caller import from_nowhere
+from tests.caller import use_fake_credentials
 
 Requests = list[tuple[str, dict[str, Any]]]
-Sent = Callable[..., Requests]
+RunUpdate = Callable[..., Requests]
 
 CLIENTS = Clients(region="eu-central-1")
 """Shared by all tests, because every request is stubbed."""
 
-HASTY = Patience(retries=(0, 0), polls=(0,) * 5, settling=(0,))
+NO_DELAYS = RevertTimeouts(retry_delays=(0, 0), poll_delays=(0,) * 5, verify_delays=(0,))
 
 
 @pytest.fixture
 def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]:
     """Return (recorded requests, stubs by operation). A stub is a response, an error or a list of them."""
-    from_nowhere(monkeypatch)
-    made: Requests = []
-    answers: dict[str, Any] = {}
+    use_fake_credentials(monkeypatch)
+    recorded: Requests = []
+    responses: dict[str, Any] = {}
 
-    def answer(client: Any, operation: str, params: dict[str, Any]) -> Any:
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> Any:
         shape = client.meta.service_model.operation_model(operation).input_shape
         if shape is not None:
             report = ParamValidator().validate(params, shape)
             assert not report.has_errors(), f"{operation}: {report.generate_report()}"
-        made.append((operation, params))
-        found = answers.get(operation, {})
-        if isinstance(found, list):
-            found = found.pop(0) if found else {}
-        if isinstance(found, str):
-            raise ClientError({"Error": {"Code": found, "Message": "no"}}, operation)
-        if isinstance(found, Exception):
-            raise found
-        return found
+        recorded.append((operation, params))
+        response = responses.get(operation, {})
+        if isinstance(response, list):
+            response = response.pop(0) if response else {}
+        if isinstance(response, str):
+            raise ClientError({"Error": {"Code": response, "Message": "no"}}, operation)
+        if isinstance(response, Exception):
+            raise response
+        return response
 
-    monkeypatch.setattr(BaseClient, "_make_api_call", answer)
-    return made, answers
+    monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+    return recorded, responses
 
 
 @pytest.fixture
-def sent(requests: tuple[Requests, dict[str, Any]]) -> Sent:
+def run_update(requests: tuple[Requests, dict[str, Any]]) -> RunUpdate:
     """Return a function that runs a type's writes and returns the requests.
 
     `live` has all live properties and `desired` the drifted ones. `responses` stubs operations. Other
     keywords, such as `main`, are the responses of the preceding read.
     """
-    made, table = requests
+    recorded, table = requests
 
     def run(
         kind: str | ResourceType,
@@ -71,30 +71,30 @@ def sent(requests: tuple[Requests, dict[str, Any]]) -> Sent:
         live: Mapping[str, Any],
         desired: Mapping[str, Any],
         properties: Mapping[str, Any] | None = None,
-        answers: Mapping[str, Any] | None = None,
-        **kept: Any,
+        responses: Mapping[str, Any] | None = None,
+        **read_responses: Any,
     ) -> Requests:
-        spec = find(kind) if isinstance(kind, str) else kind
+        spec = find_service_reader(kind) if isinstance(kind, str) else kind
         assert spec is not None
-        record = Record(
+        record = ResourceState(
             logical_id="Subject",
             resource_type=spec.name,
             physical_id=physical_id,
             properties=properties or {},
         )
-        access = Access(region="eu-central-1", clients=CLIENTS, limits=Limits())
-        reading = Reading(spec, record, access, {})
-        reading.answers.update(kept)
-        table.update(answers or {})
-        update = Update(
+        access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+        reading = ReadContext(spec, record, access, {})
+        reading.responses.update(read_responses)
+        table.update(responses or {})
+        update = UpdateContext(
             reading,
             clients=access.clients,
             desired={**live, **desired},
             live=live,
             drifted=frozenset(desired),
-            patience=HASTY,
+            timeouts=NO_DELAYS,
         )
-        push(update)
-        return list(made)
+        apply_update(update)
+        return list(recorded)
 
     return run

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.choice import EVERYTHING, Choice
+from driftwarden.choice import SELECT_ALL, ResourceSelector
 from driftwarden.errors import UsageError
 from driftwarden.model import Change, Finding, Outcome
 
@@ -18,35 +18,39 @@ FINDING = Finding(
 
 
 def test_empty_selector_selects_everything() -> None:
-    assert EVERYTHING.takes("Any")
-    assert EVERYTHING.narrowed(FINDING) is FINDING
+    assert SELECT_ALL.includes("Any")
+    assert SELECT_ALL.filter_finding(FINDING) is FINDING
 
 
 @pytest.mark.parametrize(
-    ("chosen", "covered"),
+    ("argument", "covered"),
     [("Queue", True), ("Queue:DelaySeconds", True), ("Queue:Tags", False), ("Other", False)],
 )
-def test_path_covers_nested_paths(chosen: str, covered: bool) -> None:
-    assert Choice.of([chosen]).covers("Queue", ("DelaySeconds", "Below")) is covered
+def test_path_covers_nested_paths(argument: str, covered: bool) -> None:
+    assert ResourceSelector.parse([argument]).covers("Queue", ("DelaySeconds", "Below")) is covered
 
 
 def test_whole_resource_overrides_its_paths() -> None:
-    assert Choice.of(["Queue:Tags", "Queue"]).covers("Queue", ("DelaySeconds",))
+    assert ResourceSelector.parse(["Queue:Tags", "Queue"]).covers("Queue", ("DelaySeconds",))
 
 
 def test_unselected_changes_are_ignored_with_a_reason() -> None:
-    found = Choice.of(["Queue:Tags"]).narrowed(FINDING)
-    assert (found.outcome, found.changes) == (Outcome.CLEAN, ())
-    assert found.appeared == FINDING.appeared
-    assert [(one.change.path, one.reason) for one in found.ignored] == [(("DelaySeconds",), "not selected")]
+    filtered = ResourceSelector.parse(["Queue:Tags"]).filter_finding(FINDING)
+    assert (filtered.outcome, filtered.changes) == (Outcome.CLEAN, ())
+    assert filtered.appeared == FINDING.appeared
+    assert [(entry.change.path, entry.reason) for entry in filtered.ignored] == [
+        (("DelaySeconds",), "not selected")
+    ]
 
 
 def test_path_inside_a_list_suggests_the_list() -> None:
-    (said,) = Choice.of(["Queue:Tags[0].Key"]).missed([FINDING])
-    assert said == ("nothing differs at Queue:Tags[0].Key; the change is reported at Tags: select that path")
+    (message,) = ResourceSelector.parse(["Queue:Tags[0].Key"]).describe_unmatched([FINDING])
+    assert message == (
+        "nothing differs at Queue:Tags[0].Key; the change is reported at Tags: select that path"
+    )
 
 
 @pytest.mark.parametrize("text", ["", ":Tags", "Queue:", "Queue:a..b"])
 def test_invalid_selector_is_rejected(text: str) -> None:
     with pytest.raises(UsageError):
-        Choice.of([text])
+        ResourceSelector.parse([text])

@@ -9,36 +9,38 @@ import pytest
 
 from driftwarden.clients import Clients
 from driftwarden.errors import UpdateFailed, UpdateNotSupported
-from driftwarden.model import Record
-from driftwarden.read.api import reading_of
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access
+from driftwarden.model import ResourceState
+from driftwarden.read.api import create_read_context
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess
 from driftwarden.remedy import writes
-from driftwarden.remedy.update import Update
-from driftwarden.resources.cloud_control import patch
-from tests.unit.remedy.conftest import HASTY, Requests
+from driftwarden.remedy.update import UpdateContext
+from driftwarden.resources.cloud_control import build_patch
+from tests.unit.remedy.conftest import NO_DELAYS, Requests
 
 KIND = "AWS::Athena::WorkGroup"
-Table = tuple[Requests, dict[str, Any]]
+Stubs = tuple[Requests, dict[str, Any]]
 
 
-def progress(status: str, **more: Any) -> dict[str, Any]:
-    return {"ProgressEvent": {"OperationStatus": status, "RequestToken": "token", **more}}
+def make_progress_event(status: str, **extra: Any) -> dict[str, Any]:
+    return {"ProgressEvent": {"OperationStatus": status, "RequestToken": "token", **extra}}
 
 
-def push(live: dict[str, Any], desired: dict[str, Any]) -> None:
+def update_workgroup(live: dict[str, Any], desired: dict[str, Any]) -> None:
     clients = Clients(region="eu-west-1")
-    record = Record(logical_id="Group", resource_type=KIND, physical_id="group", properties={})
-    reading = reading_of(record, Access(region="eu-west-1", clients=clients, limits=Limits()), {})
-    update = Update(
+    record = ResourceState(logical_id="Group", resource_type=KIND, physical_id="group", properties={})
+    reading = create_read_context(
+        record, ReadAccess(region="eu-west-1", clients=clients, rate_limiter=RateLimiter()), {}
+    )
+    update = UpdateContext(
         reading,
         clients=clients,
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        patience=HASTY,
+        timeouts=NO_DELAYS,
     )
-    writes.push(update)
+    writes.apply_update(update)
 
 
 @pytest.mark.parametrize(
@@ -63,62 +65,67 @@ def push(live: dict[str, Any], desired: dict[str, Any]) -> None:
 def test_patch_contains_only_the_difference(
     live: dict[str, Any], desired: dict[str, Any], expected: list[dict[str, Any]]
 ) -> None:
-    assert patch(desired, live, frozenset({"A"})) == expected
+    assert build_patch(desired, live, frozenset({"A"})) == expected
 
 
-def test_request_is_polled_until_it_finishes(requests: Table) -> None:
-    made, answers = requests
-    answers["UpdateResource"] = progress("IN_PROGRESS")
-    answers["GetResourceRequestStatus"] = [progress("IN_PROGRESS"), progress("SUCCESS")]
-    push({"State": "DISABLED"}, {"State": "ENABLED"})
-    assert [operation for operation, _ in made] == [
+def test_request_is_polled_until_it_finishes(requests: Stubs) -> None:
+    calls, responses = requests
+    responses["UpdateResource"] = make_progress_event("IN_PROGRESS")
+    responses["GetResourceRequestStatus"] = [
+        make_progress_event("IN_PROGRESS"),
+        make_progress_event("SUCCESS"),
+    ]
+    update_workgroup({"State": "DISABLED"}, {"State": "ENABLED"})
+    assert [operation for operation, _ in calls] == [
         "UpdateResource",
         "GetResourceRequestStatus",
         "GetResourceRequestStatus",
     ]
-    request = made[0][1]
+    request = calls[0][1]
     assert (request["TypeName"], request["Identifier"]) == (KIND, "group")
     assert json.loads(request["PatchDocument"]) == [{"op": "replace", "path": "/State", "value": "ENABLED"}]
 
 
 @pytest.mark.parametrize("code", ["UnsupportedActionException", "TypeNotFoundException"])
-def test_a_type_without_an_update_handler_is_not_updatable(requests: Table, code: str) -> None:
+def test_a_type_without_an_update_handler_is_not_updatable(requests: Stubs, code: str) -> None:
     requests[1]["UpdateResource"] = code
     with pytest.raises(UpdateNotSupported):
-        push({"State": "DISABLED"}, {"State": "ENABLED"})
+        update_workgroup({"State": "DISABLED"}, {"State": "ENABLED"})
 
 
-def test_a_property_that_cannot_change_is_not_updatable(requests: Table) -> None:
-    requests[1]["UpdateResource"] = progress("FAILED", ErrorCode="NotUpdatable", StatusMessage="createOnly")
+def test_a_property_that_cannot_change_is_not_updatable(requests: Stubs) -> None:
+    requests[1]["UpdateResource"] = make_progress_event(
+        "FAILED", ErrorCode="NotUpdatable", StatusMessage="createOnly"
+    )
     with pytest.raises(UpdateNotSupported, match="createOnly"):
-        push({"Name": "a"}, {"Name": "b"})
+        update_workgroup({"Name": "a"}, {"Name": "b"})
 
 
 @pytest.mark.parametrize("status", ["FAILED", "CANCEL_COMPLETE"])
-def test_failed_request_reports_the_reason(requests: Table, status: str) -> None:
-    requests[1]["UpdateResource"] = progress("PENDING")
-    requests[1]["GetResourceRequestStatus"] = progress(
+def test_failed_request_reports_the_reason(requests: Stubs, status: str) -> None:
+    requests[1]["UpdateResource"] = make_progress_event("PENDING")
+    requests[1]["GetResourceRequestStatus"] = make_progress_event(
         status, ErrorCode="InvalidRequest", StatusMessage="too long"
     )
     with pytest.raises(UpdateFailed, match=r"InvalidRequest.*too long") as raised:
-        push({"State": "DISABLED"}, {"State": "ENABLED"})
+        update_workgroup({"State": "DISABLED"}, {"State": "ENABLED"})
     assert not isinstance(raised.value, UpdateNotSupported)
 
 
-def test_concurrent_operation_is_retried(requests: Table) -> None:
-    made, answers = requests
-    answers["UpdateResource"] = ["ConcurrentOperationException", progress("SUCCESS")]
-    push({"State": "DISABLED"}, {"State": "ENABLED"})
-    assert [operation for operation, _ in made] == ["UpdateResource", "UpdateResource"]
+def test_concurrent_operation_is_retried(requests: Stubs) -> None:
+    calls, responses = requests
+    responses["UpdateResource"] = ["ConcurrentOperationException", make_progress_event("SUCCESS")]
+    update_workgroup({"State": "DISABLED"}, {"State": "ENABLED"})
+    assert [operation for operation, _ in calls] == ["UpdateResource", "UpdateResource"]
 
 
-def test_a_replaced_tag_list_keeps_the_tags_that_aws_wrote(requests: Table) -> None:
-    made, answers = requests
+def test_a_replaced_tag_list_keeps_the_tags_that_aws_wrote(requests: Stubs) -> None:
+    calls, responses = requests
     system = {"Key": "aws:cloudformation:stack-name", "Value": "x"}
     stored = {"Tags": [system, {"Key": "team", "Value": "other"}]}
-    answers["GetResource"] = {"ResourceDescription": {"Properties": json.dumps(stored)}}
-    answers["UpdateResource"] = progress("SUCCESS")
-    ours = {"Key": "team", "Value": "shop"}
-    push({"Tags": [{"Key": "team", "Value": "other"}]}, {"Tags": [ours]})
-    (operation,) = json.loads(made[-1][1]["PatchDocument"])
-    assert operation == {"op": "replace", "path": "/Tags", "value": [system, ours]}
+    responses["GetResource"] = {"ResourceDescription": {"Properties": json.dumps(stored)}}
+    responses["UpdateResource"] = make_progress_event("SUCCESS")
+    declared = {"Key": "team", "Value": "shop"}
+    update_workgroup({"Tags": [{"Key": "team", "Value": "other"}]}, {"Tags": [declared]})
+    (operation,) = json.loads(calls[-1][1]["PatchDocument"])
+    assert operation == {"op": "replace", "path": "/Tags", "value": [system, declared]}

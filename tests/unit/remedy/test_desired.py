@@ -8,41 +8,43 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Context
-from driftwarden.model import ABSENT, Cause, Path, Record, StackRef, StackState, StateOrigin
-from driftwarden.remedy.desired import Desired, desired_of
-from driftwarden.secrets import Offline, bind
-from driftwarden.secrets.resolve import Answer, Resolved, Unresolved
+from driftwarden.compare import ComparisonContext
+from driftwarden.model import ABSENT, NotComparedCause, Path, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.remedy.desired import DesiredProperties, build_desired
+from driftwarden.secrets import OfflineResolver, resolve_baseline
+from driftwarden.secrets.resolve import Resolution, ResolvedReference, UnresolvedReference
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
 RESOLVED = "hunter22"
-NOBODYS = "{{resolve:ssm-secure:/pw}}"
+UNRESOLVABLE = "{{resolve:ssm-secure:/pw}}"
 
 
-class Known(Offline):
+class StubResolver(OfflineResolver):
     """Resolves REFERENCE, and nothing else."""
 
-    def resolve_all(self, record: Record, state: StackState) -> Mapping[str, Answer]:
-        answers = dict(super().resolve_all(record, state))
-        for token in answers:
+    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
+        responses = dict(super().resolve_all(record, state))
+        for token in responses:
             if token == REFERENCE:
-                answers[token] = Resolved(text=RESOLVED)
+                responses[token] = ResolvedReference(text=RESOLVED)
             else:
-                answers[token] = Unresolved(cause=Cause.UNRESOLVED_TOKEN, reason="unresolvable")
-        return answers
+                responses[token] = UnresolvedReference(
+                    cause=NotComparedCause.UNRESOLVED_TOKEN, reason="unresolvable"
+                )
+        return responses
 
 
-def wanted(
+def compute_desired(
     resource_type: str,
     *,
     live: Mapping[str, Any],
     observed: Mapping[str, Any] | None = None,
     template: Mapping[str, Any] | None = None,
-    siblings: Sequence[Record] = (),
+    siblings: Sequence[ResourceState] = (),
     leaves: tuple[Path, ...] = (),
     ignored: frozenset[Path] = frozenset(),
-) -> Desired:
-    record = Record(
+) -> DesiredProperties:
+    record = ResourceState(
         logical_id="Subject",
         resource_type=resource_type,
         physical_id="subject",
@@ -50,16 +52,16 @@ def wanted(
         observed=observed,
         no_echo_leaves=leaves,
     )
-    records = {one.logical_id: one for one in (record, *siblings)}
+    records = {item.logical_id: item for item in (record, *siblings)}
     state = StackState(
         ref=StackRef("Shop", "eu-west-1"),
         version=8,
         records=records,
         origin=StateOrigin(bucket="b", key="k", etag="e"),
     )
-    context = Context(region="eu-west-1", account_id="111122223333", stack="Shop", siblings=records)
-    bound = bind(record, state, Known())
-    return desired_of(record, bound, live, context, [(key,) for key in record.baseline], ignored)
+    context = ComparisonContext(region="eu-west-1", account_id="111122223333", stack="Shop", siblings=records)
+    bound = resolve_baseline(record, state, StubResolver())
+    return build_desired(record, bound, live, context, [(key,) for key in record.baseline], ignored)
 
 
 def tag(key: str, value: str) -> dict[str, str]:
@@ -67,7 +69,7 @@ def tag(key: str, value: str) -> dict[str, str]:
 
 
 def test_only_drifted_values_come_from_the_baseline() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::SQS::Queue",
         observed={"VisibilityTimeout": 60, "DelaySeconds": 0},
         live={"VisibilityTimeout": 77, "DelaySeconds": 0, "Other": "live"},
@@ -77,13 +79,15 @@ def test_only_drifted_values_come_from_the_baseline() -> None:
 
 
 def test_property_missing_from_the_baseline_is_kept() -> None:
-    desired = wanted("AWS::SQS::Queue", observed={"DelaySeconds": 0}, live={"DelaySeconds": 5, "New": 1})
+    desired = compute_desired(
+        "AWS::SQS::Queue", observed={"DelaySeconds": 0}, live={"DelaySeconds": 5, "New": 1}
+    )
     assert desired.values["New"] == 1
 
 
 def test_key_added_to_an_observed_map_is_removed() -> None:
     block = {"Enabled": "a"}
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Glue::Job",
         observed={"DefaultArguments": {"--job-language": "python"}},
         live={"DefaultArguments": {"--job-language": "python", "--extra": "1"}, **block},
@@ -97,7 +101,7 @@ def test_uncaptured_field_reverts_to_the_template(live: dict[str, int], written:
     def lock(**members: Any) -> dict[str, Any]:
         return {"ObjectLockConfiguration": {"Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", **members}}}}
 
-    desired = wanted(
+    desired = compute_desired(
         "AWS::S3::Bucket",
         observed=lock(Days=7),
         template=lock(Days=7, DefaultEventHold={"Days": 1}),
@@ -107,7 +111,7 @@ def test_uncaptured_field_reverts_to_the_template(live: dict[str, int], written:
 
 
 def test_template_baseline_keeps_extra_nested_values() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Glue::Table",
         template={"TableInput": {"Name": "t", "Parameters": {"kind": "a"}}},
         live={"TableInput": {"Name": "t", "Parameters": {"kind": "b", "table_type": "ICEBERG"}}},
@@ -118,7 +122,7 @@ def test_template_baseline_keeps_extra_nested_values() -> None:
 
 def test_template_baseline_keeps_extra_keyed_entries() -> None:
     key = "deletion_protection.enabled"
-    desired = wanted(
+    desired = compute_desired(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
         template={"LoadBalancerAttributes": [tag("idle_timeout.timeout_seconds", "60")]},
         live={"LoadBalancerAttributes": [tag("idle_timeout.timeout_seconds", "90"), tag(key, "true")]},
@@ -131,7 +135,7 @@ def test_template_baseline_keeps_extra_keyed_entries() -> None:
 
 
 def test_template_baseline_replaces_a_positional_list() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
         template={"SecurityGroups": ["sg-1"]},
         live={"SecurityGroups": ["sg-2", "sg-3"]},
@@ -141,17 +145,17 @@ def test_template_baseline_replaces_a_positional_list() -> None:
 
 
 def test_document_is_replaced_without_merging() -> None:
-    ours = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "a", "Resource": "*"}]}
-    theirs = {**ours, "Id": "theirs", "Statement": [{"Effect": "Allow", "Action": "b", "Resource": "*"}]}
-    desired = wanted(
-        "AWS::SQS::QueuePolicy", template={"PolicyDocument": ours}, live={"PolicyDocument": theirs}
+    baseline = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "a", "Resource": "*"}]}
+    current = {**baseline, "Id": "theirs", "Statement": [{"Effect": "Allow", "Action": "b", "Resource": "*"}]}
+    desired = compute_desired(
+        "AWS::SQS::QueuePolicy", template={"PolicyDocument": baseline}, live={"PolicyDocument": current}
     )
-    assert desired.values["PolicyDocument"] == ours
+    assert desired.values["PolicyDocument"] == baseline
 
 
 @pytest.mark.parametrize("recorded", [[tag("team", "shop")], []])
 def test_service_tags_are_kept_and_user_tags_removed(recorded: list[dict[str, str]]) -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::AutoScaling::AutoScalingGroup",
         observed={"Tags": recorded},
         live={"Tags": [tag("AmazonECSManaged", ""), tag("console", "1"), tag("team", "other")]},
@@ -162,7 +166,7 @@ def test_service_tags_are_kept_and_user_tags_removed(recorded: list[dict[str, st
 
 
 def test_a_service_tag_is_not_listed_as_left_alone_on_a_template_alone() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::AutoScaling::AutoScalingGroup",
         template={"Tags": [tag("team", "shop")]},
         live={"Tags": [tag("AmazonECSManaged", ""), tag("team", "other"), tag("console", "1")]},
@@ -172,7 +176,7 @@ def test_a_service_tag_is_not_listed_as_left_alone_on_a_template_alone() -> None
 
 
 def test_service_keys_are_preserved_only_in_tag_lists() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::ElasticLoadBalancingV2::LoadBalancer",
         observed={"LoadBalancerAttributes": [tag("a", "1")]},
         live={"LoadBalancerAttributes": [tag("a", "2"), tag("AmazonECSManaged", "x")]},
@@ -181,38 +185,38 @@ def test_service_keys_are_preserved_only_in_tag_lists() -> None:
 
 
 def test_nested_tag_list_is_replaced() -> None:
-    ours = [{"ResourceType": "instance", "Tags": [tag("team", "shop")]}]
-    theirs = [{"ResourceType": "instance", "Tags": [tag("team", "x"), tag("AmazonECSManaged", "")]}]
-    desired = wanted(
+    baseline = [{"ResourceType": "instance", "Tags": [tag("team", "shop")]}]
+    current = [{"ResourceType": "instance", "Tags": [tag("team", "x"), tag("AmazonECSManaged", "")]}]
+    desired = compute_desired(
         "AWS::EC2::LaunchTemplate",
-        observed={"LaunchTemplateData": {"TagSpecifications": ours}},
-        live={"LaunchTemplateData": {"TagSpecifications": theirs}},
+        observed={"LaunchTemplateData": {"TagSpecifications": baseline}},
+        live={"LaunchTemplateData": {"TagSpecifications": current}},
     )
-    assert desired.values["LaunchTemplateData"]["TagSpecifications"] == ours
+    assert desired.values["LaunchTemplateData"]["TagSpecifications"] == baseline
     assert desired.preserved == []
 
 
 def test_sibling_owned_element_is_kept() -> None:
     document = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "a", "Resource": "*"}]}
-    policy = Record(
+    policy = ResourceState(
         logical_id="Policy",
         resource_type="AWS::IAM::Policy",
         physical_id="p",
         properties={"PolicyName": "siblings", "Roles": ["subject"], "PolicyDocument": document},
     )
     siblings = {"PolicyName": "siblings", "PolicyDocument": document}
-    stranger = {"PolicyName": "strangers", "PolicyDocument": document}
-    desired = wanted(
+    unmanaged = {"PolicyName": "strangers", "PolicyDocument": document}
+    desired = compute_desired(
         "AWS::IAM::Role",
         observed={"Policies": []},
-        live={"Policies": [siblings, stranger]},
+        live={"Policies": [siblings, unmanaged]},
         siblings=[policy],
     )
     assert desired.values["Policies"] == [siblings]
 
 
 def test_autoscaled_value_in_a_drifted_block_is_kept() -> None:
-    target = Record(
+    target = ResourceState(
         logical_id="Target",
         resource_type="AWS::ApplicationAutoScaling::ScalableTarget",
         physical_id="t",
@@ -223,7 +227,7 @@ def test_autoscaled_value_in_a_drifted_block_is_kept() -> None:
             "MaxCapacity": 100,
         },
     )
-    desired = wanted(
+    desired = compute_desired(
         "AWS::DynamoDB::Table",
         observed={"ProvisionedThroughput": {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}},
         live={"ProvisionedThroughput": {"ReadCapacityUnits": 40, "WriteCapacityUnits": 9}},
@@ -233,7 +237,7 @@ def test_autoscaled_value_in_a_drifted_block_is_kept() -> None:
 
 
 def test_secret_is_resolved_but_not_in_repr() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"PASSWORD": REFERENCE, "MODE": "a"}}},
         live={"Environment": {"Variables": {"PASSWORD": "stale", "MODE": "b"}}},
@@ -256,32 +260,36 @@ def test_secret_is_coerced_to_the_schema_type(
     monkeypatch: pytest.MonkeyPatch, kind: str, name: str, live: Any, typed: Any
 ) -> None:
     monkeypatch.setattr("tests.unit.remedy.test_desired.RESOLVED", "5432")
-    assert wanted(kind, template={name: REFERENCE}, live={name: live}).values[name] == typed
+    assert compute_desired(kind, template={name: REFERENCE}, live={name: live}).values[name] == typed
 
 
-@pytest.mark.parametrize("answer", ["Definition", "DefinitionString"])
-def test_document_recorded_as_a_string_stays_a_string(answer: str) -> None:
+@pytest.mark.parametrize("response", ["Definition", "DefinitionString"])
+def test_document_recorded_as_a_string_stays_a_string(response: str) -> None:
     document = {"StartAt": "A", "Comment": "${P}"}
     template = {"DefinitionString": json.dumps(document), "DefinitionSubstitutions": {"P": REFERENCE}}
     live = {"StartAt": "B", "Comment": "hunter22"}
-    held = live if answer == "Definition" else json.dumps(live)
-    desired = wanted("AWS::StepFunctions::StateMachine", template=template, live={answer: held})
+    live_value = live if response == "Definition" else json.dumps(live)
+    desired = compute_desired(
+        "AWS::StepFunctions::StateMachine", template=template, live={response: live_value}
+    )
     text = desired.values["DefinitionString"]
     assert json.loads("".join(text)) == {"StartAt": "A", "Comment": "hunter22"}
     assert "hunter22" not in f"{text}{desired!r}"
 
 
-@pytest.mark.parametrize(("text", "switch"), [("true", True), ("False", False)])
-def test_secret_is_coerced_to_boolean(monkeypatch: pytest.MonkeyPatch, text: str, switch: bool) -> None:
+@pytest.mark.parametrize(("text", "expected"), [("true", True), ("False", False)])
+def test_secret_is_coerced_to_boolean(monkeypatch: pytest.MonkeyPatch, text: str, expected: bool) -> None:
     monkeypatch.setattr("tests.unit.remedy.test_desired.RESOLVED", text)
-    desired = wanted("AWS::RDS::DBInstance", template={"MultiAZ": REFERENCE}, live={"MultiAZ": not switch})
-    assert desired.values["MultiAZ"] is switch
+    desired = compute_desired(
+        "AWS::RDS::DBInstance", template={"MultiAZ": REFERENCE}, live={"MultiAZ": not expected}
+    )
+    assert desired.values["MultiAZ"] is expected
 
 
 def test_a_whole_unresolved_token_keeps_the_live_value() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
-        observed={"Environment": {"Variables": {"PASSWORD": NOBODYS, "MODE": "a"}}},
+        observed={"Environment": {"Variables": {"PASSWORD": UNRESOLVABLE, "MODE": "a"}}},
         live={"Environment": {"Variables": {"PASSWORD": "resolved", "MODE": "b"}}},
     )
     assert desired.values["Environment"]["Variables"] == {"PASSWORD": "resolved", "MODE": "a"}
@@ -289,9 +297,9 @@ def test_a_whole_unresolved_token_keeps_the_live_value() -> None:
     assert desired.refused == {}
 
 
-@pytest.mark.parametrize("text", [f"jdbc:x?password={NOBODYS}", f"{REFERENCE} {NOBODYS}"])
+@pytest.mark.parametrize("text", [f"jdbc:x?password={UNRESOLVABLE}", f"{REFERENCE} {UNRESOLVABLE}"])
 def test_string_with_an_unresolved_token_keeps_the_live_value(text: str) -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"URL": text, "MODE": "a"}}},
         live={"Environment": {"Variables": {"URL": "jdbc:x?password=live", "MODE": "b"}}},
@@ -300,10 +308,10 @@ def test_string_with_an_unresolved_token_keeps_the_live_value(text: str) -> None
     assert desired.kept == [("Environment", "Variables", "URL")]
 
 
-@pytest.mark.parametrize("text", [NOBODYS, f"jdbc:x?password={NOBODYS}"])
+@pytest.mark.parametrize("text", [UNRESOLVABLE, f"jdbc:x?password={UNRESOLVABLE}"])
 def test_unresolved_token_without_a_live_value_refuses_only_its_property(text: str) -> None:
     live = {"Environment": {"Variables": {"MODE": "b"}}, "MemorySize": 512}
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"URL": text, "MODE": "a"}}, "MemorySize": 128},
         live=live,
@@ -315,7 +323,7 @@ def test_unresolved_token_without_a_live_value_refuses_only_its_property(text: s
 
 def test_embedded_mask_refuses_only_its_property() -> None:
     live = {"Description": "by hand", "MemorySize": 512}
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Description": "postgres://shop:***@db", "MemorySize": 128},
         live=live,
@@ -326,7 +334,7 @@ def test_embedded_mask_refuses_only_its_property() -> None:
 
 def test_literal_asterisks_in_a_live_value_are_kept() -> None:
     notes = "*** do not touch ***"
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"NOTES": notes, "MODE": "a"}}},
         live={"Environment": {"Variables": {"NOTES": notes, "MODE": "b"}}},
@@ -337,25 +345,25 @@ def test_literal_asterisks_in_a_live_value_are_kept() -> None:
 
 @pytest.mark.parametrize("leaves", [(), (("Environment", "Variables", "KEY"),)])
 def test_a_masked_position_keeps_the_live_value(leaves: tuple[Path, ...]) -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},
         live={"Environment": {"Variables": {"KEY": "real", "MODE": "b"}}},
         leaves=leaves,
     )
     assert desired.values["Environment"]["Variables"] == {"KEY": "real", "MODE": "a"}
-    assert desired.lost == []
+    assert desired.unrecoverable == []
 
 
 @pytest.mark.parametrize("leaves", [(), (("Environment", "Variables", "KEY"),)])
 def test_masked_path_without_a_live_value_is_unrecoverable(leaves: tuple[Path, ...]) -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},
         live={"Environment": {"Variables": {"MODE": "b"}}},
         leaves=leaves,
     )
-    assert desired.lost == [("Environment", "Variables", "KEY")]
+    assert desired.unrecoverable == [("Environment", "Variables", "KEY")]
     assert set(desired.refused) == {"Environment"}
     assert desired.drifted == frozenset()
 
@@ -369,17 +377,17 @@ def test_masked_list_element_is_matched_by_name() -> None:
         "Name": "app",
         "Environment": [{"Name": "MODE", "Value": "b"}, {"Name": "KEY", "Value": "real"}],
     }
-    desired = wanted(
+    desired = compute_desired(
         "AWS::ECS::TaskDefinition",
         observed={"ContainerDefinitions": [container]},
         live={"ContainerDefinitions": [live]},
     )
-    (made,) = desired.values["ContainerDefinitions"]
-    assert made["Environment"] == [{"Name": "KEY", "Value": "real"}, {"Name": "MODE", "Value": "a"}]
+    (merged,) = desired.values["ContainerDefinitions"]
+    assert merged["Environment"] == [{"Name": "KEY", "Value": "real"}, {"Name": "MODE", "Value": "a"}]
 
 
 def test_ignored_path_keeps_the_live_value() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::RDS::DBParameterGroup",
         observed={"Parameters": {"a": "1", "b": "1"}},
         live={"Parameters": {"a": "2", "b": "2"}},
@@ -389,7 +397,7 @@ def test_ignored_path_keeps_the_live_value() -> None:
 
 
 def test_deleted_block_is_restored() -> None:
-    desired = wanted(
+    desired = compute_desired(
         "AWS::Lambda::Function",
         observed={"Environment": {"Variables": {"MODE": "a"}}},
         live={},
@@ -399,6 +407,8 @@ def test_deleted_block_is_restored() -> None:
 
 
 def test_equivalent_values_are_not_written() -> None:
-    desired = wanted("AWS::SQS::Queue", observed={"VisibilityTimeout": "60"}, live={"VisibilityTimeout": 60})
+    desired = compute_desired(
+        "AWS::SQS::Queue", observed={"VisibilityTimeout": "60"}, live={"VisibilityTimeout": 60}
+    )
     assert desired.drifted == frozenset()
     assert desired.values.get("Missing", ABSENT) is ABSENT

@@ -6,23 +6,23 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remedy.patches import Operation, operations
+from driftwarden.remedy.patches import PatchOperation, build_patch_operations
 
 
-def replaced(path: str, value: str) -> Operation:
+def make_replace(path: str, value: str) -> PatchOperation:
     return {"op": "replace", "path": path, "value": value}
 
 
 @pytest.mark.parametrize(
-    ("wanted", "found", "made"),
+    ("desired", "live", "expected"),
     [
         (5, 5, []),
-        (5, None, [replaced("/at", "5")]),
-        (False, True, [replaced("/at", "false")]),
+        (5, None, [make_replace("/at", "5")]),
+        (False, True, [make_replace("/at", "false")]),
         (None, {"a": 1}, [{"op": "remove", "path": "/at"}]),
-        ({"a/b": 1, "c": 2}, {"a/b": 3, "c": 2}, [replaced("/at/a~1b", "1")]),
+        ({"a/b": 1, "c": 2}, {"a/b": 3, "c": 2}, [make_replace("/at/a~1b", "1")]),
         ({}, {"x~y": "1"}, [{"op": "remove", "path": "/at/x~0y"}]),
-        ({"a": {"b": 1}}, None, [replaced("/at/a/b", "1")]),
+        ({"a": {"b": 1}}, None, [make_replace("/at/a/b", "1")]),
         (
             ["a", "b"],
             ["c", "a"],
@@ -30,9 +30,9 @@ def replaced(path: str, value: str) -> Operation:
         ),
     ],
 )
-def test_one_operation_per_difference(wanted: Any, found: Any, made: list[Operation]) -> None:
-    assert list(operations("/at", wanted, found)) == made
+def test_one_operation_per_difference(desired: Any, live: Any, expected: list[PatchOperation]) -> None:
+    assert list(build_patch_operations("/at", desired, live)) == expected
 
 
 def test_live_only_block_is_kept() -> None:
-    assert list(operations("", {"a": {"b": 1}}, {"a": {"b": 1}, "other": {"b": 2}})) == []
+    assert list(build_patch_operations("", {"a": {"b": 1}}, {"a": {"b": 1}, "other": {"b": 2}})) == []

@@ -7,48 +7,48 @@ from typing import Any
 
 import pytest
 
-from driftwarden.examine import Examination
-from driftwarden.model import Finding, Outcome, Record
-from driftwarden.remedy.desired import Desired
-from driftwarden.remedy.removal import Removing, removing_of
+from driftwarden.examine import ResourceScanResult
+from driftwarden.model import Finding, Outcome, ResourceState
+from driftwarden.remedy.desired import DesiredProperties
+from driftwarden.remedy.removal import ResolvedRemoval, plan_removal
 from driftwarden.remedy.steps import PlannedRemoval
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.registry import all_types
-from driftwarden.secrets import bind
-from tests.unit.remedy.test_plan import examiner_of
-from tests.unit.siblings import OWNED, Owned
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.registry import list_types
+from driftwarden.secrets import resolve_baseline
+from tests.unit.remedy.test_plan import make_scanner
+from tests.unit.siblings import SIBLING_CASES, SiblingCase
 
 
-def removing_of_live(
+def plan_subject_removal(
     resource_type: str,
     live: dict[str, Any],
     *,
     observed: dict[str, Any] | None = None,
     template: dict[str, Any] | None = None,
-    siblings: Sequence[Record] = (),
-) -> Removing | None:
-    record = Record(
+    siblings: Sequence[ResourceState] = (),
+) -> ResolvedRemoval | None:
+    record = ResourceState(
         logical_id="Subject",
         resource_type=resource_type,
         physical_id="subject",
         properties=template or {},
         observed=observed,
     )
-    examiner = examiner_of(record, siblings, "report")
-    bound = bind(record, examiner.state, examiner.resolver)
+    scanner = make_scanner(record, siblings, "report")
+    bound = resolve_baseline(record, scanner.state, scanner.resolver)
     finding = Finding(logical_id="Subject", resource_type=resource_type, outcome=Outcome.CLEAN)
-    examination = Examination(record=record, finding=finding, bound=bound, live=live)
-    return removing_of(examination, examiner, finding)
+    scan_result = ResourceScanResult(record=record, finding=finding, resolved_baseline=bound, live=live)
+    return plan_removal(scan_result, scanner, finding)
 
 
-def offered(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:
+def list_removals(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:
     """Return the planned removals by dotted path."""
-    found = removing_of_live(resource_type, live, **state)
-    return {item.path: item for item in found.removal.items} if found else {}
+    planned = plan_subject_removal(resource_type, live, **state)
+    return {item.path: item for item in planned.removal.items} if planned else {}
 
 
-def sibling(owned: Owned) -> Record:
-    return Record(
+def make_sibling(owned: SiblingCase) -> ResourceState:
+    return ResourceState(
         logical_id="Neighbour",
         resource_type=owned.owner,
         physical_id="neighbour",
@@ -57,47 +57,58 @@ def sibling(owned: Owned) -> Record:
 
 
 @pytest.mark.parametrize("baseline", ["captured empty", "template only"])
-@pytest.mark.parametrize("what", OWNED)
-def test_sibling_owned_value_is_not_removable(what: str, baseline: str) -> None:
-    owned = OWNED[what]
-    observed = owned.captured() if baseline == "captured empty" else None
-    owner = (sibling(owned),)
-    assert offered(owned.subject, owned.bag(owned.live), observed=observed, siblings=owner) == {}
-    if owned.stranger is not None and baseline == "captured empty":
-        found = offered(owned.subject, owned.bag(owned.both), observed=observed, siblings=owner)
-        assert [item.from_ for item in found.values()] == [owned.strange]
+@pytest.mark.parametrize("case", SIBLING_CASES)
+def test_sibling_owned_value_is_not_removable(case: str, baseline: str) -> None:
+    owned = SIBLING_CASES[case]
+    observed = owned.build_observed() if baseline == "captured empty" else None
+    owner = (make_sibling(owned),)
+    assert list_removals(owned.subject, owned.wrap(owned.live), observed=observed, siblings=owner) == {}
+    if owned.manual_element is not None and baseline == "captured empty":
+        planned = list_removals(
+            owned.subject, owned.wrap(owned.live_with_manual), observed=observed, siblings=owner
+        )
+        assert [item.from_ for item in planned.values()] == [owned.reported_value]
 
 
 def test_every_sibling_owned_property_has_a_case() -> None:
     declarations = {
-        (spec.name, path) for spec in all_types() for path, prop in spec.properties.items() if prop.owned_by
+        (spec.name, path) for spec in list_types() for path, prop in spec.properties.items() if prop.owned_by
     }
     by_aws = {("AWS::WAFv2::WebACL", "Rules")}
-    assert declarations == by_aws | {(owned.subject, owned.path) for owned in OWNED.values()}
+    assert declarations == by_aws | {(owned.subject, owned.path) for owned in SIBLING_CASES.values()}
 
 
 def test_shield_rule_is_not_removable() -> None:
-    theirs = {"Name": "theirs", "Priority": 10_000_000, "OverrideAction": {"Count": {}}}
-    mine = {"Name": "mine", "Priority": 1, "OverrideAction": {"Count": {}}}
-    assert offered("AWS::WAFv2::WebACL", {"Rules": [theirs]}, observed={"Rules": []}) == {}
-    (item,) = offered("AWS::WAFv2::WebACL", {"Rules": [theirs, mine]}, observed={"Rules": []}).values()
-    assert item.from_ == [mine]
+    shield_rule = {"Name": "theirs", "Priority": 10_000_000, "OverrideAction": {"Count": {}}}
+    user_rule = {"Name": "mine", "Priority": 1, "OverrideAction": {"Count": {}}}
+    assert list_removals("AWS::WAFv2::WebACL", {"Rules": [shield_rule]}, observed={"Rules": []}) == {}
+    (item,) = list_removals(
+        "AWS::WAFv2::WebACL", {"Rules": [shield_rule, user_rule]}, observed={"Rules": []}
+    ).values()
+    assert item.from_ == [user_rule]
 
 
-@pytest.mark.parametrize("what", [w for w, owned in OWNED.items() if owned.stranger is not None])
-def test_removal_keeps_sibling_owned_elements(what: str) -> None:
-    owned = OWNED[what]
-    removing = removing_of_live(
-        owned.subject, owned.bag(owned.both), observed=owned.captured(), siblings=(sibling(owned),)
+@pytest.mark.parametrize(
+    "case", [w for w, owned in SIBLING_CASES.items() if owned.manual_element is not None]
+)
+def test_removal_keeps_sibling_owned_elements(case: str) -> None:
+    owned = SIBLING_CASES[case]
+    resolved = plan_subject_removal(
+        owned.subject,
+        owned.wrap(owned.live_with_manual),
+        observed=owned.build_observed(),
+        siblings=(make_sibling(owned),),
     )
-    assert removing is not None
-    (item,) = removing.removal.items
-    left = removing.applied(Desired(values=owned.bag(owned.both)), [item.at])
-    assert left.values == owned.bag(owned.live)
+    assert resolved is not None
+    (item,) = resolved.removal.items
+    remaining = resolved.apply(
+        DesiredProperties(values=owned.wrap(owned.live_with_manual)), [item.path_segments]
+    )
+    assert remaining.values == owned.wrap(owned.live)
 
 
 # case: (type, observed baseline, live properties, refusal reason)
-KEPT: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
+DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
     "an index": (
         "AWS::DynamoDB::Table",
         {"GlobalSecondaryIndexes": []},
@@ -143,42 +154,44 @@ KEPT: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
 }
 
 
-@pytest.mark.parametrize("what", KEPT)
-def test_removal_that_loses_data_is_refused(what: str) -> None:
-    resource_type, captured, live, why = KEPT[what]
-    (item,) = offered(resource_type, live, observed=captured).values()
-    assert (item.cannot, item.how) == (f"it holds data: {why}", "")
+@pytest.mark.parametrize("case", DATA_LOSS_CASES)
+def test_removal_that_loses_data_is_refused(case: str) -> None:
+    resource_type, captured, live, reason = DATA_LOSS_CASES[case]
+    (item,) = list_removals(resource_type, live, observed=captured).values()
+    assert (item.cannot, item.how) == (f"it holds data: {reason}", "")
 
 
 def test_every_declared_data_loss_has_a_case() -> None:
     declarations = {
         prop.warn.text
-        for spec in all_types()
+        for spec in list_types()
         for prop in spec.properties.values()
-        if isinstance(prop.warn, Caution) and prop.warn.loses
+        if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data
     }
-    assert declarations - {"older restore points are lost"} == {why for *_, why in KEPT.values()}
+    assert declarations - {"older restore points are lost"} == {
+        reason for *_, reason in DATA_LOSS_CASES.values()
+    }
 
 
 def test_a_retention_below_the_default_is_removed_because_nothing_is_lost() -> None:
-    (item,) = offered("AWS::SQS::Queue", {"MessageRetentionPeriod": 60}, observed={}).values()
+    (item,) = list_removals("AWS::SQS::Queue", {"MessageRetentionPeriod": 60}, observed={}).values()
     assert (item.cannot, item.how) == ("", "SetQueueAttributes with 345600 (the unset value)")
 
 
 def test_service_tags_are_not_removable() -> None:
     aws = {"Key": "aws:autoscaling:groupName", "Value": "web"}
-    assert offered("AWS::SQS::Queue", {"Tags": [aws]}, observed={"Tags": []}) == {}
+    assert list_removals("AWS::SQS::Queue", {"Tags": [aws]}, observed={"Tags": []}) == {}
 
 
 def test_a_policy_that_log_delivery_wrote_is_never_removed() -> None:
     statement = {"Sid": "AWSLogDeliveryWrite1", "Effect": "Allow", "Action": "s3:PutObject", "Resource": "*"}
     live = {"RepositoryPolicyText": {"Version": "2012-10-17", "Statement": [statement]}}
-    (item,) = offered("AWS::ECR::Repository", live, observed={}).values()
+    (item,) = list_removals("AWS::ECR::Repository", live, observed={}).values()
     assert item.cannot == "an AWS service wrote this policy"
 
 
 def test_a_count_that_scaling_set_is_never_removed() -> None:
-    target = Record(
+    target = ResourceState(
         logical_id="Target",
         resource_type="AWS::ApplicationAutoScaling::ScalableTarget",
         physical_id="service/jobs/ledger|ecs:service:DesiredCount|ecs",
@@ -192,12 +205,14 @@ def test_a_count_that_scaling_set_is_never_removed() -> None:
     )
     service = {"ServiceName": "ledger", "Cluster": "jobs"}
     live = {**service, "DesiredCount": 5}
-    assert offered("AWS::ECS::Service", live, observed=service, template=service, siblings=(target,)) == {}
+    assert (
+        list_removals("AWS::ECS::Service", live, observed=service, template=service, siblings=(target,)) == {}
+    )
 
 
-@pytest.mark.parametrize(("targets", "usual"), [("instance", 30), ("lambda", 35)])
-def test_removal_uses_the_resource_specific_default(targets: str, usual: int) -> None:
+@pytest.mark.parametrize(("targets", "default"), [("instance", 30), ("lambda", 35)])
+def test_removal_uses_the_resource_specific_default(targets: str, default: int) -> None:
     group = {"TargetType": targets}
     live = group | {"HealthCheckIntervalSeconds": 77}
-    found = offered("AWS::ElasticLoadBalancingV2::TargetGroup", live, template=group)
-    assert found["HealthCheckIntervalSeconds"].how == f"set to the documented default, {usual}"
+    planned = list_removals("AWS::ElasticLoadBalancingV2::TargetGroup", live, template=group)
+    assert planned["HealthCheckIntervalSeconds"].how == f"set to the documented default, {default}"

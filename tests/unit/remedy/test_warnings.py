@@ -8,14 +8,14 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, always
-from driftwarden.resources.registry import all_types, declared
+from driftwarden.resources.caution import RevertWarning, always
+from driftwarden.resources.registry import get_declaration, list_types
 
 CONDITIONAL: Final = {
     f"{spec.name} {path}": prop.warn
-    for spec in all_types()
+    for spec in list_types()
     for path, prop in spec.properties.items()
-    if isinstance(prop.warn, Caution) and prop.warn.when is not always
+    if isinstance(prop.warn, RevertWarning) and prop.warn.when is not always
 }
 VALUES: Final[tuple[Any, ...]] = (
     ABSENT,
@@ -36,41 +36,45 @@ OFF: Final = {"Key": "deletion_protection.enabled", "Value": "false"}
 ON: Final = {**OFF, "Value": "true"}
 
 
-def idle(seconds: int) -> dict[str, str]:
+def make_idle_timeout(seconds: int) -> dict[str, str]:
     return {"Key": "idle_timeout.timeout_seconds", "Value": str(seconds)}
 
 
-def warns(where: str, recorded: Any, live: Any) -> bool:
-    name, _, path = where.partition(" ")
-    spec = declared(name)
+def warns(prop: str, recorded: Any, live: Any) -> bool:
+    name, _, path = prop.partition(" ")
+    spec = get_declaration(name)
     assert spec is not None
-    caution = spec.properties[path].warn
-    assert isinstance(caution, Caution)
-    return caution.comes_true(recorded, live)
+    warning = spec.properties[path].warn
+    assert isinstance(warning, RevertWarning)
+    return warning.is_triggered_by(recorded, live)
 
 
-def answers(caution: Caution) -> dict[tuple[int, int], bool]:
+def evaluate_pairs(warning: RevertWarning) -> dict[tuple[int, int], bool]:
     """Evaluate a warning for each pair of sample values that it accepts."""
-    found = {}
-    for (n, ours), (m, theirs) in product(enumerate(VALUES), repeat=2):
+    results = {}
+    for (n, desired), (m, live) in product(enumerate(VALUES), repeat=2):
         try:
-            found[n, m] = caution.comes_true(ours, theirs)
+            results[n, m] = warning.is_triggered_by(desired, live)
         except (AttributeError, KeyError, TypeError, ValueError):
             continue  # The sample has the wrong shape for this property.
-    return found
+    return results
 
 
-@pytest.mark.parametrize("where", sorted(CONDITIONAL))
-def test_conditional_warning_does_not_apply_to_every_change(where: str) -> None:
-    said = answers(CONDITIONAL[where])
-    assert not any(raised for (ours, theirs), raised in said.items() if ours == theirs)
-    assert not all(raised for (ours, theirs), raised in said.items() if ours != theirs)
+@pytest.mark.parametrize("prop", sorted(CONDITIONAL))
+def test_conditional_warning_does_not_apply_to_every_change(prop: str) -> None:
+    results = evaluate_pairs(CONDITIONAL[prop])
+    assert not any(raised for (desired, live), raised in results.items() if desired == live)
+    assert not all(raised for (desired, live), raised in results.items() if desired != live)
 
 
 @pytest.mark.parametrize(
-    ("where", "recorded", "live"),
+    ("prop", "recorded", "live"),
     [
-        ("AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes", [OFF, idle(60)], [OFF, idle(9)]),
+        (
+            "AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes",
+            [OFF, make_idle_timeout(60)],
+            [OFF, make_idle_timeout(9)],
+        ),
         ("AWS::ElasticLoadBalancingV2::LoadBalancer Subnets", ["a", "b"], ["a"]),
         ("AWS::ElasticLoadBalancingV2::TargetGroup Targets", [{"Id": "a"}, {"Id": "b"}], [{"Id": "a"}]),
         ("AWS::AutoScaling::AutoScalingGroup TargetGroupARNs", ["a", "b"], ["b"]),
@@ -86,14 +90,18 @@ def test_conditional_warning_does_not_apply_to_every_change(where: str) -> None:
         ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 900}, {"IdleTimeout": 600}),
     ],
 )
-def test_harmless_change_has_no_warning(where: str, recorded: Any, live: Any) -> None:
-    assert not warns(where, recorded, live)
+def test_harmless_change_has_no_warning(prop: str, recorded: Any, live: Any) -> None:
+    assert not warns(prop, recorded, live)
 
 
 @pytest.mark.parametrize(
-    ("where", "recorded", "live"),
+    ("prop", "recorded", "live"),
     [
-        ("AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes", [OFF, idle(60)], [ON, idle(60)]),
+        (
+            "AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes",
+            [OFF, make_idle_timeout(60)],
+            [ON, make_idle_timeout(60)],
+        ),
         ("AWS::ElasticLoadBalancingV2::LoadBalancer Subnets", ["a"], ["a", "b"]),
         ("AWS::RDS::DBInstance EnableCloudwatchLogsExports", ["audit"], ["audit", "error"]),
         ("AWS::DynamoDB::Table DeletionProtectionEnabled", False, True),
@@ -107,5 +115,5 @@ def test_harmless_change_has_no_warning(where: str, recorded: Any, live: Any) ->
         ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 600}, ABSENT),
     ],
 )
-def test_risky_change_has_a_warning(where: str, recorded: Any, live: Any) -> None:
-    assert warns(where, recorded, live)
+def test_risky_change_has_a_warning(prop: str, recorded: Any, live: Any) -> None:
+    assert warns(prop, recorded, live)

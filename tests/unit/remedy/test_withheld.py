@@ -11,100 +11,117 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import DriftwardenError, UpdateWithheld
-from driftwarden.model import Record, SecretText
-from driftwarden.read.api import reading_of
-from driftwarden.read.limits import Limits
-from driftwarden.read.reading import Access, Reading
+from driftwarden.model import ResourceState, SecretText
+from driftwarden.read.api import create_read_context
+from driftwarden.read.limits import RateLimiter
+from driftwarden.read.reading import ReadAccess, ReadContext
 from driftwarden.remedy import update
-from driftwarden.remedy.update import Update
-from driftwarden.remedy.writes import push
+from driftwarden.remedy.update import UpdateContext
+from driftwarden.remedy.writes import apply_update
 from driftwarden.resources import contexts, registry
-from driftwarden.resources.answers import NotAddressable, ResourceGone
-from driftwarden.resources.cloud_control import ANY_TYPE, push_patch
+from driftwarden.resources.answers import NotAddressableError, ResourceDeletedError
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE, apply_patch
 from driftwarden.resources.convert import tag_map
-from driftwarden.resources.spec import By, Prop, ResourceType, Tags, Write
-from driftwarden.secrets.placeholders import placeholders
-from tests.unit.remedy.conftest import CLIENTS, HASTY, Requests
+from driftwarden.resources.spec import CustomWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.secrets.placeholders import iter_placeholders
+from tests.unit.remedy.conftest import CLIENTS, NO_DELAYS, Requests
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
-CARRIERS = {
+PLACEHOLDER_VALUES = {
     "mask": "***",
     "printed secret": f"{SecretText('tr0ub4dor')}",
     "reference": f"postgres://{REFERENCE}@db",
     "json": json.dumps({"a": {"b": "***"}}),
     "base64": base64.b64encode(f"export P={REFERENCE}".encode()).decode(),
 }
-carriers = pytest.mark.parametrize("carrier", CARRIERS.values(), ids=CARRIERS.keys())
+for_each_placeholder = pytest.mark.parametrize(
+    "carrier", PLACEHOLDER_VALUES.values(), ids=PLACEHOLDER_VALUES.keys()
+)
 
 QUEUE = "https://sqs.eu-central-1.amazonaws.com/111122223333/orders"
-DRIVER = Path(update.__file__).parents[1]
+PACKAGE_ROOT = Path(update.__file__).parents[1]
 
 
-def made(
+def make_update(
     spec: ResourceType, live: dict[str, Any], desired: dict[str, Any], *, physical_id: str = QUEUE
-) -> Update:
-    record = Record(logical_id="Subject", resource_type=spec.name, physical_id=physical_id, properties={})
-    access = Access(region="eu-central-1", clients=CLIENTS, limits=Limits())
-    return Update(
-        Reading(spec, record, access, {}),
+) -> UpdateContext:
+    record = ResourceState(
+        logical_id="Subject", resource_type=spec.name, physical_id=physical_id, properties={}
+    )
+    access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+    return UpdateContext(
+        ReadContext(spec, record, access, {}),
         clients=access.clients,
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        patience=HASTY,
+        timeouts=NO_DELAYS,
     )
 
 
-def queue(**properties: Prop) -> ResourceType:
+def make_queue_type(**properties: Prop) -> ResourceType:
     writes = tuple(dict.fromkeys(write for prop in properties.values() for write in prop.writes))
     return ResourceType(name="AWS::SQS::Queue", service="sqs", properties=properties, writes=writes)
 
 
-def attribute() -> Prop:
-    return Prop(write=Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes"), send=str)
+def make_attribute() -> Prop:
+    return Prop(
+        write=Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes"), serialize=str
+    )
 
 
-TAGS = Tags("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, pairs=tag_map.read)
+TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map.read)
 
 
-def the_same_unseen(monkeypatch: pytest.MonkeyPatch) -> None:
+def disable_property_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the early check, so that only the per-request check remains."""
-    monkeypatch.setattr(update, "_withheld", lambda *_: {})
+    monkeypatch.setattr(update, "_find_withheld", lambda *_: {})
 
 
-@carriers
+@for_each_placeholder
 def test_withheld_write_does_not_block_the_next(requests: tuple[Requests, Any], carrier: str) -> None:
-    one = made(queue(A=attribute(), B=attribute()), {"A": "x", "B": "x"}, {"A": carrier, "B": "y"})
-    push(one)
+    context = make_update(
+        make_queue_type(A=make_attribute(), B=make_attribute()),
+        {"A": "x", "B": "x"},
+        {"A": carrier, "B": "y"},
+    )
+    apply_update(context)
     assert [params["Attributes"] for _, params in requests[0]] == [{"B": "y"}]
-    assert set(one.withheld) == {"A"}
-    assert one.drifted == {"B"}
+    assert set(context.withheld) == {"A"}
+    assert context.drifted == {"B"}
 
 
 def test_full_write_sends_the_live_value_of_a_withheld_property(
     requests: tuple[Requests, Any],
 ) -> None:
     both = Prop(
-        write=Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes", style="whole"), send=str
+        write=Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes", style="whole"),
+        serialize=str,
     )
-    push(made(queue(A=both, B=both), {"A": "live", "B": "x"}, {"A": "***", "B": "y"}))
+    apply_update(
+        make_update(make_queue_type(A=both, B=both), {"A": "live", "B": "x"}, {"A": "***", "B": "y"})
+    )
     assert [params["Attributes"] for _, params in requests[0]] == [{"A": "live", "B": "y"}]
 
 
-@carriers
+@for_each_placeholder
 def test_a_tag_is_withheld_as_key_and_as_value(requests: tuple[Requests, Any], carrier: str) -> None:
     for pair in ({"Key": "a", "Value": carrier}, {"Key": carrier, "Value": "a"}):
-        one = made(queue(Tags=Prop(write=TAGS)), {"Tags": [{"Key": "a", "Value": "live"}]}, {"Tags": [pair]})
-        push(one)
-        assert set(one.withheld) == {"Tags"}
+        context = make_update(
+            make_queue_type(Tags=Prop(write=TAGS)),
+            {"Tags": [{"Key": "a", "Value": "live"}]},
+            {"Tags": [pair]},
+        )
+        apply_update(context)
+        assert set(context.withheld) == {"Tags"}
     assert requests[0] == []
 
 
 def test_live_tag_with_asterisks_does_not_block_other_tags(requests: tuple[Requests, Any]) -> None:
     stars = {"Key": "note", "Value": "*** keep"}
-    push(
-        made(
-            queue(Tags=Prop(write=TAGS)),
+    apply_update(
+        make_update(
+            make_queue_type(Tags=Prop(write=TAGS)),
             {"Tags": [stars]},
             {"Tags": [stars, {"Key": "team", "Value": "shop"}]},
         )
@@ -114,77 +131,85 @@ def test_live_tag_with_asterisks_does_not_block_other_tags(requests: tuple[Reque
 
 def test_added_tag_with_asterisks_is_removed(requests: tuple[Requests, Any]) -> None:
     live = {"Tags": [{"Key": "*** x", "Value": "1"}]}
-    push(made(queue(Tags=Prop(write=TAGS)), live, {"Tags": []}))
+    apply_update(make_update(make_queue_type(Tags=Prop(write=TAGS)), live, {"Tags": []}))
     assert [params["TagKeys"] for _, params in requests[0]] == [["*** x"]]
 
 
-@carriers
+@for_each_placeholder
 def test_placeholder_from_a_custom_write_is_withheld(requests: tuple[Requests, Any], carrier: str) -> None:
-    def make(one: contexts.Update) -> None:
-        one.call("SetQueueAttributes", {"QueueUrl": one.id, "Attributes": {"A": carrier}})
+    def make(context: contexts.ResourceUpdate) -> None:
+        context.call("SetQueueAttributes", {"QueueUrl": context.id, "Attributes": {"A": carrier}})
 
-    by = By(make, ("SetQueueAttributes",))
-    one = made(queue(A=Prop(write=by), B=attribute()), {"A": "x", "B": "x"}, {"A": "good", "B": "y"})
-    push(one)
+    by = CustomWrite(make, ("SetQueueAttributes",))
+    context = make_update(
+        make_queue_type(A=Prop(write=by), B=make_attribute()), {"A": "x", "B": "x"}, {"A": "good", "B": "y"}
+    )
+    apply_update(context)
     assert [params["Attributes"] for _, params in requests[0]] == [{"B": "y"}]
-    assert "SetQueueAttributes was not sent" in one.withheld["A"]
-    assert carrier not in one.withheld["A"]
+    assert "SetQueueAttributes was not sent" in context.withheld["A"]
+    assert carrier not in context.withheld["A"]
 
 
 def test_placeholder_from_a_converter_is_withheld(
     requests: tuple[Requests, Any],
 ) -> None:
-    each = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, under="Attributes", style="each")
-    printed = Prop(write=each, send=lambda value: f"{SecretText(value)}")
-    one = made(queue(A=printed, B=Prop(write=each, send=str)), {"A": "x", "B": "x"}, {"A": "good", "B": "y"})
-    push(one)
+    write = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes", style="each")
+    printed = Prop(write=write, serialize=lambda value: f"{SecretText(value)}")
+    context = make_update(
+        make_queue_type(A=printed, B=Prop(write=write, serialize=str)),
+        {"A": "x", "B": "x"},
+        {"A": "good", "B": "y"},
+    )
+    apply_update(context)
     assert [params["Attributes"] for _, params in requests[0]] == [{"B": "y"}]
-    assert set(one.withheld) == {"A"}
+    assert set(context.withheld) == {"A"}
 
 
 def test_physical_id_with_a_placeholder_is_withheld(requests: tuple[Requests, Any]) -> None:
-    one = made(queue(A=attribute()), {"A": "x"}, {"A": "y"}, physical_id=REFERENCE)
-    push(one)
+    context = make_update(make_queue_type(A=make_attribute()), {"A": "x"}, {"A": "y"}, physical_id=REFERENCE)
+    apply_update(context)
     assert requests[0] == []
-    assert set(one.withheld) == {"A"}
+    assert set(context.withheld) == {"A"}
 
 
-def workgroup(live: dict[str, Any], desired: dict[str, Any]) -> Update:
+def make_workgroup_update(live: dict[str, Any], desired: dict[str, Any]) -> UpdateContext:
     kind = "AWS::Athena::WorkGroup"
-    record = Record(logical_id="Subject", resource_type=kind, physical_id="w", properties={})
-    access = Access(region="eu-central-1", clients=CLIENTS, limits=Limits())
-    reading = reading_of(record, access, {})
-    return Update(
+    record = ResourceState(logical_id="Subject", resource_type=kind, physical_id="w", properties={})
+    access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+    reading = create_read_context(record, access, {})
+    return UpdateContext(
         reading,
         clients=access.clients,
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        patience=HASTY,
+        timeouts=NO_DELAYS,
     )
 
 
-@carriers
+@for_each_placeholder
 def test_a_patch_for_cloud_control_leaves_the_property_out(
     requests: tuple[Requests, dict[str, Any]], carrier: str
 ) -> None:
     requests[1]["UpdateResource"] = {"ProgressEvent": {"OperationStatus": "SUCCESS", "RequestToken": "t"}}
-    one = workgroup({"State": "x", "Description": "x"}, {"State": "y", "Description": carrier})
-    push_patch(one)
+    context = make_workgroup_update(
+        {"State": "x", "Description": "x"}, {"State": "y", "Description": carrier}
+    )
+    apply_patch(context)
     ((_, params),) = requests[0]
     assert [operation["path"] for operation in json.loads(params["PatchDocument"])] == ["/State"]
-    assert set(one.withheld) == {"Description"}
+    assert set(context.withheld) == {"Description"}
 
 
-@carriers
+@for_each_placeholder
 def test_a_patch_for_cloud_control_is_stopped_at_the_request(
     requests: tuple[Requests, dict[str, Any]], carrier: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    the_same_unseen(monkeypatch)
+    disable_property_check(monkeypatch)
     requests[1]["GetResource"] = {"ResourceDescription": {"Properties": "{}"}}
     for desired in ({"Description": carrier}, {"Tags": [{"Key": carrier, "Value": "a"}]}):
         with pytest.raises(UpdateWithheld):
-            push_patch(workgroup({"Description": "x", "Tags": []}, desired))
+            apply_patch(make_workgroup_update({"Description": "x", "Tags": []}, desired))
     assert {name for name, _ in requests[0]} == {"GetResource"}
 
 
@@ -193,13 +218,13 @@ def test_patch_keeps_live_asterisks(requests: tuple[Requests, dict[str, Any]]) -
     note = {"Key": "note", "Value": "*** keep"}
     live = {"Tags": [note, {"Key": "team", "Value": "x"}]}
     requests[1]["GetResource"] = {"ResourceDescription": {"Properties": json.dumps(live)}}
-    push_patch(workgroup(live, {"Tags": [note, {"Key": "team", "Value": "shop"}]}))
+    apply_patch(make_workgroup_update(live, {"Tags": [note, {"Key": "team", "Value": "shop"}]}))
     assert [name for name, _ in requests[0]] == ["GetResource", "UpdateResource"]
 
 
 READS = ("Get", "List", "Describe")
 FAULTS = (AttributeError, AssertionError, LookupError, TypeError, ValueError)
-WRITABLE = [spec for spec in registry.all_types() if spec.writes]
+WRITABLE = [spec for spec in registry.list_types() if spec.writes]
 SHAPES: dict[str, Any] = {
     "text": "***",
     "list": ["***"],
@@ -209,37 +234,39 @@ SHAPES: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("seen", [True, False], ids=["property check", "request check"])
+@pytest.mark.parametrize("property_check", [True, False], ids=["property check", "request check"])
 @pytest.mark.parametrize("spec", WRITABLE, ids=lambda spec: spec.name)
 def test_no_write_of_any_type_carries_a_placeholder(
     requests: tuple[Requests, dict[str, Any]],
     monkeypatch: pytest.MonkeyPatch,
     spec: ResourceType,
-    seen: bool,
+    property_check: bool,
 ) -> None:
-    if not seen:
-        the_same_unseen(monkeypatch)
+    if not property_check:
+        disable_property_check(monkeypatch)
     tops = sorted({path.partition(".")[0] for path, prop in spec.properties.items() if prop.writes})
     for top in tops:
         for shape in SHAPES.values():
             # An unexpected shape may raise any error, but must not be sent.
-            with suppress(DriftwardenError, NotAddressable, ResourceGone, *FAULTS):
-                push(made(spec, {}, {top: shape}, physical_id="a|b|c"))
+            with suppress(DriftwardenError, NotAddressableError, ResourceDeletedError, *FAULTS):
+                apply_update(make_update(spec, {}, {top: shape}, physical_id="a|b|c"))
     written = [(name, params) for name, params in requests[0] if not name.startswith(READS)]
-    assert [(name, params) for name, params in written if any(placeholders(params))] == []
+    assert [(name, params) for name, params in written if any(iter_placeholders(params))] == []
 
 
 def test_only_updates_and_state_records_are_written_with_a_writing_client() -> None:
     """Every new write path needs its own placeholder check."""
     users = {
-        str(module.relative_to(DRIVER))
-        for module in DRIVER.rglob("*.py")
-        if "clients.writer(" in module.read_text(encoding="utf-8")
+        str(module.relative_to(PACKAGE_ROOT))
+        for module in PACKAGE_ROOT.rglob("*.py")
+        if "clients.single_attempt_client(" in module.read_text(encoding="utf-8")
     }
     assert users == {"remedy/update.py", "state/bucket.py"}
 
 
 def test_cloud_control_writes_only_with_update_resource() -> None:
-    assert [operation.operation for one in ANY_TYPE.writes for operation in update.operations_of(one)] == [
-        "UpdateResource"
-    ]
+    assert [
+        operation.operation
+        for context in CLOUD_CONTROL_TYPE.writes
+        for operation in update.list_write_operations(context)
+    ] == ["UpdateResource"]

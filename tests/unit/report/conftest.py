@@ -14,12 +14,12 @@ from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.clients import Clients
-from driftwarden.life.findings import History
+from driftwarden.life.findings import FindingHistory
 from driftwarden.model import Change, Finding, Outcome, StackRef, StackReport
-from driftwarden.report.document import Document, ScanId, completed, crashed
+from driftwarden.report.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
 from driftwarden.reports_bucket.bucket import ReportBucket
 from driftwarden.secrets.redact import Redactor
-from tests.unit.report.stories import Make, Story
+from tests.unit.report.stories import Factory, ScanTimeline
 
 REF = StackRef("Shop", "us-east-1")
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
@@ -40,24 +40,30 @@ def finding() -> Callable[..., Finding]:
 
 
 @pytest.fixture
-def document(redactor: Redactor) -> Callable[..., Document]:
-    def make(*findings: Finding, finished: datetime = FINISHED, ref: StackRef = REF, **more: Any) -> Document:
+def document(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(
+        *findings: Finding, finished: datetime = FINISHED, ref: StackRef = REF, **more: Any
+    ) -> ScanReport:
         report = StackReport(ref=ref, findings=findings, **more)
-        return completed(report, scan=scan_id(), finished=finished, redactor=redactor)
+        return build_scan_report(report, scan=make_scan_metadata(), finished=finished, redactor=redactor)
 
     return make
 
 
 @pytest.fixture
-def crash_document(redactor: Redactor) -> Callable[..., Document]:
-    def make(error: Exception, *, finished: datetime = FINISHED, ref: StackRef = REF) -> Document:
-        return crashed(ref, error, scan=scan_id(), finished=finished, redactor=redactor)
+def failure_report(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(error: Exception, *, finished: datetime = FINISHED, ref: StackRef = REF) -> ScanReport:
+        return build_failure_report(
+            ref, error, scan=make_scan_metadata(), finished=finished, redactor=redactor
+        )
 
     return make
 
 
-def scan_id() -> ScanId:
-    return ScanId(scan_id="scan-1", account="111122223333", started=datetime(2025, 1, 31, 8, 15, tzinfo=UTC))
+def make_scan_metadata() -> ScanMetadata:
+    return ScanMetadata(
+        scan_id="scan-1", account="111122223333", started=datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
+    )
 
 
 @pytest.fixture
@@ -69,8 +75,8 @@ def drifted(finding: Callable[..., Finding]) -> Finding:
 
 
 @pytest.fixture
-def story(document: Make) -> Story:
-    return Story(document, History(stack="Shop", region="us-east-1"))
+def timeline(document: Factory) -> ScanTimeline:
+    return ScanTimeline(document, FindingHistory(stack="Shop", region="us-east-1"))
 
 
 @pytest.fixture
@@ -95,7 +101,7 @@ def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
 
 
 @pytest.fixture
-def failing() -> Callable[..., Any]:
+def fail_operation() -> Callable[..., Any]:
     """Return a function that makes a client operation raise a `ClientError`."""
 
     def make(
@@ -106,11 +112,11 @@ def failing() -> Callable[..., Any]:
         def call(**arguments: Any) -> Any:
             if when is not None and not when(**arguments):
                 return real(**arguments)
-            answer = {
+            response = {
                 "Error": {"Code": code, "Message": "not today"},
                 "ResponseMetadata": {"HTTPStatusCode": status},
             }
-            raise ClientError(answer, operation)
+            raise ClientError(response, operation)
 
         setattr(client, operation, call)
 

@@ -7,7 +7,7 @@ import hashlib
 from html.parser import HTMLParser
 
 
-class Page(HTMLParser):
+class ParsedPage(HTMLParser):
     """Elements with their attributes, and the text of each script and style."""
 
     def __init__(self, text: str) -> None:
@@ -29,7 +29,7 @@ class Page(HTMLParser):
         self._open = ""
 
 
-def allows_its_own_script_alone(page: Page) -> None:
+def assert_strict_csp(page: ParsedPage) -> None:
     """Assert that the Content Security Policy allows only the page's inline style and script."""
     policy = next(a["content"] for tag, a in page.elements if tag == "meta" and "http-equiv" in a)
     assert policy is not None
@@ -40,7 +40,7 @@ def allows_its_own_script_alone(page: Page) -> None:
         assert rules[f"{tag}-src"] == f"'sha256-{digest}'"
 
 
-def asks_nothing_of_others(page: Page) -> None:
+def assert_self_contained(page: ParsedPage) -> None:
     """Assert that no element has an external reference or an event handler."""
     assert {tag for tag, _ in page.elements} <= {
         *(
@@ -81,7 +81,7 @@ def asks_nothing_of_others(page: Page) -> None:
         assert (attributes.get("href") or "#").startswith("#")
 
 
-def names_its_fields_and_cells(page: Page) -> None:
+def assert_accessible(page: ParsedPage) -> None:
     """Assert that fields have labels, table headers have a scope, and the language is declared."""
     labels = {a.get("for") for tag, a in page.elements if tag == "label"}
     fields = {a.get("id") for tag, a in page.elements if tag in ("input", "select")}

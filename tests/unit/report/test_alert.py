@@ -9,55 +9,66 @@ from typing import Any
 
 import pytest
 
-from driftwarden.alert.message import MAX_SUBJECT, Alert, Circumstances, alert
+from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert, AlertContext, build_alert
 from driftwarden.errors import StateNotFound
-from driftwarden.model import Cause, Change, Finding, Outcome, SecretText, StackRef, StackReport, Unanswered
-from driftwarden.report.document import Document
+from driftwarden.model import (
+    Change,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    SecretText,
+    StackRef,
+    StackReport,
+    UnreturnedProperty,
+)
+from driftwarden.report.document import ScanReport
 from driftwarden.reports_bucket.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
-from driftwarden.severity import judged
+from driftwarden.severity import classify_report
 
-Make = Callable[..., Any]
+Factory = Callable[..., Any]
 SNS_LIMIT = 262_144
 LOCATION = ReportLocation(
     bucket="reports", key="reports/111122223333/us-east-1/Shop/x.json", region="eu-west-1"
 )
-STORED = Circumstances(location=LOCATION)
+STORED = AlertContext(location=LOCATION)
 
 
-def _alert(document: Document, circumstances: Circumstances = STORED) -> Alert:
-    notification = alert(document, circumstances)
+def _require_alert(document: ScanReport, context: AlertContext = STORED) -> Alert:
+    notification = build_alert(document, context)
     assert notification is not None
     return notification
 
 
-def _bytes(notification: Alert) -> int:
+def _measure_size(notification: Alert) -> int:
     """Return the size that SNS counts: message, subject, and attribute names, types and values."""
     attributes = sum(
         len(name) + len(value.encode()) + len("String") for name, value in notification.attributes.items()
     )
-    return len(notification.message().encode()) + len(notification.subject) + attributes
+    return len(notification.to_sns_message().encode()) + len(notification.subject) + attributes
 
 
-def _changes(count: int, value: Any = "x") -> tuple[Change, ...]:
+def _make_changes(count: int, value: Any = "x") -> tuple[Change, ...]:
     return tuple(Change(path=("P", number), state=value, aws=value) for number in range(count))
 
 
-def test_clean_scan_has_no_alert(document: Make, finding: Make) -> None:
-    assert alert(document(finding(Outcome.CLEAN), finding(Outcome.NOT_SUPPORTED)), STORED) is None
+def test_clean_scan_has_no_alert(document: Factory, finding: Factory) -> None:
+    assert build_alert(document(finding(Outcome.CLEAN), finding(Outcome.NOT_SUPPORTED)), STORED) is None
 
 
-def test_unresolvable_token_has_no_alert(document: Make, finding: Make) -> None:
-    unresolved = finding(Outcome.NOT_COMPARED, cause=Cause.UNRESOLVED_TOKEN)
-    assert alert(document(unresolved), STORED) is None
+def test_unresolvable_token_has_no_alert(document: Factory, finding: Factory) -> None:
+    unresolved = finding(Outcome.NOT_COMPARED, cause=NotComparedCause.UNRESOLVED_TOKEN)
+    assert build_alert(document(unresolved), STORED) is None
 
 
 class TestDrift:
     """Exit status 1."""
 
     @pytest.fixture
-    def notification(self, document: Make, finding: Make, drifted: Finding) -> Alert:
-        return _alert(document(drifted, finding(Outcome.DELETED, "Table", resource_type="AWS::SNS::Topic")))
+    def notification(self, document: Factory, finding: Factory, drifted: Finding) -> Alert:
+        return _require_alert(
+            document(drifted, finding(Outcome.DELETED, "Table", resource_type="AWS::SNS::Topic"))
+        )
 
     def test_subject_includes_counts(self, notification: Alert) -> None:
         assert notification.subject == "[drift] Shop us-east-1: 1 drifted, 1 deleted"
@@ -94,9 +105,9 @@ class TestDrift:
         assert '{"stack": "Shop", "region": "us-east-1", "reason": "why"}' in notification.text
 
     def test_json_body_is_compact(self, notification: Alert) -> None:
-        told = json.loads(notification.json)
-        assert told["kind"] == "drift"
-        assert told["changes"] == [
+        payload = json.loads(notification.json)
+        assert payload["kind"] == "drift"
+        assert payload["changes"] == [
             {
                 "logicalId": "Bucket",
                 "type": "AWS::S3::Bucket",
@@ -105,18 +116,20 @@ class TestDrift:
                 "to": "Suspended",
             }
         ]
-        assert told["deleted"] == [{"logicalId": "Table", "type": "AWS::SNS::Topic"}]
-        assert told["report"]["uri"] == LOCATION.uri
+        assert payload["deleted"] == [{"logicalId": "Table", "type": "AWS::SNS::Topic"}]
+        assert payload["report"]["uri"] == LOCATION.uri
         assert "\n" not in notification.json
 
     def test_body_depends_on_protocol(self, notification: Alert) -> None:
-        message = json.loads(notification.message())
+        message = json.loads(notification.to_sns_message())
         assert message["default"] == message["email"] == notification.text
         assert {message[name] for name in ("sqs", "lambda", "http", "https")} == {notification.json}
 
 
-def test_absent_side_is_labelled(document: Make, finding: Make) -> None:
-    notification = _alert(document(finding(Outcome.DRIFTED, changes=(Change(path=("Policy",), aws=None),))))
+def test_absent_side_is_labelled(document: Factory, finding: Factory) -> None:
+    notification = _require_alert(
+        document(finding(Outcome.DRIFTED, changes=(Change(path=("Policy",), aws=None),)))
+    )
     assert "    Policy: (nothing) -> null" in notification.text.splitlines()
     assert "from" not in json.loads(notification.json)["changes"][0]
 
@@ -125,10 +138,10 @@ class TestIncomplete:
     """Exit status 2."""
 
     @pytest.fixture
-    def notification(self, document: Make, finding: Make) -> Alert:
+    def notification(self, document: Factory, finding: Factory) -> Alert:
         reason = "sqs:GetQueueAttributes was denied (AccessDenied); grant sqs:GetQueueAttributes"
-        failed = finding(Outcome.NOT_COMPARED, "Queue", cause=Cause.READ_FAILED, reason=reason)
-        return _alert(document(failed, finding(Outcome.CLEAN, "C")))
+        failed = finding(Outcome.NOT_COMPARED, "Queue", cause=NotComparedCause.READ_FAILED, reason=reason)
+        return _require_alert(document(failed, finding(Outcome.CLEAN, "C")))
 
     def test_kind_is_incomplete(self, notification: Alert) -> None:
         assert notification.subject == "[incomplete] Shop us-east-1: 1 not compared"
@@ -142,9 +155,13 @@ class TestIncomplete:
     def test_it_offers_no_revert(self, notification: Alert) -> None:
         assert "--revert" not in notification.text
 
-    @pytest.mark.parametrize("cause", [cause for cause in Cause if cause is not Cause.UNRESOLVED_TOKEN])
-    def test_every_cause_has_a_next_step(self, document: Make, finding: Make, cause: Cause) -> None:
-        notification = _alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
+    @pytest.mark.parametrize(
+        "cause", [cause for cause in NotComparedCause if cause is not NotComparedCause.UNRESOLVED_TOKEN]
+    )
+    def test_every_cause_has_a_next_step(
+        self, document: Factory, finding: Factory, cause: NotComparedCause
+    ) -> None:
+        notification = _require_alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
         assert len(json.loads(notification.json)["nextSteps"]) == 1
 
 
@@ -152,8 +169,8 @@ class TestFailed:
     """The scan crashed."""
 
     @pytest.fixture
-    def notification(self, crash_document: Make) -> Alert:
-        return _alert(crash_document(StateNotFound("There is no state for Shop. Deploy it first.")))
+    def notification(self, failure_report: Factory) -> Alert:
+        return _require_alert(failure_report(StateNotFound("There is no state for Shop. Deploy it first.")))
 
     def test_the_subject_names_the_error(self, notification: Alert) -> None:
         assert notification.subject == "[failed] Shop us-east-1: StateNotFound"
@@ -165,9 +182,9 @@ class TestFailed:
         assert "WHAT CHANGED" not in notification.text
 
 
-def test_reminder_is_marked_in_all_parts(document: Make, drifted: Finding) -> None:
-    notification = _alert(
-        document(drifted), Circumstances(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z")
+def test_reminder_is_marked_in_all_parts(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(
+        document(drifted), AlertContext(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z")
     )
     assert notification.subject.endswith("(unchanged)")
     assert "Unchanged since 2025-01-01T00:00:00Z: this repeats an earlier alert." in notification.text
@@ -175,39 +192,41 @@ def test_reminder_is_marked_in_all_parts(document: Make, drifted: Finding) -> No
     assert json.loads(notification.json)["unchangedSince"] == "2025-01-01T00:00:00Z"
 
 
-def test_includes_storage_error(document: Make, drifted: Finding) -> None:
-    notification = _alert(document(drifted), Circumstances(problem="PutObject was denied"))
+def test_includes_storage_error(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(document(drifted), AlertContext(storage_error="PutObject was denied"))
     assert "  The report could not be stored: PutObject was denied" in notification.text.splitlines()
     assert json.loads(notification.json)["report"] == {"problem": "PutObject was denied"}
 
 
 @pytest.mark.parametrize("name", ["Shop~Payments", "S" * 300, "Größe\u202e\n\x1b[31m", "x; rm -rf ~"])
 def test_the_subject_is_printable_ascii_of_at_most_100_characters(
-    document: Make, drifted: Finding, name: str
+    document: Factory, drifted: Finding, name: str
 ) -> None:
-    subject = _alert(document(drifted, ref=StackRef(name, "ap-southeast-2"))).subject
-    assert len(subject) <= MAX_SUBJECT
+    subject = _require_alert(document(drifted, ref=StackRef(name, "ap-southeast-2"))).subject
+    assert len(subject) <= MAX_SUBJECT_LENGTH
     assert subject.isascii()
     assert subject.isprintable()
     assert subject.endswith("ap-southeast-2: 1 drifted")
 
 
-def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Make, drifted: Finding) -> None:
-    notification = _alert(document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1")))
+def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(
+        document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1"))
+    )
     assert notification.text.splitlines().count("NEXT STEP") == 1
     assert "driftwarden drift 'Shop" in notification.text
 
 
-def test_no_name_path_value_or_reason_can_forge_a_line(document: Make, finding: Make) -> None:
+def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, finding: Factory) -> None:
     bad = "x\nNEXT STEP\u2028\x1b]8;;http://evil\x07"
-    notification = _alert(
+    notification = _require_alert(
         document(
             finding(
                 Outcome.DRIFTED,
                 bad,
                 resource_type=bad,
                 changes=(Change(path=(bad,), state=bad, aws={bad: bad}),),
-                cause=Cause.READ_FAILED,
+                cause=NotComparedCause.READ_FAILED,
                 reason=bad,
             ),
             finding(Outcome.DELETED, bad),
@@ -223,49 +242,53 @@ LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
 @pytest.mark.parametrize(
     ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
 )
-def test_fits_sns_limit_and_counts_omissions(document: Make, finding: Make, value: Any, count: int) -> None:
-    notification = _alert(document(finding(Outcome.DRIFTED, changes=_changes(count, value))))
-    assert _bytes(notification) < SNS_LIMIT
-    told = json.loads(notification.json)
-    assert len(told["changes"]) + told["omitted"].get("changes", 0) == count
-    if omitted := told["omitted"].get("changes"):
+def test_fits_sns_limit_and_counts_omissions(
+    document: Factory, finding: Factory, value: Any, count: int
+) -> None:
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=_make_changes(count, value))))
+    assert _measure_size(notification) < SNS_LIMIT
+    payload = json.loads(notification.json)
+    assert len(payload["changes"]) + payload["omitted"].get("changes", 0) == count
+    if omitted := payload["omitted"].get("changes"):
         assert f"... and {omitted:,} more changes" in notification.text
 
 
-def test_thousands_of_hostile_names_in_every_list_fit(document: Make, finding: Make) -> None:
+def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding: Factory) -> None:
     many = [
         finding(outcome, f"{number}" + '\\"\u202e' * 400, resource_type="\U000e0001" * 400, **more)
         for number in range(1_000)
         for outcome, more in (
-            (Outcome.DRIFTED, {"changes": _changes(2, '"\\' * 200)}),
+            (Outcome.DRIFTED, {"changes": _make_changes(2, '"\\' * 200)}),
             (Outcome.DELETED, {}),
-            (Outcome.NOT_COMPARED, {"cause": Cause.READ_FAILED, "reason": '"\\' * 2_000}),
+            (Outcome.NOT_COMPARED, {"cause": NotComparedCause.READ_FAILED, "reason": '"\\' * 2_000}),
         )
     ]
-    notification = _alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
-    assert _bytes(notification) < SNS_LIMIT
+    notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
+    assert _measure_size(notification) < SNS_LIMIT
     assert "more deleted resources" in notification.text
 
 
-def test_huge_error_message_fits(crash_document: Make) -> None:
-    assert _bytes(_alert(crash_document(ValueError('"\\\n' * 1_000_000)))) < SNS_LIMIT
+def test_huge_error_message_fits(failure_report: Factory) -> None:
+    assert _measure_size(_require_alert(failure_report(ValueError('"\\\n' * 1_000_000)))) < SNS_LIMIT
 
 
-def test_long_values_are_excerpted_at_first_difference(document: Make, finding: Make) -> None:
+def test_long_values_are_excerpted_at_first_difference(document: Factory, finding: Factory) -> None:
     same = "s" * 5_000
     change = Change(path=("Body",), state=f"{same}-before", aws=f"{same}-after")
-    entry = json.loads(_alert(document(finding(Outcome.DRIFTED, changes=(change,)))).json)["changes"][0]
+    entry = json.loads(_require_alert(document(finding(Outcome.DRIFTED, changes=(change,)))).json)["changes"][
+        0
+    ]
     assert entry["shortened"] is True
     assert "-before" in entry["from"]
     assert "-after" in entry["to"]
     assert len(entry["from"]) < 250
 
 
-def test_long_lists_show_only_added_and_removed_elements(document: Make, finding: Make) -> None:
+def test_long_lists_show_only_added_and_removed_elements(document: Factory, finding: Factory) -> None:
     kept = [{"Port": port, "Description": "kept as it was"} for port in range(10)]
     opened = {"Port": 22, "Cidr": "0.0.0.0/0"}
     change = Change(path=("Ingress",), state=kept, aws=[*kept[1:], opened])
-    notification = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,))))
     entry = json.loads(notification.json)["changes"][0]
     assert "from" not in entry
     assert [json.loads(text) for text in entry["added"]] == [opened]
@@ -273,18 +296,18 @@ def test_long_lists_show_only_added_and_removed_elements(document: Make, finding
     assert '+ {"Port":22,"Cidr":"0.0.0.0/0"}' in notification.text
 
 
-def test_many_new_elements_are_counted(document: Make, finding: Make) -> None:
+def test_many_new_elements_are_counted(document: Factory, finding: Factory) -> None:
     change = Change(path=("Tags",), state=[], aws=[{"Key": f"key-{n}", "Value": "v" * 30} for n in range(40)])
-    notification = _alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,))))
     entry = json.loads(notification.json)["changes"][0]
     assert len(entry["added"]) + entry["addedMore"] == 40
     assert "+ and 35 more" in notification.text
 
 
-def test_secrets_are_redacted(redactor: Redactor, document: Make, finding: Make) -> None:
+def test_secrets_are_redacted(redactor: Redactor, document: Factory, finding: Factory) -> None:
     secret = "correct-horse-battery"
     redactor.add(secret)
-    notification = _alert(
+    notification = _require_alert(
         document(
             finding(
                 Outcome.DRIFTED,
@@ -292,18 +315,20 @@ def test_secrets_are_redacted(redactor: Redactor, document: Make, finding: Make)
                     Change(path=("A", secret), state=f"see {secret}", aws=[secret]),
                     Change(path=("B",), state=SecretText("p1n"), aws="x"),
                 ),
-                cause=Cause.READ_FAILED,
+                cause=NotComparedCause.READ_FAILED,
                 reason=f"password {secret} refused",
             )
         ),
     )
-    everything = notification.message() + notification.subject + "".join(notification.attributes.values())
+    everything = (
+        notification.to_sns_message() + notification.subject + "".join(notification.attributes.values())
+    )
     assert secret not in everything
     assert "p1n" not in everything
 
 
 class TestSeverity:
-    def make_alert(self, document: Callable[..., Document], finding: Callable[..., Finding]) -> Alert:
+    def make_alert(self, document: Callable[..., ScanReport], finding: Callable[..., Finding]) -> Alert:
         report = StackReport(
             ref=StackRef("Shop", "us-east-1"),
             findings=(
@@ -317,20 +342,20 @@ class TestSeverity:
                 finding(Outcome.NOT_COMPARED, "C", resource_type="AWS::RDS::DBInstance"),
             ),
         )
-        judgement = judged(report, {}, (), date(2026, 3, 1))
-        notification = alert(document(*judgement.findings), Circumstances())
+        classified = classify_report(report, {}, (), date(2026, 3, 1))
+        notification = build_alert(document(*classified.findings), AlertContext())
         assert notification is not None
         return notification
 
     def test_highest_severity_is_an_attribute(
-        self, document: Callable[..., Document], finding: Callable[..., Finding]
+        self, document: Callable[..., ScanReport], finding: Callable[..., Finding]
     ) -> None:
         notification = self.make_alert(document, finding)
         assert notification.attributes["severity"] == "critical"
         assert json.loads(notification.json)["levels"] == {"critical": 1, "medium": 1}
 
     def test_text_includes_severity_and_reason(
-        self, document: Callable[..., Document], finding: Callable[..., Finding]
+        self, document: Callable[..., ScanReport], finding: Callable[..., Finding]
     ) -> None:
         text = self.make_alert(document, finding).text
         assert "Highest severity: CRITICAL (1 critical, 1 medium)." in text
@@ -340,11 +365,11 @@ class TestSeverity:
 
 
 def test_unreturned_properties_are_listed_but_trigger_no_alert(
-    document: Make, drifted: Finding, finding: Make
+    document: Factory, drifted: Finding, finding: Factory
 ) -> None:
-    unreturned = Unanswered(path=("Backups",), reason="returned in the other region only")
+    unreturned = UnreturnedProperty(path=("Backups",), reason="returned in the other region only")
     partly = finding(Outcome.CLEAN, "Database", unanswered=(unreturned,))
-    notification = _alert(document(drifted, partly))
+    notification = _require_alert(document(drifted, partly))
     assert "Database (AWS::S3::Bucket) Backups: returned in the other region only" in notification.text
     alone = document(partly)
     assert alone.exit_status == 0

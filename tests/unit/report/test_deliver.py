@@ -11,28 +11,28 @@ from typing import Any
 
 import pytest
 
-from driftwarden.alert.text import alert_text
-from driftwarden.attribution.events import Deed, Suspect
-from driftwarden.delivery.courier import Courier, Delivery
-from driftwarden.life import store as life_store
-from driftwarden.model import Change, Finding, Level, Outcome, Severity
-from driftwarden.report.document import Document
-from driftwarden.reports_bucket.keys import html_key
+from driftwarden.alert.text import format_alert_text
+from driftwarden.attribution.events import Attribution, WriteEvent
+from driftwarden.delivery.courier import PublishResult, ReportPublisher
+from driftwarden.life import store as history_store
+from driftwarden.model import Change, Finding, Outcome, Severity, SeverityLevel
+from driftwarden.report.document import ScanReport
+from driftwarden.reports_bucket.keys import build_html_key
 from driftwarden.secrets.redact import Redactor
 
-Make = Callable[..., Any]
+Factory = Callable[..., Any]
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)
 
 
 @pytest.fixture
-def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[Document], Delivery]:
-    return Courier(world.clients, world.bucket, world.topic, redactor).deliver
+def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
+    return ReportPublisher(world.clients, world.bucket, world.topic, redactor).publish
 
 
-def _received(world: SimpleNamespace) -> list[dict[str, Any]]:
-    answer = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
-    return [json.loads(json.loads(message["Body"])["Message"]) for message in answer.get("Messages", [])]
+def _receive_alerts(world: SimpleNamespace) -> list[dict[str, Any]]:
+    response = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
+    return [json.loads(json.loads(message["Body"])["Message"]) for message in response.get("Messages", [])]
 
 
 def _is_report(**arguments: Any) -> bool:
@@ -44,42 +44,42 @@ def _is_latest(**arguments: Any) -> bool:
 
 
 def test_drift_stores_reports_and_alerts_with_link(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     delivery = deliver(document(drifted))
     assert delivery.alerted is True
-    assert not delivery.lost
-    (alert,) = _received(world)
+    assert not delivery.failed
+    (alert,) = _receive_alerts(world)
     assert alert["report"]["uri"] == f"s3://reports/{delivery.location.key}"
     latest = world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
         "Body"
     ].read()
     report = json.loads(latest)
     assert report.pop("lives")[0]["state"] == "new"
-    assert report == json.loads(document(drifted).json_bytes())
-    page = world.s3.get_object(Bucket="reports", Key=html_key(delivery.location.key))
+    assert report == json.loads(document(drifted).to_json_bytes())
+    page = world.s3.get_object(Bucket="reports", Key=build_html_key(delivery.location.key))
     assert page["ContentType"] == "text/html; charset=utf-8"
     assert b"VersioningConfiguration.Status" in page["Body"].read()
 
 
 def test_a_clean_scan_leaves_reports_and_no_alert(
-    world: SimpleNamespace, document: Make, deliver: Make
+    world: SimpleNamespace, document: Factory, deliver: Factory
 ) -> None:
     delivery = deliver(document())
-    assert (delivery.alerted, delivery.lost, delivery.problems) == (None, False, ())
-    assert _received(world) == []
-    stored = {each["Key"] for each in world.s3.list_objects_v2(Bucket="reports")["Contents"]}
+    assert (delivery.alerted, delivery.failed, delivery.problems) == (None, False, ())
+    assert _receive_alerts(world) == []
+    stored = {content["Key"] for content in world.s3.list_objects_v2(Bucket="reports")["Contents"]}
     assert delivery.location.key in stored
-    assert html_key(delivery.location.key) not in stored
+    assert build_html_key(delivery.location.key) not in stored
 
 
 def test_unchanged_drift_alerts_only_on_reminder(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     deliveries = [
         deliver(document(drifted, finished=FINISHED + timedelta(days=days))) for days in (0, 1, 2, 7, 8)
     ]
-    alerts = _received(world)
+    alerts = _receive_alerts(world)
     assert [delivery.alerted for delivery in deliveries] == [True, None, None, True, None]
     assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
     assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new"), (True, "persisting")]
@@ -87,22 +87,22 @@ def test_unchanged_drift_alerts_only_on_reminder(
 
 
 def test_resolution_alerts_once(
-    world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     for findings in ((drifted,), (finding(Outcome.CLEAN),), (finding(Outcome.CLEAN),)):
         deliver(document(*findings))
-    first, last = _received(world)
+    first, last = _receive_alerts(world)
     assert (first["kind"], last["kind"], last["change"], last["exitStatus"]) == (
         "drift",
         "resolved",
         "resolved",
         0,
     )
-    assert [(over["logicalId"], over["state"]) for over in last["over"]] == [("Bucket", "resolved")]
+    assert [(closed["logicalId"], closed["state"]) for closed in last["over"]] == [("Bucket", "resolved")]
 
 
 def test_concurrent_history_writes_are_merged(
-    world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
     real = world.bucket.client.put_object
@@ -116,12 +116,15 @@ def test_concurrent_history_writes_are_merged(
 
     world.bucket.client.put_object = put
     assert deliver(document(drifted, other)).problems == ()
-    kept = life_store.load(world.bucket, document().stack_id).history
-    assert [(life.logical_id, life.count) for life in kept.open] == [("Bucket", 2), ("Other", 2)]
+    history = history_store.load_history(world.bucket, document().stack_id).history
+    assert [(tracked.logical_id, tracked.count) for tracked in history.open_findings] == [
+        ("Bucket", 2),
+        ("Other", 2),
+    ]
 
 
 def test_malformed_history_makes_findings_new(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     deliver(document(drifted))
     world.s3.put_object(Bucket="reports", Key="findings/111122223333/us-east-1/Shop.json", Body=b"{broken")
@@ -130,20 +133,20 @@ def test_malformed_history_makes_findings_new(
 
 
 def test_different_drift_alerts_again(
-    world: SimpleNamespace, document: Make, finding: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     other = finding(Outcome.DRIFTED, changes=(Change(path=("P",), aws="other"),))
-    for each in (drifted, other, drifted):
-        deliver(document(each))
-    assert [alert["repeat"] for alert in _received(world)] == [False, False, False]
+    for item in (drifted, other, drifted):
+        deliver(document(item))
+    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False, False, False]
 
 
 def test_recurring_drift_alerts_again(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
 ) -> None:
     for findings in ((drifted,), (), (drifted,)):
         deliver(document(*findings))
-    assert [(alert["kind"], alert["repeat"]) for alert in _received(world)] == [
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
         ("drift", False),
         ("resolved", False),
         ("drift", False),
@@ -151,92 +154,92 @@ def test_recurring_drift_alerts_again(
 
 
 def test_repeated_failure_is_deduplicated(
-    world: SimpleNamespace, crash_document: Make, deliver: Make
+    world: SimpleNamespace, failure_report: Factory, deliver: Factory
 ) -> None:
-    deliver(crash_document(KeyError("request 1")))
-    assert deliver(crash_document(KeyError("request 2"))).repeat
-    deliver(crash_document(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
-    assert [(alert["kind"], alert["repeat"]) for alert in _received(world)] == [
+    deliver(failure_report(KeyError("request 1")))
+    assert deliver(failure_report(KeyError("request 2"))).repeat
+    deliver(failure_report(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
         ("failed", False),
         ("failed", True),
     ]
 
 
 def test_alert_is_sent_when_storage_fails(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
 ) -> None:
-    failing(world.bucket.client, "put_object", "AccessDenied", when=_is_report)
+    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_report)
     delivery = deliver(document(drifted))
-    assert (delivery.location, delivery.alerted, delivery.lost) == (None, True, False)
-    assert "PutObject" in _received(world)[0]["report"]["problem"]
+    assert (delivery.location, delivery.alerted, delivery.failed) == (None, True, False)
+    assert "PutObject" in _receive_alerts(world)[0]["report"]["problem"]
 
 
 def test_report_is_stored_when_alert_fails(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
 ) -> None:
-    failing(world.clients.reader("sns", "us-east-1"), "publish", "AuthorizationError")
+    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
     delivery = deliver(document(drifted))
     assert delivery.location is not None
-    assert (delivery.alerted, delivery.lost) == (False, True)
+    assert (delivery.alerted, delivery.failed) == (False, True)
     assert "AuthorizationError" in delivery.problems[0]
 
 
 def test_failed_alert_is_retried_as_new(
     world: SimpleNamespace,
-    document: Make,
+    document: Factory,
     drifted: Finding,
-    deliver: Make,
-    failing: Make,
+    deliver: Factory,
+    fail_operation: Factory,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    client = world.clients.reader("sns", "us-east-1")
+    client = world.clients.retrying_client("sns", "us-east-1")
     with monkeypatch.context() as patched:
         patched.setattr(client, "publish", client.publish)
-        failing(client, "publish", "InternalError", status=500)
+        fail_operation(client, "publish", "InternalError", status=500)
         deliver(document(drifted))
     deliver(document(drifted))
-    assert [alert["repeat"] for alert in _received(world)] == [False]
+    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False]
 
 
 def test_storage_failure_without_alert_fails_publish(
-    document: Make, deliver: Make, failing: Make, world: SimpleNamespace
+    document: Factory, deliver: Factory, fail_operation: Factory, world: SimpleNamespace
 ) -> None:
-    failing(world.bucket.client, "put_object", "AccessDenied")
-    assert deliver(document()).lost
+    fail_operation(world.bucket.client, "put_object", "AccessDenied")
+    assert deliver(document()).failed
 
 
 def test_storage_and_alert_errors_are_both_reported(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
 ) -> None:
-    failing(world.bucket.client, "put_object", "AccessDenied")
-    failing(world.clients.reader("sns", "us-east-1"), "publish", "AuthorizationError")
+    fail_operation(world.bucket.client, "put_object", "AccessDenied")
+    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
     delivery = deliver(document(drifted))
-    assert delivery.lost
+    assert delivery.failed
     assert [word in " ".join(delivery.problems) for word in ("PutObject", "Publish")] == [True, True]
 
 
 def test_latest_and_history_failures_do_not_block_alert(
-    world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, failing: Make
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
 ) -> None:
-    failing(world.bucket.client, "put_object", "AccessDenied", when=_is_latest)
-    failing(world.bucket.client, "get_object", "503", status=503)
+    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_latest)
+    fail_operation(world.bucket.client, "get_object", "503", status=503)
     delivery = deliver(document(drifted))
     assert delivery.location is not None
-    assert (delivery.alerted, delivery.lost, len(delivery.problems)) == (True, False, 2)
+    assert (delivery.alerted, delivery.failed, len(delivery.problems)) == (True, False, 2)
 
 
 def test_errors_are_redacted_and_escaped(
     world: SimpleNamespace,
-    document: Make,
+    document: Factory,
     drifted: Finding,
-    deliver: Make,
-    failing: Make,
+    deliver: Factory,
+    fail_operation: Factory,
     redactor: Redactor,
 ) -> None:
     redactor.add("rotten-key-9f2")
-    failing(world.bucket.client, "put_object", "Denied\n\x1b[31m rotten-key-9f2")
+    fail_operation(world.bucket.client, "put_object", "Denied\n\x1b[31m rotten-key-9f2")
     delivery = deliver(document(drifted))
-    (alert,) = _received(world)
+    (alert,) = _receive_alerts(world)
     for text in (*delivery.problems, alert["report"]["problem"]):
         assert "***" in text
         assert "rotten" not in text
@@ -246,10 +249,10 @@ def test_errors_are_redacted_and_escaped(
 SECRET = "correct-horse/battery+staple"
 
 
-class TestWho:
+class TestAttribution:
     @pytest.fixture
     def drifted(self, drifted: Finding) -> Finding:
-        overwritten = Severity(level=Level.HIGH, reason="overwritten data is lost", rule="D-VERS")
+        overwritten = Severity(level=SeverityLevel.HIGH, reason="overwritten data is lost", rule="D-VERS")
         (change,) = drifted.changes
         return replace(drifted, changes=(replace(change, severity=overwritten),))
 
@@ -259,8 +262,8 @@ class TestWho:
 
     @pytest.fixture
     def trail(self, lookups: list[list[str]]) -> Callable[..., Any]:
-        def of(person: str = "ann") -> Callable[[Sequence[str], datetime], dict[str, Suspect]]:
-            deed = Deed(
+        def make_lookup(person: str = "ann") -> Callable[[Sequence[str], datetime], dict[str, Attribution]]:
+            write_event = WriteEvent(
                 event_id="e-1",
                 time="2025-01-31T08:00:00Z",
                 name="PutBucketVersioning",
@@ -271,40 +274,42 @@ class TestWho:
                 tool="console",
             )
 
-            def ask(logical_ids: Sequence[str], now: datetime) -> dict[str, Suspect]:
+            def attribute(logical_ids: Sequence[str], now: datetime) -> dict[str, Attribution]:
                 lookups.append([*logical_ids])
-                return {name: Suspect(deed=deed, certainty="exact") for name in logical_ids if person}
+                return {
+                    name: Attribution(event=write_event, certainty="exact") for name in logical_ids if person
+                }
 
-            return ask
+            return attribute
 
-        return of
+        return make_lookup
 
     def test_alert_and_report_include_actor(
-        self, world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, trail: Make
+        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
     ) -> None:
         delivery = deliver(document(drifted), trail())
-        (alert,) = _received(world)
+        (alert,) = _receive_alerts(world)
         assert alert["severities"][0]["who"]["person"] == "ann"
-        assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in alert_text(alert)
+        assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in format_alert_text(alert)
         stored = world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
         assert json.loads(stored)["lives"][0]["who"]["event"] == "PutBucketVersioning"
 
     def test_late_event_updates_finding_without_alert(
-        self, world: SimpleNamespace, document: Make, drifted: Finding, deliver: Make, trail: Make
+        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
     ) -> None:
         deliver(document(drifted), trail(person=""))
-        assert len(_received(world)) == 1
+        assert len(_receive_alerts(world)) == 1
         later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
-        assert _received(world) == []
+        assert _receive_alerts(world) == []
         stored = world.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
         assert json.loads(stored)["lives"][0]["who"]["person"] == "ann"
 
     def test_attributed_finding_is_not_looked_up_again(
         self,
-        document: Make,
+        document: Factory,
         drifted: Finding,
-        deliver: Make,
-        trail: Make,
+        deliver: Factory,
+        trail: Factory,
         lookups: list[list[str]],
     ) -> None:
         deliver(document(drifted), trail())
@@ -315,15 +320,15 @@ class TestWho:
     def test_actor_name_is_redacted(
         self,
         world: SimpleNamespace,
-        document: Make,
+        document: Factory,
         drifted: Finding,
-        deliver: Make,
-        trail: Make,
+        deliver: Factory,
+        trail: Factory,
         redactor: Redactor,
     ) -> None:
         redactor.add(SECRET)
         deliver(document(drifted), trail(person=f"ann {SECRET}"))
-        (alert,) = _received(world)
+        (alert,) = _receive_alerts(world)
         assert alert["severities"][0]["who"]["person"] == "ann ***"
         for row in world.s3.list_objects_v2(Bucket="reports")["Contents"]:
             assert SECRET.encode() not in world.s3.get_object(Bucket="reports", Key=row["Key"])["Body"].read()

@@ -16,31 +16,39 @@ from hypothesis import strategies as st
 
 from driftwarden.model import (
     UNKNOWN,
-    Cause,
     Change,
     Finding,
     IgnoredChange,
+    NotComparedCause,
     Outcome,
     SecretText,
     StackRef,
     StackReport,
 )
-from driftwarden.report.stack import stack_object
+from driftwarden.report.stack import build_stack_object
 from driftwarden.wording.plain_json import MAX_DEPTH, dumps
 
-Make = Callable[..., Finding]
+Factory = Callable[..., Finding]
 
 
-def _object(*findings: Finding, warnings: tuple[str, ...] = ()) -> dict[str, Any]:
-    return stack_object(StackReport(ref=StackRef("Shop", "us-east-1"), findings=findings, warnings=warnings))
+def _serialize(*findings: Finding, warnings: tuple[str, ...] = ()) -> dict[str, Any]:
+    return build_stack_object(
+        StackReport(ref=StackRef("Shop", "us-east-1"), findings=findings, warnings=warnings)
+    )
 
 
-def test_every_group_has_its_documented_entry(finding: Make) -> None:
+def test_every_group_has_its_documented_entry(finding: Factory) -> None:
     change = Change(path=("Versioning", "Status"), state="Enabled", aws="Suspended")
-    assert _object(
+    assert _serialize(
         finding(Outcome.DRIFTED, "B", changes=(change,)),
         finding(Outcome.CLEAN, "C"),
-        finding(Outcome.NOT_COMPARED, "F", cause=Cause.REFUSED, references_unresolved=True, reason="why"),
+        finding(
+            Outcome.NOT_COMPARED,
+            "F",
+            cause=NotComparedCause.REFUSED,
+            references_unresolved=True,
+            reason="why",
+        ),
         finding(Outcome.NOT_SUPPORTED, "N", reason="nothing reads it"),
         finding(Outcome.SKIPPED, "S"),
         finding(Outcome.DELETED, "T"),
@@ -78,7 +86,7 @@ def test_every_group_has_its_documented_entry(finding: Make) -> None:
 
 
 def test_empty_optional_groups_are_omitted() -> None:
-    assert _object() == {
+    assert _serialize() == {
         "stack": "Shop",
         "region": "us-east-1",
         "drifted": [],
@@ -90,20 +98,20 @@ def test_empty_optional_groups_are_omitted() -> None:
     }
 
 
-def test_undeclared_and_ignored_changes_have_own_groups(finding: Make) -> None:
+def test_undeclared_and_ignored_changes_have_own_groups(finding: Factory) -> None:
     change = Change(path=("Policies",), aws=["Admin"])
-    made = _object(
+    serialized = _serialize(
         finding(Outcome.CLEAN, "A", appeared=(change,)),
         finding(Outcome.CLEAN, "I", ignored=(IgnoredChange(change=change, reason="autoscaled"),)),
     )
-    assert made["appeared"] == [
+    assert serialized["appeared"] == [
         {
             "logicalId": "A",
             "type": "AWS::S3::Bucket",
             "changes": [{"path": "Policies", "awsValue": ["Admin"]}],
         }
     ]
-    assert made["ignored"] == [
+    assert serialized["ignored"] == [
         {
             "logicalId": "I",
             "type": "AWS::S3::Bucket",
@@ -121,14 +129,18 @@ def test_undeclared_and_ignored_changes_have_own_groups(finding: Make) -> None:
     ],
 )
 def test_absent_side_is_omitted_and_null_is_kept(
-    finding: Make, change: Change, entry: dict[str, Any]
+    finding: Factory, change: Change, entry: dict[str, Any]
 ) -> None:
-    assert _object(finding(Outcome.DRIFTED, changes=(change,)))["drifted"][0]["changes"] == [entry]
+    assert _serialize(finding(Outcome.DRIFTED, changes=(change,)))["drifted"][0]["changes"] == [entry]
 
 
-def test_a_drifted_resource_that_was_compared_in_part_is_in_both_groups(finding: Make) -> None:
-    made = _object(finding(Outcome.DRIFTED, cause=Cause.REFUSED, references_unresolved=True))
-    assert [entry["referencesUnresolved"] for entry in (made["drifted"] + made["notCompared"])] == [
+def test_a_drifted_resource_that_was_compared_in_part_is_in_both_groups(finding: Factory) -> None:
+    serialized = _serialize(
+        finding(Outcome.DRIFTED, cause=NotComparedCause.REFUSED, references_unresolved=True)
+    )
+    assert [
+        entry["referencesUnresolved"] for entry in (serialized["drifted"] + serialized["notCompared"])
+    ] == [
         True,
         True,
     ]

@@ -14,12 +14,12 @@ import pytest
 from driftwarden.alert.message import Alert
 from driftwarden.delivery.topic import publish_alert, publish_to_owner
 from driftwarden.errors import ConfigurationError, PublishError
-from driftwarden.life import store as life_store
+from driftwarden.life import store as history_store
 from driftwarden.model import Finding, StackRef
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.running import Mine, claim, release
+from driftwarden.reports_bucket.running import LeaseAcquired, acquire_lease, release_lease
 
-Make = Callable[..., Any]
+Factory = Callable[..., Any]
 NOW = datetime(2025, 1, 31, tzinfo=UTC)
 ALERT = Alert(
     subject="[drift] Shop us-east-1: 1 drifted",
@@ -29,15 +29,15 @@ ALERT = Alert(
 )
 
 
-def _keys(world: SimpleNamespace) -> list[str]:
+def _list_keys(world: SimpleNamespace) -> list[str]:
     return [entry["Key"] for entry in world.s3.list_objects_v2(Bucket="reports").get("Contents", [])]
 
 
-def test_report_key_layout(world: SimpleNamespace, document: Make) -> None:
+def test_report_key_layout(world: SimpleNamespace, document: Factory) -> None:
     location = world.bucket.store(document())
     assert location.key == "reports/111122223333/us-east-1/Shop/2025/01/31/20250131T081630Z-scan-1.json"
     stored = world.s3.get_object(Bucket="reports", Key=location.key)
-    assert stored["Body"].read() == document().json_bytes()
+    assert stored["Body"].read() == document().to_json_bytes()
     assert stored["ContentType"] == "application/json"
 
 
@@ -54,23 +54,23 @@ def test_report_key_layout(world: SimpleNamespace, document: Make) -> None:
     ],
 )
 def test_stack_name_cannot_escape_prefix(
-    world: SimpleNamespace, document: Make, name: str, segment: str
+    world: SimpleNamespace, document: Factory, name: str, segment: str
 ) -> None:
-    made = document(ref=StackRef(name, "us-east-1"))
-    world.bucket.store(made)
-    world.bucket.store_latest(made)
-    assert _keys(world) == [
+    scan_report = document(ref=StackRef(name, "us-east-1"))
+    world.bucket.store(scan_report)
+    world.bucket.store_latest(scan_report)
+    assert _list_keys(world) == [
         f"latest/111122223333/us-east-1/{segment}.json",
         f"reports/111122223333/us-east-1/{segment}/2025/01/31/20250131T081630Z-scan-1.json",
     ]
 
 
-def test_store_is_idempotent(world: SimpleNamespace, document: Make) -> None:
+def test_store_is_idempotent(world: SimpleNamespace, document: Factory) -> None:
     assert world.bucket.store(document()) == world.bucket.store(document())
-    assert len(_keys(world)) == 1
+    assert len(_list_keys(world)) == 1
 
 
-def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, document: Make) -> None:
+def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, document: Factory) -> None:
     owners: list[tuple[str, str | None]] = []
 
     def note(params: dict[str, Any], model: Any, **_: Any) -> None:
@@ -79,19 +79,21 @@ def test_every_request_sets_expected_bucket_owner(world: SimpleNamespace, docume
     bucket = ReportBucket(world.clients, "reports", owner="123456789012")
     bucket.client.meta.events.register("provide-client-params.s3.*", note)
     bucket.store(document())
-    life_store.save(bucket, document().stack_id, life_store.load(bucket, document().stack_id).history, None)
+    history_store.save_history(
+        bucket, document().stack_id, history_store.load_history(bucket, document().stack_id).history, None
+    )
     for scan_id in ("one", "two"):
-        claimed = claim(
+        claimed = acquire_lease(
             bucket, document().stack_id, scan_id=scan_id, now=NOW, expires=NOW + timedelta(hours=1)
         )
-        if isinstance(claimed, Mine):
-            mine = claimed
-    release(bucket, document().stack_id, mine)
+        if isinstance(claimed, LeaseAcquired):
+            lease = claimed
+    release_lease(bucket, document().stack_id, lease)
     assert {name for name, _ in owners} == {"PutObject", "GetObject", "DeleteObject"}
     assert {owner for _, owner in owners} == {"123456789012"}
 
 
-def test_a_missing_bucket_is_named(world: SimpleNamespace, document: Make) -> None:
+def test_a_missing_bucket_is_named(world: SimpleNamespace, document: Factory) -> None:
     with pytest.raises(PublishError, match=r"PutObject on s3://nowhere/reports/111122223333/.*NoSuchBucket"):
         ReportBucket(world.clients, "nowhere").store(document())
 
@@ -102,7 +104,7 @@ def test_an_alert_arrives_with_its_attributes(world: SimpleNamespace) -> None:
     envelope = json.loads(message["Body"])
     assert envelope["Subject"] == ALERT.subject
     assert envelope["Message"] == ALERT.json
-    assert {name: each["Value"] for name, each in envelope["MessageAttributes"].items()} == ALERT.attributes
+    assert {name: item["Value"] for name, item in envelope["MessageAttributes"].items()} == ALERT.attributes
     assert envelope["MessageAttributes"]["exitStatus"]["Type"] == "Number"
 
 
@@ -110,21 +112,21 @@ def test_alert_goes_to_owner_topic_or_default(
     world: SimpleNamespace,
 ) -> None:
     topics = {owner: f"alerts-of-{name}" for owner, name in (("shop", "shop"), ("Größe", "Gr--e-aedc3f80"))}
-    sns = world.clients.writer("sns")
+    sns = world.clients.single_attempt_client("sns")
     for name in topics.values():
         arn = sns.create_topic(Name=name)["TopicArn"]
         world.sqs.create_queue(QueueName=name)
         sns.subscribe(TopicArn=arn, Protocol="sqs", Endpoint=arn.replace(":sns:", ":sqs:"))
     for owner in (*topics, "nobody", ""):
-        told = replace(ALERT, subject=owner or "unowned", attributes={"owner": owner} if owner else {})
-        publish_to_owner(world.clients, world.topic, told, owners="alerts-of-")
+        owner_alert = replace(ALERT, subject=owner or "unowned", attributes={"owner": owner} if owner else {})
+        publish_to_owner(world.clients, world.topic, owner_alert, owner_topic_prefix="alerts-of-")
 
     def subjects(queue: str) -> list[str]:
         messages = world.sqs.receive_message(QueueUrl=queue, MaxNumberOfMessages=10)["Messages"]
         return [json.loads(message["Body"])["Subject"] for message in messages]
 
     assert subjects(world.queue) == ["nobody", "unowned"]
-    assert {owner: subjects(name) for owner, name in topics.items()} == {each: [each] for each in topics}
+    assert {owner: subjects(name) for owner, name in topics.items()} == {topic: [topic] for topic in topics}
 
 
 def test_the_topic_is_called_in_its_own_region(world: SimpleNamespace) -> None:
@@ -139,7 +141,7 @@ def test_invalid_topic_arn_is_rejected(world: SimpleNamespace, arn: str) -> None
 
 
 def test_an_unreachable_service_is_a_publish_error(
-    world: SimpleNamespace, document: Make, monkeypatch: pytest.MonkeyPatch, drifted: Finding
+    world: SimpleNamespace, document: Factory, monkeypatch: pytest.MonkeyPatch, drifted: Finding
 ) -> None:
     from botocore.exceptions import EndpointConnectionError
 

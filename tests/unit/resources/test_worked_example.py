@@ -12,18 +12,18 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.compare import Context, compare
-from driftwarden.compare.rules import rules_of
-from driftwarden.model import Record
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.model import ResourceState
 from driftwarden.resources import registry
 from driftwarden.resources.spec import ResourceType
 from tests.checks import Checks
-from tests.lifecycle.requests import a_record, sent
+from tests.lifecycle.requests import capture_writes, make_resource_state
 from tests.registry import test_coverage, test_declarations, test_evidence, test_writes
 
 PAGE: Final = Path(registry.__file__).with_name("README.md")
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
-ANSWER: Final[dict[str, Any]] = {
+CHANNEL_RESPONSE: Final[dict[str, Any]] = {
     "arn": ARN,
     "name": "news",
     "latencyMode": "LOW",
@@ -38,9 +38,9 @@ Lint = Callable[[ResourceType], None]
 LINTS: Final[tuple[Lint, ...]] = tuple(
     check
     for module in (test_declarations, test_coverage, test_writes, test_evidence)
-    for each in vars(module).values()
-    if isinstance(each, Checks)
-    for check in each.all
+    for value in vars(module).values()
+    if isinstance(value, Checks)
+    for check in value.all
     if list(inspect.signature(check).parameters) == ["spec"]
 )
 
@@ -53,14 +53,14 @@ def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
     monkeypatch.setitem(sys.modules, module.__name__, module)
     monkeypatch.setattr(registry, "_MODULES", {"IVS": "ivs"})
     exec(compile(code, str(PAGE), "exec"), vars(module))  # noqa: S102
-    _forget()
+    _clear_caches()
     yield module.CHANNEL
-    _forget()
+    _clear_caches()
 
 
-def _forget() -> None:
-    registry._types_of.cache_clear()
-    rules_of.cache_clear()
+def _clear_caches() -> None:
+    registry._load_types.cache_clear()
+    get_type_rules.cache_clear()
 
 
 @pytest.mark.parametrize("lint", LINTS, ids=lambda lint: lint.__name__)
@@ -69,18 +69,22 @@ def test_example_passes_declaration_checks(lint: Lint, channel: ResourceType) ->
 
 
 def test_unmodified_example_resource_is_clean(channel: ResourceType) -> None:
-    record = Record(logical_id="News", resource_type=channel.name, physical_id=ARN, properties=TEMPLATE)
+    record = ResourceState(
+        logical_id="News", resource_type=channel.name, physical_id=ARN, properties=TEMPLATE
+    )
     live = {"Name": "news", "Authorized": True, "LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
-    context = Context(region="eu-west-1", account_id="111122223333", siblings={"News": record})
+    context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"News": record})
     assert not compare(record, TEMPLATE, live, context).changes
     (change,) = compare(record, TEMPLATE, {**live, "Authorized": False}, context).changes
     assert change.path == ("Authorized",)
 
 
 def test_example_revert_sends_only_drifted_fields(channel: ResourceType) -> None:
-    answers = {"GetChannel": {"channel": {**ANSWER, "latencyMode": "NORMAL", "tags": {"team": "web"}}}}
-    wanted = {"LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
-    assert sent(a_record(channel.name, ARN), answers, wanted) == [
+    responses = {
+        "GetChannel": {"channel": {**CHANNEL_RESPONSE, "latencyMode": "NORMAL", "tags": {"team": "web"}}}
+    }
+    desired = {"LatencyMode": "LOW", "Tags": TEMPLATE["Tags"]}
+    assert capture_writes(make_resource_state(channel.name, ARN), responses, desired) == [
         ("UpdateChannel", {"arn": ARN, "latencyMode": "LOW"}),
         ("TagResource", {"resourceArn": ARN, "tags": {"team": "press"}}),
     ]

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.schema import known_types, schema_of
+from driftwarden.schema import get_schema, list_known_types
 from driftwarden.schema.store import unpack
 
 DISTILLER = Path(__file__).resolve().parents[3] / ".ci" / "distil_schemas.py"
@@ -27,15 +27,18 @@ def distiller() -> Any:
     return module
 
 
-def data() -> bytes:
+def read_schema_file() -> bytes:
     return resources.files("driftwarden.schema").joinpath("types.bin").read_bytes()
 
 
 def test_schema_file_is_up_to_date(distiller: Any) -> None:
-    source, _, _ = unpack(data())
+    source, _, _ = unpack(read_schema_file())
     if source != f"cfn-lint {metadata.version('cfn-lint')}":
         pytest.skip("the schema file was generated with a different cfn-lint version")
-    assert distiller.pack({name: distiller.distil(s) for name, s in distiller.schemas().items()}) == data()
+    assert (
+        distiller.pack({name: distiller.distil(s) for name, s in distiller.schemas().items()})
+        == read_schema_file()
+    )
 
 
 def test_pack_round_trip(distiller: Any) -> None:
@@ -50,20 +53,20 @@ def test_pack_round_trip(distiller: Any) -> None:
 
 def test_corrupt_file_error_names_fix() -> None:
     with pytest.raises(ValueError, match="make schemas"):
-        unpack(b"nope" + data()[4:])
+        unpack(b"nope" + read_schema_file()[4:])
 
 
 def test_public_types_are_included() -> None:
-    assert len(known_types()) > 1500
-    assert {"AWS::S3::Bucket", "AWS::Lambda::Function", "AWS::IAM::Role"} <= known_types()
+    assert len(list_known_types()) > 1500
+    assert {"AWS::S3::Bucket", "AWS::Lambda::Function", "AWS::IAM::Role"} <= list_known_types()
 
 
 def test_unknown_type_has_no_schema() -> None:
-    assert schema_of("AWS::Unheard::Of") is None
+    assert get_schema("AWS::Unheard::Of") is None
 
 
 def test_bucket_schema() -> None:
-    bucket = schema_of("AWS::S3::Bucket")
+    bucket = get_schema("AWS::S3::Bucket")
     assert bucket is not None
     assert bucket.identifier == ("BucketName",)
     assert bucket.tag_property == "Tags"
@@ -75,49 +78,49 @@ def test_bucket_schema() -> None:
 
 
 def test_read_actions_exclude_data_access_and_writes() -> None:
-    authorizer = schema_of("AWS::IoT::Authorizer")
+    authorizer = get_schema("AWS::IoT::Authorizer")
     assert authorizer is not None
-    assert authorizer.reads == ("iot:DescribeAuthorizer", "iot:ListTagsForResource")
-    named = {action for name in known_types() for action in schema_of(name).reads}  # type: ignore[union-attr]
-    schema_of.cache_clear()
-    assert len(named) > 1000
-    assert not named & {
+    assert authorizer.read_actions == ("iot:DescribeAuthorizer", "iot:ListTagsForResource")
+    actions = {action for name in list_known_types() for action in get_schema(name).read_actions}  # type: ignore[union-attr]
+    get_schema.cache_clear()
+    assert len(actions) > 1000
+    assert not actions & {
         "secretsmanager:GetSecretValue",
         "s3:GetObject",
         "ssm:GetParameter",
         "dynamodb:GetItem",
     }
     assert not [
-        action for action in named if "*" in action or re.search(":(Create|Put|Update|Delete)", action)
+        action for action in actions if "*" in action or re.search(":(Create|Put|Update|Delete)", action)
     ]
 
 
 def test_order_defaults_maps_and_formats() -> None:
-    role, function, trail = map(schema_of, ("AWS::IAM::Role", "AWS::Lambda::Function", "AWS::KMS::Key"))
+    role, function, key = map(get_schema, ("AWS::IAM::Role", "AWS::Lambda::Function", "AWS::KMS::Key"))
     assert role is not None
     assert function is not None
-    assert trail is not None
-    assert role.root.member("ManagedPolicyArns").unordered
-    layers = function.root.member("Layers")
+    assert key is not None
+    assert role.root.get_field("ManagedPolicyArns").unordered
+    layers = function.root.get_field("Layers")
     assert not layers.unordered
-    assert layers.kinds == ("array",)
-    assert function.root.member("Environment").member("Variables").free_map
-    assert trail.root.member("EnableKeyRotation").kinds == ("boolean",)
-    assert schema_of("AWS::DynamoDB::Table").conditional_create_only  # type: ignore[union-attr]
-    assert ("PricingPlan",) in schema_of("AWS::Location::Tracker").deprecated  # type: ignore[union-attr]
+    assert layers.json_types == ("array",)
+    assert function.root.get_field("Environment").get_field("Variables").is_map
+    assert key.root.get_field("EnableKeyRotation").json_types == ("boolean",)
+    assert get_schema("AWS::DynamoDB::Table").conditional_create_only  # type: ignore[union-attr]
+    assert ("PricingPlan",) in get_schema("AWS::Location::Tracker").deprecated  # type: ignore[union-attr]
 
 
 def test_recursive_references_are_resolved() -> None:
-    acl = schema_of("AWS::WAFv2::WebACL")
+    acl = get_schema("AWS::WAFv2::WebACL")
     assert acl is not None
-    shape = acl.root.member("Rules").element.member("Statement")
+    shape = acl.root.get_field("Rules").element.get_field("Statement")
     for _ in range(4):
-        shape = shape.member("AndStatement").member("Statements").element
-    assert shape.member("GeoMatchStatement").member("CountryCodes").known
+        shape = shape.get_field("AndStatement").get_field("Statements").element
+    assert shape.get_field("GeoMatchStatement").get_field("CountryCodes").known
 
 
 def test_every_entry_can_be_read() -> None:
-    for name in known_types():
+    for name in list_known_types():
         assert re.fullmatch(r"AWS::\w+::\w+(::MODULE)?", name)
-        assert schema_of(name) is not None
-    schema_of.cache_clear()
+        assert get_schema(name) is not None
+    get_schema.cache_clear()

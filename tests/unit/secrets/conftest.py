@@ -9,36 +9,47 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT, Cause, Change, Path, Record, StackRef, StackState, StateOrigin
-from driftwarden.secrets import Bound, Redactor, bind, conceal
-from driftwarden.secrets.resolve import Answer, Resolved, Unresolved, record_tokens
+from driftwarden.model import (
+    ABSENT,
+    Change,
+    NotComparedCause,
+    Path,
+    ResourceState,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.secrets import Redactor, ResolvedBaseline, mask_changes, resolve_baseline
+from driftwarden.secrets.resolve import Resolution, ResolvedReference, UnresolvedReference, get_record_tokens
 
 
 @dataclasses.dataclass
-class Table:
+class FakeResolver:
     """Resolves tokens from a mapping. Strings are secrets, and missing tokens are refused."""
 
-    answers: Mapping[str, str | Answer]
+    resolutions: Mapping[str, str | Resolution]
     redactor: Redactor = dataclasses.field(default_factory=Redactor)
 
-    def resolve_all(self, record: Record, state: StackState) -> Mapping[str, Answer]:
-        return {token: self._answer(token) for token in record_tokens(record)}
+    def resolve_all(self, record: ResourceState, state: StackState) -> Mapping[str, Resolution]:
+        return {token: self._resolve(token) for token in get_record_tokens(record)}
 
-    def _answer(self, token: str) -> Answer:
-        answer = self.answers.get(token, Unresolved(cause=Cause.REFUSED, reason=f"{token} is refused"))
-        if isinstance(answer, str):
-            self.redactor.add(answer)
-            return Resolved(text=answer)
-        return answer
-
-
-def new_record(properties: Any, observed: Any = None, **more: Any) -> Record:
-    fields = {"logical_id": "Subject", "resource_type": "AWS::Test::Thing", "physical_id": "subject", **more}
-    return Record(properties=properties, observed=observed, **fields)
+    def _resolve(self, token: str) -> Resolution:
+        resolution = self.resolutions.get(
+            token, UnresolvedReference(cause=NotComparedCause.REFUSED, reason=f"{token} is refused")
+        )
+        if isinstance(resolution, str):
+            self.redactor.add(resolution)
+            return ResolvedReference(text=resolution)
+        return resolution
 
 
-def new_state(
-    *records: Record, region: str = "eu-west-1", foreign: frozenset[str] = frozenset()
+def build_record(properties: Any, observed: Any = None, **extra: Any) -> ResourceState:
+    fields = {"logical_id": "Subject", "resource_type": "AWS::Test::Thing", "physical_id": "subject", **extra}
+    return ResourceState(properties=properties, observed=observed, **fields)
+
+
+def build_state(
+    *records: ResourceState, region: str = "eu-west-1", foreign: frozenset[str] = frozenset()
 ) -> StackState:
     return StackState(
         ref=StackRef("Shop", region),
@@ -50,49 +61,55 @@ def new_state(
 
 
 @pytest.fixture
-def make_record() -> Callable[..., Record]:
-    return new_record
+def make_record() -> Callable[..., ResourceState]:
+    return build_record
 
 
 @pytest.fixture
 def make_state() -> Callable[..., StackState]:
-    return new_state
+    return build_state
 
 
 @pytest.fixture
-def bind_to() -> Callable[..., Bound]:
-    def bound(record: Record, **answers: str | Answer) -> Bound:
-        table = {f"{{{{resolve:secretsmanager:{name}}}}}": answer for name, answer in answers.items()}
-        return bind(record, new_state(record), Table(table))
+def resolve_with() -> Callable[..., ResolvedBaseline]:
+    def resolve(record: ResourceState, **resolutions: str | Resolution) -> ResolvedBaseline:
+        table = {
+            f"{{{{resolve:secretsmanager:{name}}}}}": resolution for name, resolution in resolutions.items()
+        }
+        return resolve_baseline(record, build_state(record), FakeResolver(table))
 
-    return bound
+    return resolve
 
 
 @pytest.fixture
-def shown(bind_to: Callable[..., Bound]) -> Callable[..., Change]:
+def mask_change(resolve_with: Callable[..., ResolvedBaseline]) -> Callable[..., Change]:
     """Build a change from the resolved baseline at `path` to `aws`, and mask it."""
 
     def show(
-        record: Record, path: Path, aws: Any = ABSENT, state: Any = None, **answers: str | Answer
+        record: ResourceState,
+        path: Path,
+        aws: Any = ABSENT,
+        state: Any = None,
+        **resolutions: str | Resolution,
     ) -> Change:
-        bound = bind_to(record, **answers)
+        bound = resolve_with(record, **resolutions)
         if state is None:
             state = bound.values
             for part in path:
                 state = state[part]
-        (change,) = conceal([Change(path=path, state=state, aws=aws)], bound, record)
+        (change,) = mask_changes([Change(path=path, state=state, aws=aws)], bound, record)
         return change
 
     return show
 
 
 @pytest.fixture
-def as_text() -> Callable[[Any], str]:
+def dump_text() -> Callable[[Any], str]:
     """Serialize any value to a string that can be searched for secrets."""
 
     def text(value: Any) -> str:
         if dataclasses.is_dataclass(value) and not isinstance(value, type):
-            value = {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+            value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
         return json.dumps(value, default=repr, ensure_ascii=False)
 
     return text

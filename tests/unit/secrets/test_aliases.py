@@ -8,22 +8,22 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import Context, compare
-from driftwarden.model import ABSENT, UNKNOWN, Cause, Change, Record, SecretText
-from driftwarden.secrets import Bound, conceal, learn_live
-from driftwarden.secrets.resolve import Unresolved
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.model import ABSENT, UNKNOWN, Change, NotComparedCause, ResourceState, SecretText
+from driftwarden.secrets import ResolvedBaseline, mask_changes, register_live_secrets
+from driftwarden.secrets.resolve import UnresolvedReference
 
 MACHINE = "AWS::StepFunctions::StateMachine"
 KEY = "AWS::KMS::Key"
 PW = "{{resolve:secretsmanager:pw}}"
 CURRENT, OTHER = "canary-current-1", "zanary-other-2"
-NOBODYS = Unresolved(cause=Cause.UNRESOLVED_TOKEN, reason="nobody resolves it")
+UNSUPPORTED = UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason="nobody resolves it")
 
-Make = Callable[..., Record]
-Bind = Callable[..., Bound]
+MakeRecord = Callable[..., ResourceState]
+Resolve = Callable[..., ResolvedBaseline]
 
 
-def definition(password: str, **more: Any) -> dict[str, Any]:
+def build_definition(password: str, **more: Any) -> dict[str, Any]:
     return {
         "StartAt": "Call",
         "States": {"Call": {"Type": "Task", "Parameters": {"Auth": password, "Mode": "a"}}},
@@ -38,28 +38,34 @@ FORMS: dict[str, Callable[[Any], dict[str, Any]]] = {
 forms = pytest.mark.parametrize("form", FORMS.values(), ids=FORMS.keys())
 
 
-def machine(make_record: Make, form: Callable[[Any], dict[str, Any]], given: Any, **more: Any) -> Record:
-    template = {**form(definition("Bearer ${Password}", Comment="for ${Shop}")), "RoleArn": "r"}
-    names = {"DefinitionSubstitutions": {"Password": given, "Shop": "the shop"}}
+def build_state_machine(
+    make_record: MakeRecord, form: Callable[[Any], dict[str, Any]], substitution: Any, **more: Any
+) -> ResourceState:
+    template = {**form(build_definition("Bearer ${Password}", Comment="for ${Shop}")), "RoleArn": "r"}
+    names = {"DefinitionSubstitutions": {"Password": substitution, "Shop": "the shop"}}
     return make_record({**template, **names}, resource_type=MACHINE, **more)
 
 
-def live(password: str, **more: Any) -> dict[str, Any]:
-    return {"Definition": definition(password, Comment="for the shop", **more), "RoleArn": "r"}
+def build_live(password: str, **more: Any) -> dict[str, Any]:
+    return {"Definition": build_definition(password, Comment="for the shop", **more), "RoleArn": "r"}
 
 
-def changes(record: Record, bound: Bound, aws: dict[str, Any]) -> tuple[Change, ...]:
-    context = Context(region="eu-west-1", account_id="111122223333", stack="Shop", siblings={})
-    learn_live(aws, record, bound)
-    return conceal(compare(record, bound.values, aws, context).changes, bound, record)
+def get_masked_changes(
+    record: ResourceState, baseline: ResolvedBaseline, aws: dict[str, Any]
+) -> tuple[Change, ...]:
+    context = ComparisonContext(region="eu-west-1", account_id="111122223333", stack="Shop", siblings={})
+    register_live_secrets(aws, record, baseline)
+    return mask_changes(compare(record, baseline.values, aws, context).changes, baseline, record)
 
 
 @forms
-def test_definition_contains_resolved_secret(make_record: Make, bind_to: Bind, form: Any) -> None:
-    record = machine(make_record, form, PW)
-    bound = bind_to(record, pw=CURRENT)
-    assert changes(record, bound, live(f"Bearer {CURRENT}")) == ()
-    (document,) = (bound.values[name] for name in form(None))
+def test_definition_contains_resolved_secret(
+    make_record: MakeRecord, resolve_with: Resolve, form: Any
+) -> None:
+    record = build_state_machine(make_record, form, PW)
+    baseline = resolve_with(record, pw=CURRENT)
+    assert get_masked_changes(record, baseline, build_live(f"Bearer {CURRENT}")) == ()
+    (document,) = (baseline.values[name] for name in form(None))
     auth = document["States"]["Call"]["Parameters"]["Auth"]
     assert auth == f"Bearer {CURRENT}"
     assert isinstance(auth, SecretText)
@@ -67,62 +73,66 @@ def test_definition_contains_resolved_secret(make_record: Make, bind_to: Bind, f
 
 @forms
 def test_rotated_secret_in_definition_is_masked_drift(
-    make_record: Make, bind_to: Bind, as_text: Any, form: Any
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any
 ) -> None:
-    record = machine(make_record, form, PW)
-    found = changes(record, bind_to(record, pw=CURRENT), live(f"Bearer {OTHER}"))
-    ((path, state, aws),) = [(change.path[1:], change.state, change.aws) for change in found]
+    record = build_state_machine(make_record, form, PW)
+    result = get_masked_changes(record, resolve_with(record, pw=CURRENT), build_live(f"Bearer {OTHER}"))
+    ((path, state, aws),) = [(change.path[1:], change.state, change.aws) for change in result]
     assert (path, state, aws) == (("States", "Call", "Parameters", "Auth"), f"Bearer {PW}", "***")
-    assert CURRENT not in as_text(found) + repr(found)
-    assert OTHER not in as_text(found) + repr(found)
+    assert CURRENT not in dump_text(result) + repr(result)
+    assert OTHER not in dump_text(result) + repr(result)
 
 
 @forms
-def test_other_definition_edit_is_shown(make_record: Make, bind_to: Bind, form: Any) -> None:
-    record = machine(make_record, form, PW)
+def test_other_definition_edit_is_shown(make_record: MakeRecord, resolve_with: Resolve, form: Any) -> None:
+    record = build_state_machine(make_record, form, PW)
     for password in (CURRENT, OTHER):
-        found = changes(record, bind_to(record, pw=CURRENT), live(f"Bearer {password}", StartAt="Other"))
-        assert ("StartAt", "Call", "Other") in [(c.path[-1], c.state, c.aws) for c in found]
+        result = get_masked_changes(
+            record, resolve_with(record, pw=CURRENT), build_live(f"Bearer {password}", StartAt="Other")
+        )
+        assert ("StartAt", "Call", "Other") in [(c.path[-1], c.state, c.aws) for c in result]
 
 
 @forms
 @pytest.mark.parametrize("extra", [{"TimeoutSeconds": 5}, {"Comment": "by hand"}])
 def test_key_added_to_definition_is_drift(
-    make_record: Make, bind_to: Bind, form: Any, extra: dict[str, Any]
+    make_record: MakeRecord, resolve_with: Resolve, form: Any, extra: dict[str, Any]
 ) -> None:
-    record = machine(make_record, form, PW)
-    aws = live(f"Bearer {CURRENT}")
+    record = build_state_machine(make_record, form, PW)
+    aws = build_live(f"Bearer {CURRENT}")
     aws["Definition"] |= extra
-    assert [change.path[1:] for change in changes(record, bind_to(record, pw=CURRENT), aws)] == [tuple(extra)]
+    assert [
+        change.path[1:] for change in get_masked_changes(record, resolve_with(record, pw=CURRENT), aws)
+    ] == [tuple(extra)]
 
 
 @forms
-@pytest.mark.parametrize("answer", [CURRENT, NOBODYS])
+@pytest.mark.parametrize("resolution", [CURRENT, UNSUPPORTED])
 def test_secret_removed_from_definition_is_drift(
-    make_record: Make, bind_to: Bind, form: Any, answer: Any
+    make_record: MakeRecord, resolve_with: Resolve, form: Any, resolution: Any
 ) -> None:
-    record = machine(make_record, form, PW)
-    aws = live("")
+    record = build_state_machine(make_record, form, PW)
+    aws = build_live("")
     del aws["Definition"]["States"]["Call"]["Parameters"]["Auth"]
-    (change,) = changes(record, bind_to(record, pw=answer), aws)
+    (change,) = get_masked_changes(record, resolve_with(record, pw=resolution), aws)
     assert (change.path[-1], change.state, change.aws) == ("Auth", f"Bearer {PW}", ABSENT)
-    assert changes(record, bind_to(record, pw=answer), {"RoleArn": "r"})
+    assert get_masked_changes(record, resolve_with(record, pw=resolution), {"RoleArn": "r"})
 
 
 @forms
 def test_definition_returned_as_string_is_equivalent(
-    make_record: Make, bind_to: Bind, as_text: Any, form: Any
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any
 ) -> None:
-    record = machine(make_record, form, PW)
-    bound = bind_to(record, pw=CURRENT)
+    record = build_state_machine(make_record, form, PW)
+    baseline = resolve_with(record, pw=CURRENT)
 
     def answered(password: str) -> dict[str, Any]:
-        return {"DefinitionString": json.dumps(live(password)["Definition"]), "RoleArn": "r"}
+        return {"DefinitionString": json.dumps(build_live(password)["Definition"]), "RoleArn": "r"}
 
-    assert changes(record, bound, answered(f"Bearer {CURRENT}")) == ()
-    found = changes(record, bound, answered(f"Bearer {OTHER}"))
-    assert found
-    assert OTHER not in as_text(found)
+    assert get_masked_changes(record, baseline, answered(f"Bearer {CURRENT}")) == ()
+    result = get_masked_changes(record, baseline, answered(f"Bearer {OTHER}"))
+    assert result
+    assert OTHER not in dump_text(result)
 
 
 MASKED = {"no_echo_leaves": (("DefinitionSubstitutions", "Password"),)}
@@ -130,7 +140,7 @@ MASKED = {"no_echo_leaves": (("DefinitionSubstitutions", "Password"),)}
 
 @forms
 @pytest.mark.parametrize(
-    ("given", "more"),
+    ("substitution", "more"),
     [
         ("***", {}),
         ("***", MASKED),
@@ -141,77 +151,85 @@ MASKED = {"no_echo_leaves": (("DefinitionSubstitutions", "Password"),)}
     ],
 )
 def test_unknown_substitution_is_skipped_with_reason(
-    make_record: Make, bind_to: Bind, form: Any, given: Any, more: Any
+    make_record: MakeRecord, resolve_with: Resolve, form: Any, substitution: Any, more: Any
 ) -> None:
-    record = machine(make_record, form, given, **more)
-    bound = bind_to(record, pw=NOBODYS)
-    aws = live(f"Bearer {OTHER}")
-    assert changes(record, bound, aws) == ()
-    assert bound.cause is Cause.UNRESOLVED_TOKEN
-    assert bound.reason
-    assert set(bound.unwritable) <= {"Definition", "DefinitionString"} and bound.unwritable
+    record = build_state_machine(make_record, form, substitution, **more)
+    baseline = resolve_with(record, pw=UNSUPPORTED)
+    aws = build_live(f"Bearer {OTHER}")
+    assert get_masked_changes(record, baseline, aws) == ()
+    assert baseline.cause is NotComparedCause.UNRESOLVED_TOKEN
+    assert baseline.reason
+    assert set(baseline.unwritable) <= {"Definition", "DefinitionString"} and baseline.unwritable
     aws["Definition"]["StartAt"] = "Other"
-    assert [change.path[1:] for change in changes(record, bound, aws)] == [("StartAt",)]
+    assert [change.path[1:] for change in get_masked_changes(record, baseline, aws)] == [("StartAt",)]
 
 
 @forms
-def test_fully_masked_substitutions_skip_all_variables(make_record: Make, bind_to: Bind, form: Any) -> None:
-    template = {**form(definition("Bearer ${Password}")), "DefinitionSubstitutions": "***"}
+def test_fully_masked_substitutions_skip_all_variables(
+    make_record: MakeRecord, resolve_with: Resolve, form: Any
+) -> None:
+    template = {**form(build_definition("Bearer ${Password}")), "DefinitionSubstitutions": "***"}
     record = make_record(template, resource_type=MACHINE, no_echo_leaves=(("DefinitionSubstitutions",),))
-    bound = bind_to(record)
-    assert changes(record, bound, {"Definition": definition(f"Bearer {OTHER}")}) == ()
-    assert bound.cause is Cause.UNRESOLVED_TOKEN
+    baseline = resolve_with(record)
+    assert get_masked_changes(record, baseline, {"Definition": build_definition(f"Bearer {OTHER}")}) == ()
+    assert baseline.cause is NotComparedCause.UNRESOLVED_TOKEN
 
 
-def test_unquoted_variable_is_substituted(make_record: Make, bind_to: Bind) -> None:
+def test_unquoted_variable_is_substituted(make_record: MakeRecord, resolve_with: Resolve) -> None:
     text = '{"StartAt": "A", "TimeoutSeconds": ${Seconds}, "Comment": "${Password}"}'
     names = {"Seconds": PW, "Password": "plain"}
     record = make_record({"DefinitionString": text, "DefinitionSubstitutions": names}, resource_type=MACHINE)
-    bound = bind_to(record, pw="300")
+    baseline = resolve_with(record, pw="300")
     aws = {"Definition": {"StartAt": "A", "TimeoutSeconds": 300, "Comment": "plain"}}
-    assert changes(record, bound, aws) == ()
+    assert get_masked_changes(record, baseline, aws) == ()
     aws["Definition"]["TimeoutSeconds"] = 301
-    (change,) = changes(record, bound, aws)
+    (change,) = get_masked_changes(record, baseline, aws)
     assert change.aws == "***"
 
 
-def test_definition_without_secrets_stays_a_string(make_record: Make, bind_to: Bind) -> None:
+def test_definition_without_secrets_stays_a_string(make_record: MakeRecord, resolve_with: Resolve) -> None:
     template = {"DefinitionString": '{"Resource": "${Task}"}', "DefinitionSubstitutions": {"Task": "arn:f"}}
     record = make_record(template, resource_type=MACHINE)
-    bound = bind_to(record)
-    assert bound.values["DefinitionString"] == '{"Resource": "arn:f"}'
+    baseline = resolve_with(record)
+    assert baseline.values["DefinitionString"] == '{"Resource": "arn:f"}'
     for aws in ({"DefinitionString": '{"Resource":"arn:f"}'}, {"Definition": {"Resource": "arn:f"}}):
-        assert changes(record, bound, aws) == ()
-    assert changes(record, bound, {"DefinitionString": '{"Resource":"arn:g"}'})
+        assert get_masked_changes(record, baseline, aws) == ()
+    assert get_masked_changes(record, baseline, {"DefinitionString": '{"Resource":"arn:g"}'})
 
 
 @forms
-@pytest.mark.parametrize("given", [PW, "***"])
+@pytest.mark.parametrize("substitution", [PW, "***"])
 def test_observed_plaintext_is_masked(
-    make_record: Make, bind_to: Bind, as_text: Any, form: Any, given: str
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, form: Any, substitution: str
 ) -> None:
-    more = MASKED if given == "***" else {}
-    record = machine(make_record, form, given, observed=live(f"Bearer {CURRENT}"), **more)
-    bound = bind_to(record, pw="canary-new-3")
-    assert changes(record, bound, live(f"Bearer {CURRENT}")) == ()
-    aws = live(f"Bearer {OTHER}", StartAt="Other")
-    found = changes(record, bound, aws)
-    assert {change.path[-1] for change in found} == {"Auth", "StartAt"}
-    whole = conceal(
-        [Change(path=("Definition",), state=bound.values["Definition"], aws=aws["Definition"])], bound, record
+    more = MASKED if substitution == "***" else {}
+    record = build_state_machine(
+        make_record, form, substitution, observed=build_live(f"Bearer {CURRENT}"), **more
     )
-    for text in (as_text(found), as_text(whole)):
+    baseline = resolve_with(record, pw="canary-new-3")
+    assert get_masked_changes(record, baseline, build_live(f"Bearer {CURRENT}")) == ()
+    aws = build_live(f"Bearer {OTHER}", StartAt="Other")
+    result = get_masked_changes(record, baseline, aws)
+    assert {change.path[-1] for change in result} == {"Auth", "StartAt"}
+    whole = mask_changes(
+        [Change(path=("Definition",), state=baseline.values["Definition"], aws=aws["Definition"])],
+        baseline,
+        record,
+    )
+    for text in (dump_text(result), dump_text(whole)):
         assert CURRENT not in text
         assert OTHER not in text
-    assert "Other" in as_text(whole)
+    assert "Other" in dump_text(whole)
 
 
-def test_s3_definition_with_secret_substitution_is_fully_masked(make_record: Make, bind_to: Bind) -> None:
+def test_s3_definition_with_secret_substitution_is_fully_masked(
+    make_record: MakeRecord, resolve_with: Resolve
+) -> None:
     template = {"DefinitionS3Location": {"Bucket": "b"}, "DefinitionSubstitutions": {"Password": PW}}
     record = make_record(template, resource_type=MACHINE)
-    bound = bind_to(record, pw=CURRENT)
-    (shown,) = conceal([Change(path=("Definition",), aws=definition(OTHER))], bound, record)
-    assert shown.aws == "***"
+    baseline = resolve_with(record, pw=CURRENT)
+    (masked,) = mask_changes([Change(path=("Definition",), aws=build_definition(OTHER))], baseline, record)
+    assert masked.aws == "***"
 
 
 POLICY = {"Version": "2012-10-17", "Statement": [{"Sid": PW, "Effect": "Allow", "Action": "kms:*"}]}
@@ -219,51 +237,57 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Sid": PW, "Effect": "Allow", 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
 def test_document_is_masked_as_string_and_as_object(
-    make_record: Make, bind_to: Bind, as_text: Any, policy: Any
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any, policy: Any
 ) -> None:
     record = make_record({"KeyPolicy": policy, "Description": "d"}, resource_type=KEY)
-    bound = bind_to(record, pw=CURRENT)
+    baseline = resolve_with(record, pw=CURRENT)
 
     def held(sid: str, action: str = "kms:*") -> dict[str, Any]:
         return {**POLICY, "Statement": [{"Sid": sid, "Effect": "Allow", "Action": action}]}
 
     for aws in (held(CURRENT), json.dumps(held(CURRENT))):
-        assert changes(record, bound, {"KeyPolicy": aws, "Description": "d"}) == ()
+        assert get_masked_changes(record, baseline, {"KeyPolicy": aws, "Description": "d"}) == ()
     for aws in (held(OTHER), json.dumps(held(OTHER)), held(CURRENT, "kms:Get*")):
-        found = changes(record, bound, {"KeyPolicy": aws, "Description": "d"})
-        assert found
-        assert CURRENT not in as_text(found)
-        assert OTHER not in as_text(found)
+        result = get_masked_changes(record, baseline, {"KeyPolicy": aws, "Description": "d"})
+        assert result
+        assert CURRENT not in dump_text(result)
+        assert OTHER not in dump_text(result)
 
 
 @pytest.mark.parametrize("policy", [POLICY, json.dumps(POLICY)], ids=["object", "text"])
-def test_unresolved_reference_hides_no_other_edit(make_record: Make, bind_to: Bind, policy: Any) -> None:
+def test_unresolved_reference_hides_no_other_edit(
+    make_record: MakeRecord, resolve_with: Resolve, policy: Any
+) -> None:
     record = make_record({"KeyPolicy": policy}, resource_type=KEY)
-    bound = bind_to(record, pw=NOBODYS)
+    baseline = resolve_with(record, pw=UNSUPPORTED)
     statement = {"Sid": OTHER, "Effect": "Allow", "Action": "kms:*"}
-    assert changes(record, bound, {"KeyPolicy": {**POLICY, "Statement": [statement]}}) == ()
+    assert get_masked_changes(record, baseline, {"KeyPolicy": {**POLICY, "Statement": [statement]}}) == ()
     statement["Action"] = "kms:Get*"
-    assert changes(record, bound, {"KeyPolicy": {**POLICY, "Statement": [statement]}})
+    assert get_masked_changes(record, baseline, {"KeyPolicy": {**POLICY, "Statement": [statement]}})
 
 
 ENVIRONMENT = {"Environment": {"variables": {"KEY": PW, "MODE": "a"}}}
 FUNCTION = "AWS::Lambda::Function"
 
 
-def test_mask_ignores_case_of_schema_fields(make_record: Make, bind_to: Bind, as_text: Any) -> None:
+def test_mask_ignores_case_of_schema_fields(
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any
+) -> None:
     record = make_record(ENVIRONMENT, resource_type=FUNCTION)
-    bound = bind_to(record, pw=CURRENT)
+    baseline = resolve_with(record, pw=CURRENT)
     aws = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
-    assert changes(record, bound, aws) == ()
+    assert get_masked_changes(record, baseline, aws) == ()
     aws["Environment"]["Variables"]["KEY"] = OTHER
-    found = changes(record, bound, aws)
-    shown = conceal([Change(path=("Environment",), aws=aws["Environment"])], bound, record)
-    assert found
-    assert OTHER not in as_text(found) + as_text(shown)
-    assert "'MODE': 'a'" in as_text(shown)
+    result = get_masked_changes(record, baseline, aws)
+    masked = mask_changes([Change(path=("Environment",), aws=aws["Environment"])], baseline, record)
+    assert result
+    assert OTHER not in dump_text(result) + dump_text(masked)
+    assert "'MODE': 'a'" in dump_text(masked)
 
 
-def test_no_echo_path_ignores_case_of_schema_fields(make_record: Make, bind_to: Bind, as_text: Any) -> None:
+def test_no_echo_path_ignores_case_of_schema_fields(
+    make_record: MakeRecord, resolve_with: Resolve, dump_text: Any
+) -> None:
     captured = {"Environment": {"Variables": {"KEY": CURRENT, "MODE": "a"}}}
     record = make_record(
         {"Environment": {"variables": {"KEY": "***", "MODE": "a"}}},
@@ -271,19 +295,21 @@ def test_no_echo_path_ignores_case_of_schema_fields(make_record: Make, bind_to: 
         resource_type=FUNCTION,
         no_echo_leaves=(("Environment", "variables", "KEY"),),
     )
-    bound = bind_to(record)
-    assert bound.values["Environment"]["Variables"]["KEY"] is UNKNOWN
+    baseline = resolve_with(record)
+    assert baseline.values["Environment"]["Variables"]["KEY"] is UNKNOWN
     aws = {"Environment": {"Variables": {"KEY": OTHER, "MODE": "b"}}}
-    found = changes(record, bound, aws)
-    assert [change.path[-1] for change in found] == ["MODE"]
-    shown = as_text(conceal([Change(path=("Environment",), aws=aws["Environment"])], bound, record))
-    assert OTHER not in shown + as_text(bound.shown)
-    assert CURRENT not in shown + as_text(bound.shown)
+    result = get_masked_changes(record, baseline, aws)
+    assert [change.path[-1] for change in result] == ["MODE"]
+    masked = dump_text(
+        mask_changes([Change(path=("Environment",), aws=aws["Environment"])], baseline, record)
+    )
+    assert OTHER not in masked + dump_text(baseline.display_values)
+    assert CURRENT not in masked + dump_text(baseline.display_values)
 
 
-def test_user_map_keys_are_case_sensitive(make_record: Make, bind_to: Bind) -> None:
+def test_user_map_keys_are_case_sensitive(make_record: MakeRecord, resolve_with: Resolve) -> None:
     template = {"Environment": {"Variables": {"KEY": "***", "key": "a"}}}
     leaves = (("Environment", "Variables", "KEY"),)
     record = make_record(template, resource_type=FUNCTION, no_echo_leaves=leaves)
-    bound = bind_to(record)
-    assert bound.values["Environment"]["Variables"] == {"KEY": UNKNOWN, "key": "a"}
+    baseline = resolve_with(record)
+    assert baseline.values["Environment"]["Variables"] == {"KEY": UNKNOWN, "key": "a"}

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.commonplace import is_distinctive, names_plainly
+from driftwarden.secrets.commonplace import is_distinctive, is_username_or_host
 
 
 @pytest.mark.parametrize(
@@ -20,8 +20,8 @@ def test_common_value_is_not_redacted(text: str) -> None:
     assert not is_distinctive(text)
     redactor = Redactor()
     redactor.add(text)
-    around = f"arn:aws:s3:::{text}-assets/{text} {text}"
-    assert redactor.redact_text(around) == around
+    message = f"arn:aws:s3:::{text}-assets/{text} {text}"
+    assert redactor.redact_text(message) == message
     assert redactor.redact({text: text}) == {text: text}
 
 
@@ -50,7 +50,7 @@ def test_numeric_secret_does_not_match_within_longer_number() -> None:
      ("endpoint", "db.internal:5432")],
 )  # fmt: skip
 def test_usernames_and_hosts_are_exempt(name: str, value: str) -> None:
-    assert names_plainly(name, value)
+    assert is_username_or_host(name, value)
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_usernames_and_hosts_are_exempt(name: str, value: str) -> None:
     [("password", "x"), ("host", "kanari-in-a-host"), ("MasterUserPassword", "x"), ("x", "y"), ("", "y")],
 )
 def test_other_names_are_not_exempt(name: str, value: str) -> None:
-    assert not names_plainly(name, value)
+    assert not is_username_or_host(name, value)
 
 
 def test_username_in_json_secret_stays_readable() -> None:

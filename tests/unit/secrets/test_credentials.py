@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT, Change, Path, Record
-from driftwarden.secrets import Bound
-from driftwarden.secrets.credentials import secret_value_field
+from driftwarden.model import ABSENT, Change, Path, ResourceState
+from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.credentials import find_secret_value_field
 from driftwarden.secrets.names import is_credential_name, is_secret_variable
 
 CANARY = "canary-in-the-clear-81"
 
-Make = Callable[..., Record]
-Show = Callable[..., Change]
+MakeRecord = Callable[..., ResourceState]
+MaskChange = Callable[..., Change]
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def test_ordinary_variable_names_are_not_secret(name: str) -> None:
     assert not is_secret_variable(name)
 
 
-PLACES: list[tuple[Path, Any]] = [
+CREDENTIAL_CASES: list[tuple[Path, Any]] = [
     (("MasterUserPassword",), CANARY),
     (("Passwords",), [CANARY]),
     (("Passwords", 0), CANARY),
@@ -85,18 +85,20 @@ PLACES: list[tuple[Path, Any]] = [
 ]
 
 
-@pytest.mark.parametrize(("path", "value"), PLACES, ids=[".".join(map(str, path)) for path, _ in PLACES])
+@pytest.mark.parametrize(
+    ("path", "value"), CREDENTIAL_CASES, ids=[".".join(map(str, path)) for path, _ in CREDENTIAL_CASES]
+)
 def test_plaintext_credential_is_masked_on_both_sides(
-    make_record: Make, shown: Show, as_text: Callable[[Any], str], path: Path, value: Any
+    make_record: MakeRecord, mask_change: MaskChange, dump_text: Callable[[Any], str], path: Path, value: Any
 ) -> None:
-    bag: Any = {path[0]: value} if len(path) == 1 else {"X": 1}
-    change = shown(make_record(bag), path, value, state=value)
-    assert CANARY not in as_text(change)
-    assert "***" in as_text(change.state)
-    assert "***" in as_text(change.aws)
+    properties: Any = {path[0]: value} if len(path) == 1 else {"X": 1}
+    change = mask_change(make_record(properties), path, value, state=value)
+    assert CANARY not in dump_text(change)
+    assert "***" in dump_text(change.state)
+    assert "***" in dump_text(change.aws)
 
 
-KEPT: list[tuple[Path, Any]] = [
+NON_SECRET_CASES: list[tuple[Path, Any]] = [
     (
         ("Environment", "Variables", "DB_SECRET_ARN"),
         "arn:aws:secretsmanager:eu-west-1:111122223333:secret:db-AbCdEf",
@@ -114,43 +116,55 @@ KEPT: list[tuple[Path, Any]] = [
 ]
 
 
-@pytest.mark.parametrize(("path", "value"), KEPT, ids=[".".join(map(str, path)) for path, _ in KEPT])
-def test_non_credential_is_shown(make_record: Make, shown: Show, path: Path, value: Any) -> None:
-    assert shown(make_record({"X": 1}), path, value, state=value).aws == value
+@pytest.mark.parametrize(
+    ("path", "value"), NON_SECRET_CASES, ids=[".".join(map(str, path)) for path, _ in NON_SECRET_CASES]
+)
+def test_non_credential_is_shown(
+    make_record: MakeRecord, mask_change: MaskChange, path: Path, value: Any
+) -> None:
+    assert mask_change(make_record({"X": 1}), path, value, state=value).aws == value
 
 
-def test_pair_value_is_masked_if_any_sibling_is_secret(make_record: Make, shown: Show) -> None:
+def test_pair_value_is_masked_if_any_sibling_is_secret(
+    make_record: MakeRecord, mask_change: MaskChange
+) -> None:
     pairs = [{"Name": "MODE", "Value": "live"}, {"Name": "API_KEY", "Value": "x"}]
     record = make_record({"Environment": pairs})
-    assert CANARY not in str(shown(record, ("Environment", 0, "Value"), CANARY).aws)
+    assert CANARY not in str(mask_change(record, ("Environment", 0, "Value"), CANARY).aws)
     harmless = make_record({"Environment": [{"Name": "MODE", "Value": "live"}]})
-    assert shown(harmless, ("Environment", 0, "Value"), "test").aws == "test"
+    assert mask_change(harmless, ("Environment", 0, "Value"), "test").aws == "test"
 
 
-def test_parameter_with_credential_name_is_masked(make_record: Make, shown: Show) -> None:
+def test_parameter_with_credential_name_is_masked(make_record: MakeRecord, mask_change: MaskChange) -> None:
     record = make_record({"Name": "/app/db-password", "Value": "old", "Type": "String"})
-    change = shown(record, ("Value",), CANARY)
+    change = mask_change(record, ("Value",), CANARY)
     assert str(change.state).startswith("***")
     assert CANARY not in str(change.aws)
 
 
-def test_two_different_credentials_stay_distinguishable(make_record: Make, shown: Show) -> None:
+def test_two_different_credentials_stay_distinguishable(
+    make_record: MakeRecord, mask_change: MaskChange
+) -> None:
     record = make_record({"Password": "old"})
-    change = shown(record, ("Password",), "new")
+    change = mask_change(record, ("Password",), "new")
     assert change.state != change.aws
-    same = shown(record, ("Password",), {"Password": "old"})
+    same = mask_change(record, ("Password",), {"Password": "old"})
     assert same.aws["Password"].startswith("*** (#")
 
 
-def test_references_and_masks_get_no_fingerprint(make_record: Make, shown: Show) -> None:
+def test_references_and_masks_get_no_fingerprint(make_record: MakeRecord, mask_change: MaskChange) -> None:
     reference = "{{resolve:secretsmanager:pw}}"
-    change = shown(make_record({"MasterUserPassword": reference}), ("MasterUserPassword",), "x", pw="canary")
+    change = mask_change(
+        make_record({"MasterUserPassword": reference}), ("MasterUserPassword",), "x", pw="canary"
+    )
     assert (change.state, change.aws) == (reference, "***")
-    change = shown(make_record({"MasterUserPassword": "***"}), ("MasterUserPassword",), "x")
+    change = mask_change(make_record({"MasterUserPassword": "***"}), ("MasterUserPassword",), "x")
     assert (change.state, change.aws) == ("***", "***")
 
 
-def test_recorded_credential_is_redacted_everywhere(make_record: Make, bind_to: Callable[..., Bound]) -> None:
+def test_recorded_credential_is_redacted_everywhere(
+    make_record: MakeRecord, resolve_with: Callable[..., ResolvedBaseline]
+) -> None:
     record = make_record(
         {
             "ClientSecret": "canary-property-1",
@@ -158,16 +172,16 @@ def test_recorded_credential_is_redacted_everywhere(make_record: Make, bind_to: 
         },
         attributes={"SecretAccessKey": "canary-attribute-3", "Arn": "arn:aws:iam::1:user/x"},
     )
-    redactor = bind_to(record).redactor
+    redactor = resolve_with(record).redactor
     text = "canary-property-1 canary-deep-2 canary-attribute-3 canary-deeper-4 arn:aws:iam::1:user/x"
     assert redactor.redact_text(text) == "*** *** *** *** arn:aws:iam::1:user/x"
 
 
-def test_absent_value_stays_absent(make_record: Make, shown: Show) -> None:
-    assert shown(make_record({"X": 1}), ("Password",), CANARY, state=ABSENT).state is ABSENT
+def test_absent_value_stays_absent(make_record: MakeRecord, mask_change: MaskChange) -> None:
+    assert mask_change(make_record({"X": 1}), ("Password",), CANARY, state=ABSENT).state is ABSENT
 
 
 @pytest.mark.parametrize("kind", [[], {}, None, 5])
 def test_pair_with_non_string_type_is_checked(kind: Any) -> None:
     pair = {"Name": "DB_PASSWORD", "Value": "x", "Type": kind}
-    assert secret_value_field(pair, ("EnvironmentVariables", 0)) == "Value"
+    assert find_secret_value_field(pair, ("EnvironmentVariables", 0)) == "Value"

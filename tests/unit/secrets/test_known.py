@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record
-from driftwarden.secrets import Bound, learn_live, without_values
-from driftwarden.secrets.known import recorded_credentials
+from driftwarden.model import ResourceState
+from driftwarden.secrets import ResolvedBaseline, redact_request_values, register_live_secrets
+from driftwarden.secrets.known import collect_recorded_credentials
 
-Make = Callable[..., Record]
-Bind = Callable[..., Bound]
+MakeRecord = Callable[..., ResourceState]
+Resolve = Callable[..., ResolvedBaseline]
 CANARY = "canary-value-9d1"
 OTHER = "canary-value-2e8"
 REF = "{{resolve:secretsmanager:one}}"
@@ -31,8 +31,8 @@ REF = "{{resolve:secretsmanager:one}}"
         {"Document": json.dumps({"a": [{"Password": CANARY}]})},
     ],
 )
-def test_plaintext_credential_is_collected(make_record: Make, properties: Any) -> None:
-    assert recorded_credentials(make_record(properties)) == [CANARY]
+def test_plaintext_credential_is_collected(make_record: MakeRecord, properties: Any) -> None:
+    assert collect_recorded_credentials(make_record(properties)) == [CANARY]
 
 
 @pytest.mark.parametrize(
@@ -47,8 +47,8 @@ def test_plaintext_credential_is_collected(make_record: Make, properties: Any) -
         {"Description": CANARY},
     ],
 )
-def test_references_and_non_secrets_are_not_collected(make_record: Make, properties: Any) -> None:
-    assert recorded_credentials(make_record(properties)) == []
+def test_references_and_non_secrets_are_not_collected(make_record: MakeRecord, properties: Any) -> None:
+    assert collect_recorded_credentials(make_record(properties)) == []
 
 
 @pytest.mark.parametrize("name", ["***", REF, f"app-{REF}"])
@@ -56,9 +56,11 @@ def test_references_and_non_secrets_are_not_collected(make_record: Make, propert
     "physical_id",
     [CANARY, f"https://sqs/123456789012/{CANARY}", f"arn:aws:sns:eu-west-1:1:{CANARY}", f"a|{CANARY}"],
 )
-def test_physical_id_derived_from_secret_is_collected(make_record: Make, name: str, physical_id: str) -> None:
+def test_physical_id_derived_from_secret_is_collected(
+    make_record: MakeRecord, name: str, physical_id: str
+) -> None:
     record = make_record({"QueueName": name}, physical_id=physical_id)
-    assert CANARY in recorded_credentials(record)
+    assert CANARY in collect_recorded_credentials(record)
 
 
 @pytest.mark.parametrize(
@@ -71,19 +73,19 @@ def test_physical_id_derived_from_secret_is_collected(make_record: Make, name: s
     ],
 )
 def test_live_value_at_secret_path_is_redacted_everywhere(
-    make_record: Make, bind_to: Bind, recorded: Any, live: Any
+    make_record: MakeRecord, resolve_with: Resolve, recorded: Any, live: Any
 ) -> None:
     record = make_record(recorded)
-    bound = bind_to(record, one=OTHER)
-    learn_live(live, record, bound)
-    assert bound.redactor.redact_text(f"it said {CANARY}.") == "it said ***."
+    baseline = resolve_with(record, one=OTHER)
+    register_live_secrets(live, record, baseline)
+    assert baseline.redactor.redact_text(f"it said {CANARY}.") == "it said ***."
 
 
-def test_unpaired_list_element_is_not_collected(make_record: Make, bind_to: Bind) -> None:
+def test_unpaired_list_element_is_not_collected(make_record: MakeRecord, resolve_with: Resolve) -> None:
     record = make_record({"Command": ["--token", REF]})
-    bound = bind_to(record, one=OTHER)
-    learn_live({"Command": ["--token", "--another-flag"]}, record, bound)
-    assert bound.redactor.redact_text("--another-flag") == "--another-flag"
+    baseline = resolve_with(record, one=OTHER)
+    register_live_secrets({"Command": ["--token", "--another-flag"]}, record, baseline)
+    assert baseline.redactor.redact_text("--another-flag") == "--another-flag"
 
 
 @pytest.mark.parametrize(
@@ -98,11 +100,11 @@ def test_unpaired_list_element_is_not_collected(make_record: Make, bind_to: Bind
     ],
 )
 def test_request_values_are_redacted_from_error(
-    make_record: Make, bind_to: Bind, recorded: Any, sent: Any
+    make_record: MakeRecord, resolve_with: Resolve, recorded: Any, sent: Any
 ) -> None:
     record = make_record(recorded, resource_type="AWS::Lambda::Function")
-    said = without_values(
-        f"Invalid request: {json.dumps(json.dumps(sent))}", sent, record, bind_to(record, one=OTHER)
+    message = redact_request_values(
+        f"Invalid request: {json.dumps(json.dumps(sent))}", sent, record, resolve_with(record, one=OTHER)
     )
-    assert CANARY not in said
-    assert said.startswith("Invalid request: ")
+    assert CANARY not in message
+    assert message.startswith("Invalid request: ")

@@ -11,17 +11,17 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from driftwarden.model import ABSENT, UNKNOWN, Cause, Change, Path, Record
-from driftwarden.secrets import Bound, conceal
-from driftwarden.secrets.resolve import Answer, Unresolved
+from driftwarden.model import ABSENT, UNKNOWN, Change, NotComparedCause, Path, ResourceState
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+from driftwarden.secrets.resolve import Resolution, UnresolvedReference
 
 CURRENT = ("canary-current-one-4f1", 'canary "current" two/4f2', "canary-current-three-4f3")
 ROTATED = "zanary-rotated-8d7"
 PLAIN = "zanary-observed-5c3"
 TOKENS = tuple(f"{{{{resolve:secretsmanager:{name}}}}}" for name in ("one", "two", "three"))
 
-Make = Callable[..., Record]
-Bind = Callable[..., Bound]
+MakeRecord = Callable[..., ResourceState]
+Resolve = Callable[..., ResolvedBaseline]
 
 SECRET_LEAVES = st.one_of(
     st.sampled_from(TOKENS),
@@ -41,120 +41,128 @@ TREES = st.recursive(
     ),
     max_leaves=12,
 )
-BAGS = st.dictionaries(NAMES, TREES, min_size=1, max_size=4)
+PROPERTY_MAPS = st.dictionaries(NAMES, TREES, min_size=1, max_size=4)
 
 
-def rotated(value: Any) -> Any:
+def rotate_secrets(value: Any) -> Any:
     """Replace every secret with a value that the redactor does not know."""
     if isinstance(value, Mapping):
-        return {key: rotated(item) for key, item in value.items()}
+        return {key: rotate_secrets(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [rotated(item) for item in value]
+        return [rotate_secrets(item) for item in value]
     if isinstance(value, str) and ("{{resolve:" in value or value == "***"):
         return json.dumps({"pw": ROTATED}) if value.startswith('{"') else f"x{ROTATED}"
     return value
 
 
-def disturbed(value: Any, chance: random.Random) -> Any:
+def perturb(value: Any, rng: random.Random) -> Any:
     """Randomly reorder and resize lists, drop keys and change non-string values."""
     if isinstance(value, Mapping):
-        items = [(k, disturbed(v, chance)) for k, v in value.items() if k == "Name" or chance.random() < 0.9]
-        chance.shuffle(items)
+        items = [(k, perturb(v, rng)) for k, v in value.items() if k == "Name" or rng.random() < 0.9]
+        rng.shuffle(items)
         return dict(items)
     if isinstance(value, list):
-        items_ = [disturbed(item, chance) for item in value if chance.random() < 0.9]
-        if not all(isinstance(item, Mapping) for item in value) or chance.random() < 0.5:
-            items_ += chance.sample(value, k=min(1, len(value)))
-        chance.shuffle(items_)
+        items_ = [perturb(item, rng) for item in value if rng.random() < 0.9]
+        if not all(isinstance(item, Mapping) for item in value) or rng.random() < 0.5:
+            items_ += rng.sample(value, k=min(1, len(value)))
+        rng.shuffle(items_)
         return items_
-    return value if isinstance(value, str) or chance.random() < 0.7 else "edited"
+    return value if isinstance(value, str) or rng.random() < 0.7 else "edited"
 
 
-def differences(mine: Any, live: Any, chance: random.Random, path: Path = ()) -> Iterator[Change]:
+def generate_changes(recorded: Any, live: Any, rng: random.Random, path: Path = ()) -> Iterator[Change]:
     """Yield changes at random granularity: whole objects, leaves, indexed or sorted lists."""
-    if mine is UNKNOWN or mine == live:
+    if recorded is UNKNOWN or recorded == live:
         return
-    if isinstance(mine, Mapping) and isinstance(live, Mapping) and (not path or chance.random() < 0.8):
-        for key in {**mine, **live}:
-            yield from differences(mine.get(key, ABSENT), live.get(key, ABSENT), chance, (*path, key))
-    elif isinstance(mine, list) and isinstance(live, list) and chance.random() < 0.5:
-        for index in range(max(len(mine), len(live))):
-            here = mine[index] if index < len(mine) else ABSENT
-            there = live[index] if index < len(live) else ABSENT
-            yield from differences(here, there, chance, (*path, index))
-    elif isinstance(mine, list) and chance.random() < 0.5:
-        yield Change(path=path, state=sorted(mine, key=str.__len__) if texts(mine) else mine[::-1], aws=live)
-    elif (documents := both_json(mine, live)) is not None:
-        yield from differences(*documents, chance, path)
+    if isinstance(recorded, Mapping) and isinstance(live, Mapping) and (not path or rng.random() < 0.8):
+        for key in {**recorded, **live}:
+            yield from generate_changes(recorded.get(key, ABSENT), live.get(key, ABSENT), rng, (*path, key))
+    elif isinstance(recorded, list) and isinstance(live, list) and rng.random() < 0.5:
+        for index in range(max(len(recorded), len(live))):
+            recorded_item = recorded[index] if index < len(recorded) else ABSENT
+            live_item = live[index] if index < len(live) else ABSENT
+            yield from generate_changes(recorded_item, live_item, rng, (*path, index))
+    elif isinstance(recorded, list) and rng.random() < 0.5:
+        yield Change(
+            path=path,
+            state=sorted(recorded, key=str.__len__) if are_strings(recorded) else recorded[::-1],
+            aws=live,
+        )
+    elif (documents := parse_both(recorded, live)) is not None:
+        yield from generate_changes(*documents, rng, path)
     else:
-        yield Change(path=path, state=mine, aws=live)
+        yield Change(path=path, state=recorded, aws=live)
 
 
-def both_json(mine: Any, live: Any) -> tuple[Any, Any] | None:
+def parse_both(recorded: Any, live: Any) -> tuple[Any, Any] | None:
     try:
-        return json.loads(mine), json.loads(live)
+        return json.loads(recorded), json.loads(live)
     except (TypeError, ValueError):
         return None
 
 
-def texts(values: list[Any]) -> bool:
+def are_strings(values: list[Any]) -> bool:
     return all(isinstance(value, str) for value in values)
 
 
-def everything(changes: tuple[Change, ...], bound: Bound) -> str:
+def dump_output(changes: tuple[Change, ...], baseline: ResolvedBaseline) -> str:
     assert all(not isinstance(change.state, str) or type(change.state) is str for change in changes)
     printable = [(list(c.path), c.state, c.aws, repr(c)) for c in changes]
-    return json.dumps(printable, default=repr) + repr(bound) + bound.reason
+    return json.dumps(printable, default=repr) + repr(baseline) + baseline.reason
 
 
-@pytest.mark.parametrize("known", [True, False], ids=["resolved", "unresolvable"])
+@pytest.mark.parametrize("resolvable", [True, False], ids=["resolved", "unresolvable"])
 @settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
-@given(bag=BAGS, seed=st.integers(0, 10**6), observed=st.booleans())
+@given(bag=PROPERTY_MAPS, seed=st.integers(0, 10**6), observed=st.booleans())
 def test_no_placement_leaks(
-    make_record: Make,
-    bind_to: Bind,
+    make_record: MakeRecord,
+    resolve_with: Resolve,
     leaks: Callable[[str, str], bool],
-    known: bool,
+    resolvable: bool,
     bag: Any,
     seed: int,
     observed: bool,
 ) -> None:
-    chance = random.Random(seed)  # noqa: S311 - a reproducible disturbance, not a key
-    record = make_record(bag, plain_text_of(bag) if observed else None)
-    refused = Unresolved(cause=Cause.REFUSED, reason="refused")
-    answers: dict[str, Answer | str] = dict(
-        zip(("one", "two", "three"), CURRENT if known else [refused] * 3, strict=True)
+    rng = random.Random(seed)  # noqa: S311 - a reproducible disturbance, not a key
+    record = make_record(bag, replace_with_plaintext(bag) if observed else None)
+    refused = UnresolvedReference(cause=NotComparedCause.REFUSED, reason="refused")
+    resolutions: dict[str, Resolution | str] = dict(
+        zip(("one", "two", "three"), CURRENT if resolvable else [refused] * 3, strict=True)
     )
-    bound = bind_to(record, **answers)
-    live = disturbed(rotated(bag), chance)
-    output = everything(conceal(differences(bound.values, live, chance), bound, record), bound)
+    baseline = resolve_with(record, **resolutions)
+    live = perturb(rotate_secrets(bag), rng)
+    output = dump_output(
+        mask_changes(generate_changes(baseline.values, live, rng), baseline, record), baseline
+    )
     for canary in (*CURRENT, ROTATED, PLAIN):
         assert canary not in output
         assert not leaks(output, canary)
 
 
-def plain_text_of(value: Any) -> Any:
+def replace_with_plaintext(value: Any) -> Any:
     """Simulate older state, which has observed plaintext in place of references."""
     if isinstance(value, Mapping):
-        return {key: plain_text_of(item) for key, item in value.items()}
+        return {key: replace_with_plaintext(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [plain_text_of(item) for item in value]
+        return [replace_with_plaintext(item) for item in value]
     return PLAIN if isinstance(value, str) and "{{resolve:" in value else value
 
 
 @settings(max_examples=60, suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
-@given(bag=BAGS, place=st.sampled_from(["Note", "Policy", "Key"]))
-def test_an_untouched_resource_compares_equal(make_record: Make, bind_to: Bind, bag: Any, place: str) -> None:
+@given(bag=PROPERTY_MAPS, place=st.sampled_from(["Note", "Policy", "Key"]))
+def test_an_untouched_resource_compares_equal(
+    make_record: MakeRecord, resolve_with: Resolve, bag: Any, place: str
+) -> None:
     record = make_record({**bag, place: "x"})
-    bound = bind_to(record, one=CURRENT[0], two=CURRENT[1], three=CURRENT[2])
-    assert bound.values == resolved({**bag, place: "x"})
+    baseline = resolve_with(record, one=CURRENT[0], two=CURRENT[1], three=CURRENT[2])
+    assert baseline.values == resolve_tokens({**bag, place: "x"})
 
 
-def resolved(value: Any) -> Any:
+def resolve_tokens(value: Any) -> Any:
     if isinstance(value, Mapping):
-        return {key: resolved(item) for key, item in value.items()}
+        return {key: resolve_tokens(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [resolved(item) for item in value]
+        return [resolve_tokens(item) for item in value]
     if isinstance(value, str):
         for token, secret in zip(TOKENS, CURRENT, strict=True):
             value = value.replace(token, secret)

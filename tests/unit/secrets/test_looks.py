@@ -9,55 +9,55 @@ from typing import Any
 
 import pytest
 
-from driftwarden.secrets.credentials import veil_credentials
-from driftwarden.secrets.looks import veil_text
+from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.looks import mask_text_credentials
 
-X = "kanariA1kanari"
+CANARY = "kanariA1kanari"
 
 
 @pytest.mark.parametrize(
-    ("text", "veiled"),
+    ("text", "masked"),
     [
-        (f'export DB_PASSWORD="{X}"', 'export DB_PASSWORD="***"'),
-        (f"DB_PASSWORD='{X} and more'", "DB_PASSWORD='***'"),
-        (f"DB_PASSWORD={X},rest)x MODE=live", "DB_PASSWORD=*** MODE=live"),
-        (f"mode=live,password={X},port=1", "mode=live,password=***,port=1"),
-        (f"db.password = {X}", "db.password = ***"),
-        (f'{{ $.token = "{X}" }}', '{ $.token = "***" }'),
-        (f"Server=db;Password={X};Port=1", "Server=db;Password=***;Port=1"),
-        (f"https://h/?a=1&api_key={X}&b=2", "https://h/?a=1&api_key=***&b=2"),
-        (f"STRIPE_KEY={X}", "STRIPE_KEY=***"),
-        (f"password := {X}", "password := ***"),
-        (f"'password' => '{X}'", "'password' => '***'"),
-        (f'x {{"password": "{X}", "n": 1}}', 'x {"password": "***", "n": 1}'),
-        (f'x {{"password": "a\\"{X}"}}', 'x {"password": "***"}'),
-        (f'x {{\\"password\\":\\"{X}\\",\\"n\\":1}}', 'x {\\"password\\":\\"***\\",\\"n\\":1}'),
-        (f'"Body": "token={X}"', '"Body": "token=***"'),
-        (f"AccountName=a;AccountKey={X}+/==;Suffix=b", "AccountName=a;AccountKey=***;Suffix=b"),
-        (f"SharedAccessKeyName=root;SharedAccessKey={X}=", "SharedAccessKeyName=root;SharedAccessKey=***"),
-        (f"https://a.blob.example/c?sv=1&sig={X}%2Fkanari", "https://a.blob.example/c?sv=1&sig=***"),
-        (f"postgres://ann:{X}@h/db", "postgres://ann:***@h/db"),
-        (f"postgres://ann:p@ss{X}/w@h:5432/db", "postgres://ann:***@h:5432/db"),
-        (f"postgres://ann:/{X}@h", "postgres://ann:***@h"),
-        (f"redis://:{X}@h:6379/0", "redis://:***@h:6379/0"),
-        (f"amqp://u:{X}@h1,amqp://u:{X}@h2", "amqp://u:***@h1,amqp://u:***@h2"),
-        (f"mongodb+srv://u:{X}@h1,h2/db?x=a@b", "mongodb+srv://u:***@h1,h2/db?x=a@b"),
-        (f"curl -H 'Authorization: Bearer {X}' https://h", "curl -H 'Authorization: Bearer ***' https://h"),
-        (f'"Authorization": "Basic {X}=="', '"Authorization": "***"'),
-        (f"Cookie: session={X}; a=b", "Cookie: ***"),
-        (f"use Bearer {X}{X} there", "use Bearer *** there"),
-        (f"mysql --user=root --password {X} db", "mysql --user=root --password *** db"),
-        (f"app --token='{X} y' --mode fast", "app --token='***' --mode fast"),
-        (f"app --api-key {X}", "app --api-key ***"),
-        (f"curl -u ann:{X} https://h", "curl -u ann:*** https://h"),
-        (f"-----BEGIN RSA PRIVATE KEY-----\n{X}\n-----END RSA PRIVATE KEY-----", "***"),
-        (f"glpat-{X}kanari12", "***"),
-        (f"SG.{X}{X}.{X}{X}", "***"),
+        (f'export DB_PASSWORD="{CANARY}"', 'export DB_PASSWORD="***"'),
+        (f"DB_PASSWORD='{CANARY} and more'", "DB_PASSWORD='***'"),
+        (f"DB_PASSWORD={CANARY},rest)x MODE=live", "DB_PASSWORD=*** MODE=live"),
+        (f"mode=live,password={CANARY},port=1", "mode=live,password=***,port=1"),
+        (f"db.password = {CANARY}", "db.password = ***"),
+        (f'{{ $.token = "{CANARY}" }}', '{ $.token = "***" }'),
+        (f"Server=db;Password={CANARY};Port=1", "Server=db;Password=***;Port=1"),
+        (f"https://h/?a=1&api_key={CANARY}&b=2", "https://h/?a=1&api_key=***&b=2"),
+        (f"STRIPE_KEY={CANARY}", "STRIPE_KEY=***"),
+        (f"password := {CANARY}", "password := ***"),
+        (f"'password' => '{CANARY}'", "'password' => '***'"),
+        (f'x {{"password": "{CANARY}", "n": 1}}', 'x {"password": "***", "n": 1}'),
+        (f'x {{"password": "a\\"{CANARY}"}}', 'x {"password": "***"}'),
+        (f'x {{\\"password\\":\\"{CANARY}\\",\\"n\\":1}}', 'x {\\"password\\":\\"***\\",\\"n\\":1}'),
+        (f'"Body": "token={CANARY}"', '"Body": "token=***"'),
+        (f"AccountName=a;AccountKey={CANARY}+/==;Suffix=b", "AccountName=a;AccountKey=***;Suffix=b"),
+        (f"SharedAccessKeyName=root;SharedAccessKey={CANARY}=", "SharedAccessKeyName=root;SharedAccessKey=***"),
+        (f"https://a.blob.example/c?sv=1&sig={CANARY}%2Fkanari", "https://a.blob.example/c?sv=1&sig=***"),
+        (f"postgres://ann:{CANARY}@h/db", "postgres://ann:***@h/db"),
+        (f"postgres://ann:p@ss{CANARY}/w@h:5432/db", "postgres://ann:***@h:5432/db"),
+        (f"postgres://ann:/{CANARY}@h", "postgres://ann:***@h"),
+        (f"redis://:{CANARY}@h:6379/0", "redis://:***@h:6379/0"),
+        (f"amqp://u:{CANARY}@h1,amqp://u:{CANARY}@h2", "amqp://u:***@h1,amqp://u:***@h2"),
+        (f"mongodb+srv://u:{CANARY}@h1,h2/db?x=a@b", "mongodb+srv://u:***@h1,h2/db?x=a@b"),
+        (f"curl -H 'Authorization: Bearer {CANARY}' https://h", "curl -H 'Authorization: Bearer ***' https://h"),
+        (f'"Authorization": "Basic {CANARY}=="', '"Authorization": "***"'),
+        (f"Cookie: session={CANARY}; a=b", "Cookie: ***"),
+        (f"use Bearer {CANARY}{CANARY} there", "use Bearer *** there"),
+        (f"mysql --user=root --password {CANARY} db", "mysql --user=root --password *** db"),
+        (f"app --token='{CANARY} y' --mode fast", "app --token='***' --mode fast"),
+        (f"app --api-key {CANARY}", "app --api-key ***"),
+        (f"curl -u ann:{CANARY} https://h", "curl -u ann:*** https://h"),
+        (f"-----BEGIN RSA PRIVATE KEY-----\n{CANARY}\n-----END RSA PRIVATE KEY-----", "***"),
+        (f"glpat-{CANARY}kanari12", "***"),
+        (f"SG.{CANARY}{CANARY}.{CANARY}{CANARY}", "***"),
     ],
 )  # fmt: skip
-def test_credential_in_text_is_masked(text: str, veiled: str) -> None:
-    assert veil_text(text) == veiled
-    assert veil_text(veiled) == veiled, "masking must be idempotent"
+def test_credential_in_text_is_masked(text: str, masked: str) -> None:
+    assert mask_text_credentials(text) == masked
+    assert mask_text_credentials(masked) == masked, "masking must be idempotent"
 
 
 @pytest.mark.parametrize(
@@ -86,55 +86,55 @@ def test_credential_in_text_is_masked(text: str, veiled: str) -> None:
     ],
 )  # fmt: skip
 def test_identifiers_and_references_are_unchanged(text: str) -> None:
-    assert veil_text(text) == text
-    assert veil_credentials(text, ("Description",), "AWS::SNS::Topic", lambda value: "***") == text
+    assert mask_text_credentials(text) == text
+    assert mask_credentials(text, ("Description",), "AWS::SNS::Topic", lambda value: "***") == text
 
 
-def shown(value: Any, *path: str) -> Any:
-    return veil_credentials(value, path or ("Anything",), "AWS::Test::Thing", lambda value: "***")
+def mask_value(value: Any, *path: str) -> Any:
+    return mask_credentials(value, path or ("Anything",), "AWS::Test::Thing", lambda value: "***")
 
 
-YAML = f"db:\n  user: ann\n  password: {X}\nlist:\n  - token: '{X}'\nmode: live\n"
+YAML = f"db:\n  user: ann\n  password: {CANARY}\nlist:\n  - token: '{CANARY}'\nmode: live\n"
 
 
 @pytest.mark.parametrize(
     ("value", "path"),
     [
-        ({"Authorization": f"Bearer {X}"}, ()),
-        ({"Headers": {"X-Api-Key": [X], "Cookie": X}}, ()),
-        ([{"Name": "Authorization", "Value": X}], ("Whatever",)),
-        ([{"Field": "DB_PASSWORD", "Value": X}], ()),
-        ([{"Name": "STRIPE_KEY", "Value": X}], ("Options",)),
-        ([{"OptionName": "DB_PASSWORD", "OptionValue": X}], ()),
-        ([{"Namespace": "aws:x", "OptionName": "STRIPE_KEY", "Value": X}], ("OptionSettings",)),
-        ([{"key": "API_TOKEN", "values": [X]}], ()),
-        ([{"variable_name": "db_password", "variable_value": X}], ()),
-        ({"DB_PASSWORD": {"Type": "String", "Value": X}}, ()),
-        ({"Item": {"password": {"S": X}}}, ()),
-        ({"STRIPE_KEY": X}, ("Parameters",)),
-        (["mysql", "--password", X, "db"], ("Command",)),
-        (["app", f"--password={X}"], ("Command",)),
-        (["sh", "-c", f"app --token {X}"], ("EntryPoint",)),
-        (["curl", "-u", f"ann:{X}"], ()),
-        (["curl", "-H", f"Authorization: Bearer {X}"], ()),
-        (["redis-server", "--requirepass", X], ()),
+        ({"Authorization": f"Bearer {CANARY}"}, ()),
+        ({"Headers": {"X-Api-Key": [CANARY], "Cookie": CANARY}}, ()),
+        ([{"Name": "Authorization", "Value": CANARY}], ("Whatever",)),
+        ([{"Field": "DB_PASSWORD", "Value": CANARY}], ()),
+        ([{"Name": "STRIPE_KEY", "Value": CANARY}], ("Options",)),
+        ([{"OptionName": "DB_PASSWORD", "OptionValue": CANARY}], ()),
+        ([{"Namespace": "aws:x", "OptionName": "STRIPE_KEY", "Value": CANARY}], ("OptionSettings",)),
+        ([{"key": "API_TOKEN", "values": [CANARY]}], ()),
+        ([{"variable_name": "db_password", "variable_value": CANARY}], ()),
+        ({"DB_PASSWORD": {"Type": "String", "Value": CANARY}}, ()),
+        ({"Item": {"password": {"S": CANARY}}}, ()),
+        ({"STRIPE_KEY": CANARY}, ("Parameters",)),
+        (["mysql", "--password", CANARY, "db"], ("Command",)),
+        (["app", f"--password={CANARY}"], ("Command",)),
+        (["sh", "-c", f"app --token {CANARY}"], ("EntryPoint",)),
+        (["curl", "-u", f"ann:{CANARY}"], ()),
+        (["curl", "-H", f"Authorization: Bearer {CANARY}"], ()),
+        (["redis-server", "--requirepass", CANARY], ()),
         (YAML, ()),
-        (f"password: {X}", ()),
+        (f"password: {CANARY}", ()),
         (json.dumps({"config": YAML}), ()),
-        (json.dumps({"a": json.dumps({"b": json.dumps({"Password": X})})}), ()),
-        (json.dumps([{"Name": "API_TOKEN", "Value": X}]), ()),
-        (f" \n{json.dumps({'headers': {'Authorization': X}})}", ()),
-        (base64.b64encode(f"#!/bin/bash\nexport DB_PASSWORD={X}\n".encode()).decode(), ("UserData",)),
-        (base64.encodebytes(f"{'echo a line' * 20}\nexport DB_PASSWORD={X}\n".encode()).decode(), ()),
-        (base64.b64encode(gzip.compress(f"password={X}".encode(), mtime=0)).decode(), ("UserData",)),
-        (base64.b64encode(base64.b64encode(f"password={X}".encode())).decode(), ()),
-        (f"write_files:\n- content: {base64.b64encode(f'DB_PASSWORD={X}'.encode()).decode()}\n", ()),
+        (json.dumps({"a": json.dumps({"b": json.dumps({"Password": CANARY})})}), ()),
+        (json.dumps([{"Name": "API_TOKEN", "Value": CANARY}]), ()),
+        (f" \n{json.dumps({'headers': {'Authorization': CANARY}})}", ()),
+        (base64.b64encode(f"#!/bin/bash\nexport DB_PASSWORD={CANARY}\n".encode()).decode(), ("UserData",)),
+        (base64.encodebytes(f"{'echo a line' * 20}\nexport DB_PASSWORD={CANARY}\n".encode()).decode(), ()),
+        (base64.b64encode(gzip.compress(f"password={CANARY}".encode(), mtime=0)).decode(), ("UserData",)),
+        (base64.b64encode(base64.b64encode(f"password={CANARY}".encode())).decode(), ()),
+        (f"write_files:\n- content: {base64.b64encode(f'DB_PASSWORD={CANARY}'.encode()).decode()}\n", ()),
         (base64.b64encode(YAML.encode()).decode(), ()),
     ],
 )  # fmt: skip
 def test_credential_in_structured_value_is_masked(value: Any, path: tuple[str, ...]) -> None:
-    text = json.dumps(shown(value, *path))
-    assert X not in text
+    text = json.dumps(mask_value(value, *path))
+    assert CANARY not in text
     assert "***" in text
 
 
@@ -157,7 +157,7 @@ def test_credential_in_structured_value_is_masked(value: Any, path: tuple[str, .
     ],
 )
 def test_similar_non_secret_is_unchanged(value: Any) -> None:
-    assert shown(value, "Properties") == value
+    assert mask_value(value, "Properties") == value
 
 
 @pytest.mark.parametrize(
@@ -171,5 +171,5 @@ def test_similar_non_secret_is_unchanged(value: Any) -> None:
     ids=lambda text: text[:12],
 )  # fmt: skip
 def test_pathological_input_completes(text: str) -> None:
-    shown(text)
-    shown([text], "Command")
+    mask_value(text)
+    mask_value([text], "Command")

@@ -13,20 +13,20 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record
-from driftwarden.secrets import Bound, Redactor, learn_live
-from driftwarden.secrets.known import recorded_credentials
-from driftwarden.secrets.parts import joined_parts
+from driftwarden.model import ResourceState
+from driftwarden.secrets import Redactor, ResolvedBaseline, register_live_secrets
+from driftwarden.secrets.known import collect_recorded_credentials
+from driftwarden.secrets.parts import extract_interpolated_secrets
 
-Make = Callable[..., Record]
-Bind = Callable[..., Bound]
+MakeRecord = Callable[..., ResourceState]
+Resolve = Callable[..., ResolvedBaseline]
 
 SECRET = 'kanari é<"9f2>&ü/x'
 REF = "{{resolve:secretsmanager:prod/db:SecretString:password}}"
 USER_REF = "{{resolve:secretsmanager:prod/db:SecretString:username}}"
 
 
-def knowing(*secrets: str) -> Redactor:
+def build_redactor(*secrets: str) -> Redactor:
     redactor = Redactor()
     for secret in secrets:
         redactor.add(secret)
@@ -35,19 +35,19 @@ def knowing(*secrets: str) -> Redactor:
 
 @pytest.mark.parametrize("name", ["password", "x", "slot7", "host", "note"])
 def test_json_secret_fields_are_redacted(name: str) -> None:
-    redactor = knowing(
+    redactor = build_redactor(
         json.dumps({name: "kanari-member-1", "deep": [{"y": "kanari-member-2"}], "n": 9082734615})
     )
     assert redactor.redact_text("kanari-member-1 kanari-member-2 9082734615") == "*** *** ***"
 
 
 def test_nested_json_string_fields_are_redacted() -> None:
-    redactor = knowing(json.dumps({"config": json.dumps({"inner": "kanari-member-3"})}))
+    redactor = build_redactor(json.dumps({"config": json.dumps({"inner": "kanari-member-3"})}))
     assert redactor.redact_text("kanari-member-3") == "***"
 
 
 @pytest.mark.parametrize(
-    "write",
+    "serialize",
     [
         json.dumps,
         lambda document: json.dumps(document, separators=(",", ":")),
@@ -55,33 +55,33 @@ def test_nested_json_string_fields_are_redacted() -> None:
         lambda document: json.dumps(json.dumps(document)),
     ],
 )
-def test_reserialized_json_secret_is_redacted(write: Callable[[Any], str]) -> None:
+def test_reserialized_json_secret_is_redacted(serialize: Callable[[Any], str]) -> None:
     document = {"user": "bob", "code": "admin"}
-    text = write(document)
-    redacted = knowing(json.dumps(document, indent=1)).redact_text(f"it is {text}")
+    text = serialize(document)
+    redacted = build_redactor(json.dumps(document, indent=1)).redact_text(f"it is {text}")
     assert "admin" not in redacted
 
 
 def test_deeply_nested_json_secret_does_not_raise() -> None:
-    knowing("[" * 5000 + "]" * 5000, '{"a":' * 3000 + "1" + "}" * 3000)
+    build_redactor("[" * 5000 + "]" * 5000, '{"a":' * 3000 + "1" + "}" * 3000)
 
 
-def upper_hex(text: str) -> str:
+def escape_upper_hex(text: str) -> str:
     return "".join(c if c.isascii() else f"\\u{ord(c):04X}" for c in text)
 
 
-def named_entities(text: str) -> str:
+def escape_named_entities(text: str) -> str:
     return "".join(f"&{codepoint2name[ord(c)]};" if ord(c) in codepoint2name else c for c in text)
 
 
-SPELLINGS: dict[str, Callable[[str], str]] = {
-    "upper case escapes": upper_hex,
-    "lower case escapes": lambda text: upper_hex(text).replace("00E9", "00e9").replace("00FC", "00fc"),
-    "escapes in JSON in JSON": lambda text: json.dumps(upper_hex(text))[1:-1],
-    "named entities": named_entities,
+ENCODERS: dict[str, Callable[[str], str]] = {
+    "upper case escapes": escape_upper_hex,
+    "lower case escapes": lambda text: escape_upper_hex(text).replace("00E9", "00e9").replace("00FC", "00fc"),
+    "escapes in JSON in JSON": lambda text: json.dumps(escape_upper_hex(text))[1:-1],
+    "named entities": escape_named_entities,
     "decimal entities": lambda text: "".join(f"&#{ord(c)};" for c in text),
     "hexadecimal entities": lambda text: "".join(f"&#x{ord(c):X};" for c in text),
-    "a mixture": lambda text: named_entities(text[:8]) + upper_hex(text[8:]),
+    "a mixture": lambda text: escape_named_entities(text[:8]) + escape_upper_hex(text[8:]),
     "percent signs everywhere": lambda text: "".join(f"%{byte:02x}" for byte in text.encode()),
     "entities of escapes": lambda text: html.escape(json.dumps(text)[1:-1]),
     "composed": lambda text: unicodedata.normalize("NFC", text),
@@ -95,15 +95,15 @@ SPELLINGS: dict[str, Callable[[str], str]] = {
 }
 
 
-@pytest.mark.parametrize("how", SPELLINGS)
-def test_encoded_secret_is_redacted(how: str) -> None:
-    spelled = SPELLINGS[how](SECRET)
-    redacted = knowing(SECRET).redact_text(f"before {spelled} after")
+@pytest.mark.parametrize("encoding", ENCODERS)
+def test_encoded_secret_is_redacted(encoding: str) -> None:
+    encoded = ENCODERS[encoding](SECRET)
+    redacted = build_redactor(SECRET).redact_text(f"before {encoded} after")
     assert redacted.replace('"', "").split() == ["before", "***", "after"]
 
 
 def test_surrounding_escapes_are_preserved() -> None:
-    assert knowing("kanari-9f2-x").redact_text('a &lt;b&gt; \\"kanari-9f2-x\\" &amp; c%20d') == (
+    assert build_redactor("kanari-9f2-x").redact_text('a &lt;b&gt; \\"kanari-9f2-x\\" &amp; c%20d') == (
         'a &lt;b&gt; \\"***\\" &amp; c%20d'
     )
 
@@ -128,18 +128,20 @@ def test_surrounding_escapes_are_preserved() -> None:
     ],
 )
 def test_interpolated_secrets_are_extracted(recorded: Any, other: Any, parts: list[str]) -> None:
-    assert list(joined_parts(recorded, other)) == parts
+    assert list(extract_interpolated_secrets(recorded, other)) == parts
 
 
-def test_old_interpolated_secret_is_redacted_elsewhere(make_record: Make, bind_to: Bind) -> None:
+def test_old_interpolated_secret_is_redacted_elsewhere(
+    make_record: MakeRecord, resolve_with: Resolve
+) -> None:
     record = make_record({"URL": f"postgres://u:{REF}@h", "Note": "x"})
-    bound = bind_to(record, **{"prod/db": "unused"})
-    learn_live({"URL": "postgres://u:kanari-old-7c1@h", "Note": "x"}, record, bound)
-    assert bound.redactor.redact_text("it was kanari-old-7c1") == "it was ***"
+    baseline = resolve_with(record, **{"prod/db": "unused"})
+    register_live_secrets({"URL": "postgres://u:kanari-old-7c1@h", "Note": "x"}, record, baseline)
+    assert baseline.redactor.redact_text("it was kanari-old-7c1") == "it was ***"
 
 
 @pytest.mark.parametrize(
-    ("sent", "captured"),
+    ("template", "captured"),
     [
         ({"Description": REF}, {"Description": "kanari-captured-1"}),
         ({"Description": "***"}, {"Description": "kanari-captured-1"}),
@@ -147,16 +149,18 @@ def test_old_interpolated_secret_is_redacted_elsewhere(make_record: Make, bind_t
         ({"Tags": [{"Key": "k", "Value": REF}]}, {"Tags": [{"Key": "k", "Value": "kanari-captured-1"}]}),
     ],
 )
-@pytest.mark.parametrize("where", ["observed", "attributes"])
+@pytest.mark.parametrize("state_field", ["observed", "attributes"])
 def test_observed_value_at_reference_path_is_collected(
-    make_record: Make, where: str, sent: Any, captured: Any
+    make_record: MakeRecord, state_field: str, template: Any, captured: Any
 ) -> None:
-    assert "kanari-captured-1" in recorded_credentials(make_record(sent, **{where: captured}))
+    assert "kanari-captured-1" in collect_recorded_credentials(
+        make_record(template, **{state_field: captured})
+    )
 
 
-def test_observed_username_is_not_collected(make_record: Make) -> None:
+def test_observed_username_is_not_collected(make_record: MakeRecord) -> None:
     record = make_record({"MasterUsername": USER_REF}, observed={"MasterUsername": "svc-orders-reader-81"})
-    assert recorded_credentials(record) == []
+    assert collect_recorded_credentials(record) == []
 
 
 def test_unreferenced_json_secret_fields_are_redacted() -> None:
@@ -166,6 +170,6 @@ def test_unreferenced_json_secret_fields_are_redacted() -> None:
 
 
 def test_secret_map_key_is_redacted() -> None:
-    redactor = knowing("kanari-key-9f2")
+    redactor = build_redactor("kanari-key-9f2")
     assert redactor.redact({"kanari-key-9f2": 1}) == {"***": 1}
     assert redactor.redact_path(("Tags", "kanari-key-9f2", "Value")) == ("Tags", "***", "Value")

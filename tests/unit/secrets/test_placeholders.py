@@ -10,16 +10,16 @@ from urllib.parse import quote
 import pytest
 
 from driftwarden.model import ABSENT, UNKNOWN, SecretText
-from driftwarden.secrets.placeholders import placeholders, smuggled, withheld
+from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder, iter_placeholders
 
 REFERENCE = "{{resolve:secretsmanager:db}}"
 
 
-def encoded(text: str) -> str:
+def encode_base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-CARRIERS: dict[str, Any] = {
+WITH_PLACEHOLDER: dict[str, Any] = {
     "whole": "***",
     "inside": "postgres://shop:***@db",
     "reference": REFERENCE,
@@ -35,19 +35,19 @@ CARRIERS: dict[str, Any] = {
     "json key": json.dumps({"***": 1}),
     "json in json": json.dumps({"a": json.dumps({"b": "x***"})}),
     "a member twice": '{"a": "***", "a": "b"}',
-    "base64": encoded("***"),
-    "base64 text": encoded(f"#!/bin/sh\nexport P={REFERENCE}\n"),
-    "base64 without padding": encoded("a ***").rstrip("="),
-    "base64 in lines": "\n".join([encoded("x" * 57), encoded("***")]),
-    "base64 of json": encoded(json.dumps({"a": json.dumps(["***"])})),
-    "base64 in json": json.dumps({"a": encoded("***")}),
-    "base64 of base64": encoded(encoded("p=***")),
+    "base64": encode_base64("***"),
+    "base64 text": encode_base64(f"#!/bin/sh\nexport P={REFERENCE}\n"),
+    "base64 without padding": encode_base64("a ***").rstrip("="),
+    "base64 in lines": "\n".join([encode_base64("x" * 57), encode_base64("***")]),
+    "base64 of json": encode_base64(json.dumps({"a": json.dumps(["***"])})),
+    "base64 in json": json.dumps({"a": encode_base64("***")}),
+    "base64 of base64": encode_base64(encode_base64("p=***")),
     "url": quote(f"p={REFERENCE}"),
     "url of json": quote(json.dumps({"a": "***"})),
     "bytes": b"export P=***",
 }
 
-HARMLESS: dict[str, Any] = {
+WITHOUT_PLACEHOLDER: dict[str, Any] = {
     "stars of a schedule": "cron(0 12 * * ? *)",
     "two stars": "src/**/*.py",
     "brackets": "{{ x }} {{resolved}}",
@@ -60,19 +60,19 @@ HARMLESS: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("value", CARRIERS.values(), ids=CARRIERS.keys())
+@pytest.mark.parametrize("value", WITH_PLACEHOLDER.values(), ids=WITH_PLACEHOLDER.keys())
 def test_placeholder_is_found_in_every_encoding(value: Any) -> None:
-    assert list(placeholders(value))
-    assert withheld({"P": value}, {"P": "by hand"})
-    assert withheld({"P": value}, {})
-    assert smuggled({"Member": value}, [{"Member": "by hand"}])
+    assert list(iter_placeholders(value))
+    assert find_new_placeholder({"P": value}, {"P": "by hand"})
+    assert find_new_placeholder({"P": value}, {})
+    assert find_request_placeholder({"Member": value}, [{"Member": "by hand"}])
 
 
-@pytest.mark.parametrize("value", HARMLESS.values(), ids=HARMLESS.keys())
+@pytest.mark.parametrize("value", WITHOUT_PLACEHOLDER.values(), ids=WITHOUT_PLACEHOLDER.keys())
 def test_ordinary_values_are_allowed(value: Any) -> None:
-    assert list(placeholders(value)) == []
-    assert withheld({"P": value}, {}) is None
-    assert smuggled({"Member": value}, []) is None
+    assert list(iter_placeholders(value)) == []
+    assert find_new_placeholder({"P": value}, {}) is None
+    assert find_request_placeholder({"Member": value}, []) is None
 
 
 STARS = "*** keep off ***"
@@ -92,7 +92,7 @@ STARS = "*** keep off ***"
     ],
 )
 def test_live_placeholder_at_same_path_is_allowed(desired: Any, live: Any) -> None:
-    assert withheld(desired, live) is None
+    assert find_new_placeholder(desired, live) is None
 
 
 @pytest.mark.parametrize(
@@ -108,27 +108,27 @@ def test_live_placeholder_at_same_path_is_allowed(desired: Any, live: Any) -> No
     ],
 )
 def test_live_placeholder_at_other_path_is_rejected(desired: Any, live: Any) -> None:
-    assert withheld(desired, live) is not None
+    assert find_new_placeholder(desired, live) is not None
 
 
 def test_request_fields_match_response_fields_by_name() -> None:
-    answers = [{"Attributes": {"DisplayName": STARS}, "Tags": [{"Key": "note", "Value": STARS}]}]
+    responses = [{"Attributes": {"DisplayName": STARS}, "Tags": [{"Key": "note", "Value": STARS}]}]
     for request in (
         {"AttributeName": "DisplayName", "AttributeValue": STARS},
         {"displayName": STARS},
         {"patchOperations": [{"op": "replace", "path": "/x/displayName", "value": STARS}]},
         {"tags": {"note": STARS}},
     ):
-        assert smuggled(request, answers) is None
+        assert find_request_placeholder(request, responses) is None
     for request in (
         {"AttributeName": "Policy", "AttributeValue": STARS},
         {"tags": {"other": STARS}},
         {"DisplayName": "***"},
     ):
-        assert smuggled(request, answers) is not None
+        assert find_request_placeholder(request, responses) is not None
 
 
 def test_placeholder_has_path_and_kind() -> None:
-    found = withheld({"a": [{"b": json.dumps({"c": REFERENCE})}]}, {})
-    assert found is not None
-    assert (found.path, found.kind) == (("a", 0, "b", "c"), "a reference that was not resolved")
+    placeholder = find_new_placeholder({"a": [{"b": json.dumps({"c": REFERENCE})}]}, {})
+    assert placeholder is not None
+    assert (placeholder.path, placeholder.kind) == (("a", 0, "b", "c"), "a reference that was not resolved")

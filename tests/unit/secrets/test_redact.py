@@ -31,19 +31,19 @@ from driftwarden.wording.plain_text import escape_controls
 CANARY = 'can/ary "q" +7é'
 
 
-def knowing(*secrets: str) -> Redactor:
+def build_redactor(*secrets: str) -> Redactor:
     redactor = Redactor()
     for secret in secrets:
         redactor.add(secret)
     return redactor
 
 
-def base64_at(shift: int, secret: str) -> str:
+def encode_at_offset(shift: int, secret: str) -> str:
     return base64.b64encode(b"x" * shift + secret.encode() + b"tail").decode()
 
 
 @pytest.mark.parametrize(
-    "spelled",
+    "encoded",
     [
         CANARY,
         CANARY.lower(),
@@ -61,16 +61,16 @@ def base64_at(shift: int, secret: str) -> str:
         repr([CANARY]),
         base64.b64encode(CANARY.encode()).decode(),
         base64.urlsafe_b64encode(CANARY.encode()).decode(),
-        base64_at(0, CANARY),
-        base64_at(1, CANARY),
-        base64_at(2, CANARY),
+        encode_at_offset(0, CANARY),
+        encode_at_offset(1, CANARY),
+        encode_at_offset(2, CANARY),
         base64.b64encode(json.dumps({"pw": CANARY}).encode()).decode(),
         f"An error occurred: queue {CANARY} does not exist",
     ],
 )
-def test_secret_is_masked_in_every_encoding(spelled: str, leaks: Callable[[str, str], bool]) -> None:
-    assert leaks(spelled, CANARY), "the leak check must detect this encoding"
-    redacted = knowing(CANARY).redact_text(f"before {spelled} after")
+def test_secret_is_masked_in_every_encoding(encoded: str, leaks: Callable[[str, str], bool]) -> None:
+    assert leaks(encoded, CANARY), "the leak check must detect this encoding"
+    redacted = build_redactor(CANARY).redact_text(f"before {encoded} after")
     assert not leaks(redacted, CANARY)
     assert redacted.startswith("before ")
     assert redacted.endswith(" after")
@@ -79,33 +79,33 @@ def test_secret_is_masked_in_every_encoding(spelled: str, leaks: Callable[[str, 
 
 def test_text_without_secrets_is_unchanged() -> None:
     text = "nothing to hide"
-    assert knowing(CANARY).redact_text(text) is text
+    assert build_redactor(CANARY).redact_text(text) is text
     assert Redactor().redact_text(text) is text
 
 
 def test_secrets_that_overlap_are_masked_as_one() -> None:
-    assert knowing("a1b2c3d4e5f6", "e5f6g7h8i9j0").redact_text("x a1b2c3d4e5f6g7h8i9j0 y") == "x *** y"
-    assert knowing("a1b2c3d4a1b2c3d4").redact_text("a1b2c3d4" * 3) == "***"
+    assert build_redactor("a1b2c3d4e5f6", "e5f6g7h8i9j0").redact_text("x a1b2c3d4e5f6g7h8i9j0 y") == "x *** y"
+    assert build_redactor("a1b2c3d4a1b2c3d4").redact_text("a1b2c3d4" * 3) == "***"
 
 
 def test_lines_of_multiline_secret_are_redacted() -> None:
     key = "-----BEGIN-----\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASC\nshort\n-----END-----"
-    assert knowing(key).redact_text("  | MIIEvQIBADANBgkqhkiG9w0BAQEFAASC |") == "  | *** |"
+    assert build_redactor(key).redact_text("  | MIIEvQIBADANBgkqhkiG9w0BAQEFAASC |") == "  | *** |"
 
 
 def test_fields_of_json_secret_are_redacted() -> None:
-    redactor = knowing('{"username": "service", "password": "canary-pw-5e", "port": 1}')
+    redactor = build_redactor('{"username": "service", "password": "canary-pw-5e", "port": 1}')
     assert redactor.redact_text("service canary-pw-5e") == "service ***"
 
 
 @pytest.mark.parametrize("text", ['{"a', "{}", '{"password": 1}', "{not json"])
 def test_secrets_that_only_resemble_json_are_plain_text(text: str) -> None:
-    assert text not in knowing(f"{text}-x9k2m4q").redact_text(f"{text}-x9k2m4q")
+    assert text not in build_redactor(f"{text}-x9k2m4q").redact_text(f"{text}-x9k2m4q")
 
 
 def test_recorded_references_stay_readable() -> None:
     reference = "{{resolve:secretsmanager:prod/db-9f3a:SecretString:password}}"
-    redactor = knowing("prod/db-9f3a")
+    redactor = build_redactor("prod/db-9f3a")
     redactor.add_references([reference])
     assert redactor.redact_text(f"prod/db-9f3a at {reference}") == f"*** at {reference}"
     assert redactor.redact_text("{{resolve:secretsmanager:prod/db-9f3a}}") == "{{resolve:secretsmanager:***}}"
@@ -114,7 +114,7 @@ def test_recorded_references_stay_readable() -> None:
 def test_json_value_is_redacted_without_mutation() -> None:
     value = {"canary-one-7f1": ["canary-one-7f1", {"a": "x canary-one-7f1"}, 1, None, True], "b": 2.5}
     before = json.dumps(value)
-    assert knowing("canary-one-7f1").redact(value) == {
+    assert build_redactor("canary-one-7f1").redact(value) == {
         "***": ["***", {"a": "x ***"}, 1, None, True],
         "b": 2.5,
     }
@@ -122,14 +122,16 @@ def test_json_value_is_redacted_without_mutation() -> None:
 
 
 def test_colliding_redacted_keys_are_numbered() -> None:
-    assert knowing("canary-one-7f1", "canary-one-7f2").redact({"canary-one-7f1": 1, "canary-one-7f2": 2}) == {
+    assert build_redactor("canary-one-7f1", "canary-one-7f2").redact(
+        {"canary-one-7f1": 1, "canary-one-7f2": 2}
+    ) == {
         "***": 1,
         "*** (2)": 2,
     }
 
 
 def test_a_number_equal_to_a_secret_is_masked() -> None:
-    assert knowing("9082734615").redact([9082734615, 19082734615, "x9082734615", "19082734615"]) == [
+    assert build_redactor("9082734615").redact([9082734615, 19082734615, "x9082734615", "19082734615"]) == [
         "***",
         19082734615,
         "x***",
@@ -157,7 +159,7 @@ def test_report_is_redacted_except_logical_ids() -> None:
     report = StackReport(
         ref=StackRef("Shop", "eu-west-1"), findings=(finding,), warnings=("w canary-one-7f1",)
     )
-    redacted = knowing("canary-one-7f1").redact_report(report)
+    redacted = build_redactor("canary-one-7f1").redact_report(report)
     assert redacted.findings[0].logical_id == "canary-one-7f1"
     result = redacted.findings[0]
     text = repr(
@@ -167,10 +169,10 @@ def test_report_is_redacted_except_logical_ids() -> None:
 
 
 def test_clear_discards_secrets() -> None:
-    redactor = knowing("canary-one-7f1")
+    redactor = build_redactor("canary-one-7f1")
     redactor.add_references(["{{resolve:ssm:/a}}"])
     before = redactor.fingerprint("x")
-    redactor.forget()
+    redactor.clear()
     assert redactor.redact_text("canary-one-7f1") == "canary-one-7f1"
     assert len({before, *(Redactor().fingerprint("x") for _ in range(8)), redactor.fingerprint("x")}) > 1
 
@@ -185,8 +187,8 @@ def test_fingerprints_are_equal_for_equal_values_within_one_scan_only() -> None:
 
 def test_safe_text_is_redacted_before_it_is_escaped() -> None:
     secret = "pw\x1b[31m\n2"
-    assert knowing(secret).safe_text(f"a{secret}\x07b") == "a***\\u0007b"
-    assert knowing(secret).safe_text(escape_controls(secret)) == "***"
+    assert build_redactor(secret).sanitize_text(f"a{secret}\x07b") == "a***\\u0007b"
+    assert build_redactor(secret).sanitize_text(escape_controls(secret)) == "***"
 
 
 def test_redactor_is_thread_safe() -> None:
@@ -194,8 +196,8 @@ def test_redactor_is_thread_safe() -> None:
     names = [f"canary-{number:03}-mark" for number in range(60)]
     failures: list[str] = []
 
-    def work(mine: list[str]) -> None:
-        for name in mine:
+    def work(batch: list[str]) -> None:
+        for name in batch:
             redactor.add(name)
             if name in redactor.redact_text(f"see {name}"):
                 failures.append(name)
@@ -215,14 +217,14 @@ SECRETS = st.text(min_size=8, max_size=14).filter(lambda text: is_distinctive(te
 @given(secret=SECRETS, before=st.text(max_size=8), after=st.text(max_size=8))
 @example(secret="s1t2s1t2s1t2", before="s1t2", after="s1t2")
 def test_secret_is_redacted_in_any_surrounding_text(secret: str, before: str, after: str) -> None:
-    redactor = knowing(secret)
-    for spell in SPELLINGS:
-        text = before + spell(secret) + after
-        assert spell(secret) not in redactor.redact_text(text)
+    redactor = build_redactor(secret)
+    for encode in ENCODERS:
+        text = before + encode(secret) + after
+        assert encode(secret) not in redactor.redact_text(text)
         assert secret not in redactor.redact_text(text)
 
 
-SPELLINGS: tuple[Callable[[str], str], ...] = (
+ENCODERS: tuple[Callable[[str], str], ...] = (
     str,
     lambda secret: json.dumps(secret)[1:-1],
     lambda secret: json.dumps(json.dumps(secret))[1:-1],
@@ -240,6 +242,6 @@ SPELLINGS: tuple[Callable[[str], str], ...] = (
     max_leaves=6,
 ))  # fmt: skip
 def test_redaction_is_idempotent(secret: str, document: Any) -> None:
-    redactor = knowing(secret)
+    redactor = build_redactor(secret)
     once = redactor.redact({"x": document, "y": f"_{secret}_"})
     assert redactor.redact(once) == once

@@ -7,48 +7,62 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record, StackState
-from driftwarden.secrets.references import Elsewhere, Reference, mentions_secrets, parse, region_of, tokens_of
+from driftwarden.model import ResourceState, StackState
+from driftwarden.secrets.references import (
+    DynamicReference,
+    RegionProblem,
+    get_reference_region,
+    iter_tokens,
+    may_contain_secrets,
+    parse_reference,
+)
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:prod/db-AbCdEf"
 
 
-def sm(name: str, key: str = "", stage: str = "", version: str = "") -> Reference:
-    return Reference(text="", service="secretsmanager", name=name, json_key=key, stage=stage, version=version)
+def build_reference(name: str, key: str = "", stage: str = "", version: str = "") -> DynamicReference:
+    return DynamicReference(
+        text="", service="secretsmanager", name=name, json_key=key, stage=stage, version=version
+    )
 
 
 @pytest.mark.parametrize(
     ("body", "expected"),
     [
-        ("secretsmanager:prod/db", sm("prod/db")),
-        ("secretsmanager:prod/db:SecretString", sm("prod/db")),
-        ("secretsmanager:prod/db:SecretString:", sm("prod/db")),
-        ("secretsmanager:prod/db:SecretString:pw", sm("prod/db", "pw")),
-        ("secretsmanager:prod/db:SecretString:pw:", sm("prod/db", "pw")),
-        ("secretsmanager:prod/db:SecretString:pw::", sm("prod/db", "pw")),
-        ("secretsmanager:prod/db:SecretString:pw:AWSPREVIOUS", sm("prod/db", "pw", "AWSPREVIOUS")),
-        ("secretsmanager:prod/db:SecretString:pw::0a1b", sm("prod/db", "pw", "", "0a1b")),
-        ("secretsmanager:prod/db:SecretString::AWSPREVIOUS", sm("prod/db", "", "AWSPREVIOUS")),
-        ("secretsmanager:prod/db:SecretBinary:pw", sm("prod/db", "pw")),
-        (f"secretsmanager:{ARN}", sm(ARN)),
-        (f"secretsmanager:{ARN}:SecretString", sm(ARN)),
-        (f"secretsmanager:{ARN}:SecretString:pw:AWSCURRENT", sm(ARN, "pw", "AWSCURRENT")),
-        ("secretsmanager:SecretString", sm("SecretString")),
-        ("secretsmanager:x:SecretStringent", sm("x:SecretStringent")),
-        ("ssm:/app/name", Reference(text="", service="ssm", name="/app/name")),
-        ("ssm:/app/name:3", Reference(text="", service="ssm", name="/app/name:3")),
+        ("secretsmanager:prod/db", build_reference("prod/db")),
+        ("secretsmanager:prod/db:SecretString", build_reference("prod/db")),
+        ("secretsmanager:prod/db:SecretString:", build_reference("prod/db")),
+        ("secretsmanager:prod/db:SecretString:pw", build_reference("prod/db", "pw")),
+        ("secretsmanager:prod/db:SecretString:pw:", build_reference("prod/db", "pw")),
+        ("secretsmanager:prod/db:SecretString:pw::", build_reference("prod/db", "pw")),
+        (
+            "secretsmanager:prod/db:SecretString:pw:AWSPREVIOUS",
+            build_reference("prod/db", "pw", "AWSPREVIOUS"),
+        ),
+        ("secretsmanager:prod/db:SecretString:pw::0a1b", build_reference("prod/db", "pw", "", "0a1b")),
+        ("secretsmanager:prod/db:SecretString::AWSPREVIOUS", build_reference("prod/db", "", "AWSPREVIOUS")),
+        ("secretsmanager:prod/db:SecretBinary:pw", build_reference("prod/db", "pw")),
+        (f"secretsmanager:{ARN}", build_reference(ARN)),
+        (f"secretsmanager:{ARN}:SecretString", build_reference(ARN)),
+        (f"secretsmanager:{ARN}:SecretString:pw:AWSCURRENT", build_reference(ARN, "pw", "AWSCURRENT")),
+        ("secretsmanager:SecretString", build_reference("SecretString")),
+        ("secretsmanager:x:SecretStringent", build_reference("x:SecretStringent")),
+        ("ssm:/app/name", DynamicReference(text="", service="ssm", name="/app/name")),
+        ("ssm:/app/name:3", DynamicReference(text="", service="ssm", name="/app/name:3")),
         (
             "ssm:arn:aws:ssm:us-east-1:111122223333:parameter/app/name:3",
-            Reference(text="", service="ssm", name="arn:aws:ssm:us-east-1:111122223333:parameter/app/name:3"),
+            DynamicReference(
+                text="", service="ssm", name="arn:aws:ssm:us-east-1:111122223333:parameter/app/name:3"
+            ),
         ),
-        ("ssm-secure:/pw:1", Reference(text="", service="ssm-secure", name="/pw:1")),
-        ("vault:x", Reference(text="", service="vault", name="x")),
-        ("nothing", Reference(text="", service="nothing", name="")),
+        ("ssm-secure:/pw:1", DynamicReference(text="", service="ssm-secure", name="/pw:1")),
+        ("vault:x", DynamicReference(text="", service="vault", name="x")),
+        ("nothing", DynamicReference(text="", service="nothing", name="")),
     ],
 )
-def test_reference_forms_are_parsed(body: str, expected: Reference) -> None:
+def test_reference_forms_are_parsed(body: str, expected: DynamicReference) -> None:
     token = f"{{{{resolve:{body}}}}}"
-    parsed = parse(token)
+    parsed = parse_reference(token)
     assert parsed.text == token
     assert (parsed.service, parsed.name, parsed.json_key, parsed.stage, parsed.version) == (
         expected.service,
@@ -71,7 +85,7 @@ def test_reference_forms_are_parsed(body: str, expected: Reference) -> None:
     ],
 )
 def test_unsupported_references_are_not_resolvable(body: str) -> None:
-    assert not parse(f"{{{{resolve:{body}}}}}").resolvable
+    assert not parse_reference(f"{{{{resolve:{body}}}}}").resolvable
 
 
 def test_tokens_are_found_in_strings_and_map_keys() -> None:
@@ -80,7 +94,7 @@ def test_tokens_are_found_in_strings_and_map_keys() -> None:
         "Url": "db://{{resolve:secretsmanager:user}}:{{resolve:secretsmanager:pw}}@host",
         "List": ["plain", {"Deep": '{"pw":"{{resolve:ssm:/deep}}"}'}],
     }
-    assert list(tokens_of(value)) == [
+    assert list(iter_tokens(value)) == [
         "{{resolve:ssm:/key}}",
         "{{resolve:secretsmanager:user}}",
         "{{resolve:secretsmanager:pw}}",
@@ -92,50 +106,50 @@ def test_tokens_are_found_in_strings_and_map_keys() -> None:
     "text", ["{{resolve:}}", "{resolve:ssm:/a}", "{{resolve:ssm:/a}", "{{ resolve:ssm:/a }}"]
 )
 def test_malformed_token_is_ignored(text: str) -> None:
-    assert list(tokens_of([text])) == []
+    assert list(iter_tokens([text])) == []
 
 
-def verdict(state: StackState, body: str) -> str | Elsewhere:
-    return region_of(parse(f"{{{{resolve:{body}}}}}"), state)
+def get_region(state: StackState, body: str) -> str | RegionProblem:
+    return get_reference_region(parse_reference(f"{{{{resolve:{body}}}}}"), state)
 
 
 def test_region_comes_from_arn_or_stack(
     make_state: Callable[..., StackState],
 ) -> None:
     state = make_state()
-    assert verdict(state, f"secretsmanager:{ARN}:SecretString:pw") == "us-east-2"
-    assert verdict(state, "ssm:arn:aws:ssm:us-east-1:111122223333:parameter/x") == "us-east-1"
-    assert verdict(state, "secretsmanager:prod/db") == "eu-west-1"
-    assert verdict(state, "ssm:/app") == "eu-west-1"
+    assert get_region(state, f"secretsmanager:{ARN}:SecretString:pw") == "us-east-2"
+    assert get_region(state, "ssm:arn:aws:ssm:us-east-1:111122223333:parameter/x") == "us-east-1"
+    assert get_region(state, "secretsmanager:prod/db") == "eu-west-1"
+    assert get_region(state, "ssm:/app") == "eu-west-1"
 
 
 def test_a_name_is_ambiguous_in_a_stack_that_reads_from_other_regions(
     make_state: Callable[..., StackState],
 ) -> None:
     state = make_state(foreign=frozenset({"us-east-1"}))
-    assert verdict(state, "secretsmanager:prod/db") is Elsewhere.AMBIGUOUS
-    assert verdict(state, "ssm:/app") is Elsewhere.AMBIGUOUS
-    assert verdict(state, f"secretsmanager:{ARN}") == "us-east-2"
+    assert get_region(state, "secretsmanager:prod/db") is RegionProblem.AMBIGUOUS
+    assert get_region(state, "ssm:/app") is RegionProblem.AMBIGUOUS
+    assert get_region(state, f"secretsmanager:{ARN}") == "us-east-2"
 
 
 def test_same_region_import_is_not_ambiguous(make_state: Callable[..., StackState]) -> None:
-    assert verdict(make_state(foreign=frozenset({"eu-west-1"})), "ssm:/app") == "eu-west-1"
+    assert get_region(make_state(foreign=frozenset({"eu-west-1"})), "ssm:/app") == "eu-west-1"
 
 
 @pytest.mark.parametrize("region", ["evil.example/", "us-east-1.attacker", "US-EAST-1", "x"])
 def test_invalid_region_is_rejected(make_state: Callable[..., StackState], region: str) -> None:
     hostile = f"secretsmanager:arn:aws:secretsmanager:{region}:1:secret:x"
-    assert verdict(make_state(), hostile) is Elsewhere.MALFORMED
+    assert get_region(make_state(), hostile) is RegionProblem.MALFORMED
 
 
 def test_an_arn_without_a_region_counts_as_a_name(make_state: Callable[..., StackState]) -> None:
-    assert verdict(make_state(), "secretsmanager:arn:aws:secretsmanager::1:secret:x") == "eu-west-1"
+    assert get_region(make_state(), "secretsmanager:arn:aws:secretsmanager::1:secret:x") == "eu-west-1"
     foreign = make_state(foreign=frozenset({"us-east-1"}))
-    assert verdict(foreign, "secretsmanager:arn:aws:secretsmanager::1:secret:x") is Elsewhere.AMBIGUOUS
+    assert get_region(foreign, "secretsmanager:arn:aws:secretsmanager::1:secret:x") is RegionProblem.AMBIGUOUS
 
 
 @pytest.mark.parametrize(
-    ("properties", "more", "expected"),
+    ("properties", "extra", "expected"),
     [
         ({"A": "plain"}, {}, False),
         ({"A": "{{resolve:ssm:/a}}"}, {}, True),
@@ -148,7 +162,7 @@ def test_an_arn_without_a_region_counts_as_a_name(make_state: Callable[..., Stac
     ],
 )
 def test_quick_check_detects_possible_secrets(
-    make_record: Callable[..., Record], properties: Any, more: Any, expected: bool
+    make_record: Callable[..., ResourceState], properties: Any, extra: Any, expected: bool
 ) -> None:
-    record = make_record(properties, **more)
-    assert mentions_secrets(record) is expected
+    record = make_record(properties, **extra)
+    assert may_contain_secrets(record) is expected

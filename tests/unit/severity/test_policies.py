@@ -7,31 +7,36 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT, Change, Level
-from driftwarden.severity.judge import judge
+from driftwarden.model import ABSENT, Change, SeverityLevel
+from driftwarden.severity.judge import classify_change
 
-OURS = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "sqs:SendMessage", "Resource": "*"}
+OWN_ACCOUNT = {
+    "Effect": "Allow",
+    "Principal": {"AWS": "111122223333"},
+    "Action": "sqs:SendMessage",
+    "Resource": "*",
+}
 
 
-def allow(actions: Any, resources: Any = "*", **more: Any) -> dict[str, Any]:
-    return {"Effect": "Allow", "Action": actions, "Resource": resources, **more}
+def allow(actions: Any, resources: Any = "*", **extra: Any) -> dict[str, Any]:
+    return {"Effect": "Allow", "Action": actions, "Resource": resources, **extra}
 
 
-def told(kind: str, before: list[Any], after: list[Any], name: str = "PolicyDocument") -> tuple[str, str]:
+def classify(kind: str, before: list[Any], after: list[Any], name: str = "PolicyDocument") -> tuple[str, str]:
     change = Change(path=(name, "Statement"), state=before, aws=after)
-    found = judge(change, f"AWS::{kind}")
-    return found.rule, found.level.value
+    result = classify_change(change, f"AWS::{kind}")
+    return result.rule, result.level.value
 
 
-class TestWhoMayCall:
+class TestResourcePolicy:
     def test_wildcard_principal_is_critical(self) -> None:
-        public = {**OURS, "Principal": "*"}
-        assert told("SQS::QueuePolicy", [OURS], [public]) == ("P-RES-PUB", "critical")
-        assert told("S3::BucketPolicy", [], [{**public, "Action": "s3:GetObject"}]) == (
+        public = {**OWN_ACCOUNT, "Principal": "*"}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [public]) == ("P-RES-PUB", "critical")
+        assert classify("S3::BucketPolicy", [], [{**public, "Action": "s3:GetObject"}]) == (
             "P-S3-POL-R",
             "critical",
         )
-        assert told("S3::BucketPolicy", [], [{**public, "Action": "s3:*"}]) == ("P-S3-POL-W", "critical")
+        assert classify("S3::BucketPolicy", [], [{**public, "Action": "s3:*"}]) == ("P-S3-POL-W", "critical")
 
     @pytest.mark.parametrize(
         "condition",
@@ -43,8 +48,8 @@ class TestWhoMayCall:
         ],
     )
     def test_wildcard_with_caller_condition_is_high(self, condition: Any) -> None:
-        bound = {**OURS, "Principal": "*", "Condition": condition}
-        assert told("SQS::QueuePolicy", [OURS], [OURS, bound]) == ("P-RES-X", "high")
+        restricted = {**OWN_ACCOUNT, "Principal": "*", "Condition": condition}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, restricted]) == ("P-RES-X", "high")
 
     @pytest.mark.parametrize(
         "condition",
@@ -59,17 +64,17 @@ class TestWhoMayCall:
         ],
     )
     def test_wildcard_with_weak_condition_is_critical(self, condition: Any) -> None:
-        loose = {**OURS, "Principal": {"AWS": "*"}, "Condition": condition}
-        assert told("SQS::QueuePolicy", [OURS], [OURS, loose]) == ("P-RES-PUB", "critical")
+        loose = {**OWN_ACCOUNT, "Principal": {"AWS": "*"}, "Condition": condition}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, loose]) == ("P-RES-PUB", "critical")
 
     def test_removed_source_condition_is_high(self) -> None:
-        service = {**OURS, "Principal": {"Service": "sns.amazonaws.com"}}
+        service = {**OWN_ACCOUNT, "Principal": {"Service": "sns.amazonaws.com"}}
         guarded = {**service, "Condition": {"ArnLike": {"aws:SourceArn": "arn:aws:sns:us-east-1:1:t"}}}
-        assert told("SQS::QueuePolicy", [guarded], [service]) == ("P-RES-SVC", "high")
+        assert classify("SQS::QueuePolicy", [guarded], [service]) == ("P-RES-SVC", "high")
 
     def test_cross_account_bucket_administration_is_high(self) -> None:
-        foreign = {**OURS, "Principal": {"AWS": "999988887777"}, "Action": "s3:PutBucketPolicy"}
-        assert told("S3::BucketPolicy", [OURS], [OURS, foreign]) == ("P-S3-POL-X", "high")
+        foreign = {**OWN_ACCOUNT, "Principal": {"AWS": "999988887777"}, "Action": "s3:PutBucketPolicy"}
+        assert classify("S3::BucketPolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, foreign]) == ("P-S3-POL-X", "high")
 
     def test_removed_tls_requirement_is_medium(self) -> None:
         deny = {
@@ -79,10 +84,10 @@ class TestWhoMayCall:
             "Resource": "*",
             "Condition": {"Bool": {"aws:SecureTransport": "false"}},
         }
-        assert told("S3::BucketPolicy", [OURS, deny], [OURS]) == ("P-S3-TLS", "medium")
+        assert classify("S3::BucketPolicy", [OWN_ACCOUNT, deny], [OWN_ACCOUNT]) == ("P-S3-TLS", "medium")
 
 
-class TestWhatAnIdentityMayDo:
+class TestIdentityPolicy:
     @pytest.mark.parametrize(
         ("statement", "rule", "level"),
         [
@@ -100,41 +105,41 @@ class TestWhatAnIdentityMayDo:
     def test_added_statement_is_classified_by_its_actions(
         self, statement: Any, rule: str, level: str
     ) -> None:
-        assert told("IAM::Policy", [], [statement]) == (rule, level)
+        assert classify("IAM::Policy", [], [statement]) == (rule, level)
 
     def test_added_inline_admin_policy_is_critical(self) -> None:
         inline = [{"PolicyName": "x", "PolicyDocument": {"Statement": [allow("*")]}}]
         change = Change(path=("Policies",), state=ABSENT, aws=inline)
-        assert judge(change, "AWS::IAM::Role").level is Level.CRITICAL
+        assert classify_change(change, "AWS::IAM::Role").level is SeverityLevel.CRITICAL
 
     def test_json_string_policy_is_parsed(self) -> None:
         text = json.dumps({"Version": "2012-10-17", "Statement": allow("*")})
         change = Change(path=("PolicyDocument",), state="{}", aws=text)
-        assert judge(change, "AWS::IAM::ManagedPolicy").rule == "A-ADMIN"
+        assert classify_change(change, "AWS::IAM::ManagedPolicy").rule == "A-ADMIN"
 
     def test_narrower_actions_are_low(self) -> None:
         wide = allow(["S3:Get*", "s3:PutObject"])
-        assert told("IAM::Policy", [wide], [allow("s3:GetObject")]) == ("A-NARROW", "low")
-        assert told("IAM::Policy", [allow("s3:GetObject")], [wide])[1] == "high"
+        assert classify("IAM::Policy", [wide], [allow("s3:GetObject")]) == ("A-NARROW", "low")
+        assert classify("IAM::Policy", [allow("s3:GetObject")], [wide])[1] == "high"
 
     def test_added_condition_is_low_and_removed_condition_is_high(self) -> None:
-        free = allow("sqs:SendMessage")
-        tied = {**free, "Condition": {"StringEquals": {"aws:SourceVpc": "vpc-1"}}}
-        assert told("IAM::Policy", [free], [tied]) == ("A-NARROW", "low")
-        assert told("IAM::Policy", [tied], [free])[1] == "high"
+        unrestricted = allow("sqs:SendMessage")
+        restricted = {**unrestricted, "Condition": {"StringEquals": {"aws:SourceVpc": "vpc-1"}}}
+        assert classify("IAM::Policy", [unrestricted], [restricted]) == ("A-NARROW", "low")
+        assert classify("IAM::Policy", [restricted], [unrestricted])[1] == "high"
 
     def test_removed_deny_is_high(self) -> None:
         deny = {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "*"}
-        assert told("IAM::Policy", [deny], []) == ("A-DENY", "high")
-        assert told("IAM::Policy", [], [deny])[1] == "low"
+        assert classify("IAM::Policy", [deny], []) == ("A-DENY", "high")
+        assert classify("IAM::Policy", [], [deny])[1] == "low"
 
     def test_existing_escalation_path_is_not_reported(self) -> None:
-        had = allow(["iam:PassRole", "lambda:*"])
-        assert told("IAM::Policy", [had], [had, allow("sqs:ListQueues")]) == ("A-WIDE", "high")
+        existing = allow(["iam:PassRole", "lambda:*"])
+        assert classify("IAM::Policy", [existing], [existing, allow("sqs:ListQueues")]) == ("A-WIDE", "high")
 
     def test_unconditional_deny_blocks_escalation(self) -> None:
         deny = {"Effect": "Deny", "Action": "iam:*", "Resource": "*"}
-        assert told("IAM::Policy", [deny], [deny, allow("iam:PutRolePolicy")])[0] != "A-ESC"
+        assert classify("IAM::Policy", [deny], [deny, allow("iam:PutRolePolicy")])[0] != "A-ESC"
 
     @pytest.mark.parametrize(
         ("arn", "rule", "level"),
@@ -146,16 +151,16 @@ class TestWhatAnIdentityMayDo:
     )
     def test_managed_policy_is_classified_by_name(self, arn: str, rule: str, level: str) -> None:
         change = Change(path=("ManagedPolicyArns",), state=[], aws=[arn])
-        found = judge(change, "AWS::IAM::Role")
-        assert (found.rule, found.level.value) == (rule, level)
-        back = judge(Change(path=("ManagedPolicyArns",), state=[arn], aws=[]), "AWS::IAM::Role")
-        assert back.level is Level.LOW
+        result = classify_change(change, "AWS::IAM::Role")
+        assert (result.rule, result.level.value) == (rule, level)
+        detached = classify_change(Change(path=("ManagedPolicyArns",), state=[arn], aws=[]), "AWS::IAM::Role")
+        assert detached.level is SeverityLevel.LOW
 
 
-BASE = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "111122223333"}}
+TRUST_STATEMENT = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "111122223333"}}
 
 
-class TestWhoMayBecomeARole:
+class TestTrustPolicy:
     @pytest.mark.parametrize(
         ("principal", "rule", "level"),
         [
@@ -166,23 +171,23 @@ class TestWhoMayBecomeARole:
         ],
     )
     def test_added_principal_is_classified_by_kind(self, principal: Any, rule: str, level: str) -> None:
-        new = {**BASE, "Principal": principal}
-        found = told("IAM::Role", [BASE], [BASE, new], "AssumeRolePolicyDocument")
-        assert found == (rule, level)
+        new = {**TRUST_STATEMENT, "Principal": principal}
+        result = classify("IAM::Role", [TRUST_STATEMENT], [TRUST_STATEMENT, new], "AssumeRolePolicyDocument")
+        assert result == (rule, level)
 
     def test_removed_external_id_is_high(self) -> None:
-        tied = {**BASE, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
-        found = told("IAM::Role", [tied], [BASE], "AssumeRolePolicyDocument")
-        assert found == ("A-TRUST-COND", "high")
+        restricted = {**TRUST_STATEMENT, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
+        result = classify("IAM::Role", [restricted], [TRUST_STATEMENT], "AssumeRolePolicyDocument")
+        assert result == ("A-TRUST-COND", "high")
 
     def test_wider_oidc_subject_is_critical(self) -> None:
         def federated(sub: str) -> dict[str, Any]:
             return {
-                **BASE,
+                **TRUST_STATEMENT,
                 "Principal": {"Federated": "token.actions.githubusercontent.com"},
                 "Condition": {"StringLike": {"token.actions.githubusercontent.com:sub": sub}},
             }
 
         before, after = [federated("repo:shop/api:ref:refs/heads/main")], [federated("repo:shop/*")]
-        found = told("IAM::Role", before, after, "AssumeRolePolicyDocument")
-        assert found == ("A-TRUST-OIDC", "critical")
+        result = classify("IAM::Role", before, after, "AssumeRolePolicyDocument")
+        assert result == ("A-TRUST-OIDC", "critical")

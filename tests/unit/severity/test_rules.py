@@ -6,24 +6,24 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT, Change, Level, Severity
-from driftwarden.severity.judge import STRICTER, judge, worst_possible
+from driftwarden.model import ABSENT, Change, Severity, SeverityLevel
+from driftwarden.severity.judge import STRICTER_REASON, classify_change, get_max_level
 from driftwarden.severity.rules import RULES
 
-ANY = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0"}
+PUBLIC_TCP = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0"}
 BUCKET_ARN = "arn:aws:s3:::shop/*"
 
 
-def verdict(kind: str, path: tuple[Any, ...], state: Any, aws: Any, **more: Any) -> Severity:
-    return judge(Change(path=path, state=state, aws=aws), f"AWS::{kind}", **more)
+def classify(kind: str, path: tuple[Any, ...], state: Any, aws: Any, **more: Any) -> Severity:
+    return classify_change(Change(path=path, state=state, aws=aws), f"AWS::{kind}", **more)
 
 
-def told(kind: str, path: tuple[Any, ...], state: Any, aws: Any) -> tuple[str, str]:
-    found = verdict(kind, path, state, aws)
-    return found.rule, found.level.value
+def get_rule_and_level(kind: str, path: tuple[Any, ...], state: Any, aws: Any) -> tuple[str, str]:
+    result = classify(kind, path, state, aws)
+    return result.rule, result.level.value
 
 
-SWITCHES = [
+WEAKENING_CASES = [
     ("S3::Bucket", "VersioningConfiguration.Status", "Enabled", "Suspended", "D-VERS", "high"),
     ("S3::Bucket", "PublicAccessBlockConfiguration.BlockPublicAcls", True, False, "P-PAB", "high"),
     ("S3::Bucket", "AccessControl", "Private", "PublicRead", "P-S3-ACL", "critical"),
@@ -66,40 +66,46 @@ SWITCHES = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), SWITCHES, ids=str)
+@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), WEAKENING_CASES, ids=str)
 def test_weakened_setting_has_expected_severity(
     kind: str, path: str, state: Any, aws: Any, rule: str, level: str
 ) -> None:
-    assert told(kind, tuple(path.split(".")), state, aws) == (rule, level)
+    assert get_rule_and_level(kind, tuple(path.split(".")), state, aws) == (rule, level)
 
 
 # Reversing these changes matches a rule too, so the result is not "stricter than the template".
-BOTH_WAYS = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
-CLOSING = [row for row in SWITCHES if row[4] not in BOTH_WAYS]
+SYMMETRIC_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
+REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in SYMMETRIC_RULES]
 
 
-@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), CLOSING, ids=str)
+@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), REVERSIBLE_CASES, ids=str)
 def test_reverse_change_is_low(kind: str, path: str, state: Any, aws: Any, rule: str, level: str) -> None:
-    found = verdict(kind, tuple(path.split(".")), aws, state)
-    assert (found.level, found.reason) == (Level.LOW, STRICTER)
+    result = classify(kind, tuple(path.split(".")), aws, state)
+    assert (result.level, result.reason) == (SeverityLevel.LOW, STRICTER_REASON)
 
 
 def test_removed_object_is_classified_by_its_fields() -> None:
     block = {"BlockPublicAcls": True, "IgnorePublicAcls": False}
-    assert told("S3::Bucket", ("PublicAccessBlockConfiguration",), block, ABSENT) == ("P-PAB", "high")
-    assert told("S3::Bucket", ("ObjectLockConfiguration",), {"Mode": "X"}, ABSENT) == ("D-LOCK", "critical")
+    assert get_rule_and_level("S3::Bucket", ("PublicAccessBlockConfiguration",), block, ABSENT) == (
+        "P-PAB",
+        "high",
+    )
+    assert get_rule_and_level("S3::Bucket", ("ObjectLockConfiguration",), {"Mode": "X"}, ABSENT) == (
+        "D-LOCK",
+        "critical",
+    )
 
 
 def test_object_gets_highest_severity_of_its_fields() -> None:
     before = {"Origins": [{"Id": "a", "DomainName": "shop.example"}], "Comment": "old"}
     after = {"Origins": [{"Id": "a", "DomainName": "evil.example"}], "Comment": "new"}
-    found = told("CloudFront::Distribution", ("DistributionConfig",), before, after)
-    assert found == ("P-CF-ORIGIN", "high")
+    result = get_rule_and_level("CloudFront::Distribution", ("DistributionConfig",), before, after)
+    assert result == ("P-CF-ORIGIN", "high")
 
 
 def test_masked_change_is_classified_by_path() -> None:
     path = ("Environment", "Variables", "API_TOKEN")
-    assert told("Lambda::Function", path, "***", "***") == ("B-ENV", "high")
+    assert get_rule_and_level("Lambda::Function", path, "***", "***") == ("B-ENV", "high")
 
 
 class TestSecurityGroups:
@@ -118,19 +124,22 @@ class TestSecurityGroups:
     def test_public_ingress_is_classified_by_port(
         self, ports: tuple[int, int], rule: str, level: str
     ) -> None:
-        opened = [{**ANY, "FromPort": ports[0], "ToPort": ports[1]}]
-        assert told("EC2::SecurityGroup", ("SecurityGroupIngress",), [], opened) == (rule, level)
+        opened = [{**PUBLIC_TCP, "FromPort": ports[0], "ToPort": ports[1]}]
+        assert get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), [], opened) == (
+            rule,
+            level,
+        )
 
     def test_all_protocols_over_ipv6_is_critical(self) -> None:
         opened = [{"IpProtocol": "-1", "CidrIpv6": "::/0"}]
-        found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), ABSENT, opened)
-        assert found == ("P-SG-ADMIN", "critical")
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), ABSENT, opened)
+        assert result == ("P-SG-ADMIN", "critical")
 
     def test_web_port_on_already_public_group_is_medium(self) -> None:
-        had = [{**ANY, "FromPort": 80, "ToPort": 80}]
-        more = [*had, {**ANY, "FromPort": 443, "ToPort": 443}]
-        found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), had, more)
-        assert found == ("P-SG-WEB", "medium")
+        existing = [{**PUBLIC_TCP, "FromPort": 80, "ToPort": 80}]
+        more = [*existing, {**PUBLIC_TCP, "FromPort": 443, "ToPort": 443}]
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), existing, more)
+        assert result == ("P-SG-WEB", "medium")
 
     def test_a_wider_network_is_high_and_a_narrower_one_low(self) -> None:
         wide, narrow = (
@@ -138,27 +147,27 @@ class TestSecurityGroups:
             for c in ("10.0.0.0/8", "10.1.0.0/16")
         )
         path = ("SecurityGroupIngress",)
-        assert told("EC2::SecurityGroup", path, narrow, wide) == ("P-SG-WIDE", "high")
-        assert told("EC2::SecurityGroup", path, wide, narrow) == ("P-SG-WIDE", "low")
+        assert get_rule_and_level("EC2::SecurityGroup", path, narrow, wide) == ("P-SG-WIDE", "high")
+        assert get_rule_and_level("EC2::SecurityGroup", path, wide, narrow) == ("P-SG-WIDE", "low")
 
     def test_description_change_is_low(self) -> None:
-        ours, theirs = ([{**ANY, "FromPort": 22, "ToPort": 22, "Description": d}] for d in "ab")
-        found = told("EC2::SecurityGroup", ("SecurityGroupIngress",), ours, theirs)
-        assert found == ("C-TEXT", "low")
+        recorded, live = ([{**PUBLIC_TCP, "FromPort": 22, "ToPort": 22, "Description": d}] for d in "ab")
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), recorded, live)
+        assert result == ("C-TEXT", "low")
 
     def test_standalone_rule_uses_recorded_ports(self) -> None:
         declared = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "10.0.0.0/8"}
-        found = verdict(
+        result = classify(
             "EC2::SecurityGroupIngress", ("CidrIp",), "10.0.0.0/8", "0.0.0.0/0", declared=declared
         )
-        assert (found.rule, found.level) == ("P-SG-ADMIN", Level.CRITICAL)
-        assert "EC2.13" in found.controls
+        assert (result.rule, result.level) == ("P-SG-ADMIN", SeverityLevel.CRITICAL)
+        assert "EC2.13" in result.controls
 
     def test_wider_egress_is_medium(self) -> None:
-        found = told(
-            "EC2::SecurityGroup", ("SecurityGroupEgress",), [], [{**ANY, "FromPort": 1, "ToPort": 2}]
+        result = get_rule_and_level(
+            "EC2::SecurityGroup", ("SecurityGroupEgress",), [], [{**PUBLIC_TCP, "FromPort": 1, "ToPort": 2}]
         )
-        assert found == ("P-SG-OUT", "medium")
+        assert result == ("P-SG-OUT", "medium")
 
 
 def test_access_control_tag_is_high() -> None:
@@ -166,14 +175,14 @@ def test_access_control_tag_is_high() -> None:
         return [{"Key": "team", "Value": value}]
 
     change = Change(path=("Tags",), state=tag("a"), aws=[])
-    assert judge(change, "AWS::SQS::Queue").level is Level.LOW
-    found = judge(change, "AWS::SQS::Queue", access_tags=frozenset({"team"}))
-    assert (found.rule, found.level) == ("C-TAGABAC", Level.HIGH)
+    assert classify_change(change, "AWS::SQS::Queue").level is SeverityLevel.LOW
+    result = classify_change(change, "AWS::SQS::Queue", access_tags=frozenset({"team"}))
+    assert (result.rule, result.level) == ("C-TAGABAC", SeverityLevel.HIGH)
 
 
 def test_potential_severity_is_highest_rule_of_type() -> None:
-    assert worst_possible("AWS::CloudTrail::Trail") is Level.CRITICAL
-    assert worst_possible("AWS::KMS::Alias").reaches(Level.HIGH)
+    assert get_max_level("AWS::CloudTrail::Trail") is SeverityLevel.CRITICAL
+    assert get_max_level("AWS::KMS::Alias").is_at_least(SeverityLevel.HIGH)
 
 
 def test_malformed_values_are_classified() -> None:
@@ -183,8 +192,8 @@ def test_malformed_values_are_classified() -> None:
     for value in (None, 5, [], {}, "", [[None]], {"Statement": "no"}, {"Effect": 3}, deep):
         for kind in ("S3::Bucket", "IAM::Role", "EC2::SecurityGroup", "Foo::Bar", ""):
             for path in (("SecurityGroupIngress",), ("ManagedPolicyArns",), ("Tags", 0), ()):
-                assert verdict(kind, path, ABSENT, value).level in Level
-                assert verdict(kind, path, value, ABSENT).level in Level
+                assert classify(kind, path, ABSENT, value).level in SeverityLevel
+                assert classify(kind, path, value, ABSENT).level in SeverityLevel
 
 
 def test_rule_and_control_ids_are_well_formed() -> None:
@@ -211,4 +220,4 @@ def test_rule_and_control_ids_are_well_formed() -> None:
 def test_controls_are_filtered_by_service(
     kind: str, path: tuple[Any, ...], state: Any, aws: Any, controls: tuple[str, ...]
 ) -> None:
-    assert verdict(kind, path, state, aws).controls == controls
+    assert classify(kind, path, state, aws).controls == controls

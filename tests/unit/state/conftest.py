@@ -54,7 +54,7 @@ def s3(aws: None) -> Any:
     return client
 
 
-class Clock:
+class FakeClock:
     """A manually advanced clock, in Unix seconds."""
 
     def __init__(self) -> None:
@@ -65,12 +65,12 @@ class Clock:
 
 
 @pytest.fixture
-def clock() -> Clock:
-    return Clock()
+def clock() -> FakeClock:
+    return FakeClock()
 
 
 @pytest.fixture
-def store(clients: Clients, s3: Any, clock: Clock) -> StateStore:
+def store(clients: Clients, s3: Any, clock: FakeClock) -> StateStore:
     return StateStore(clients, clock=clock)
 
 
@@ -90,7 +90,7 @@ def put(s3: Any) -> Put:
     return put_record
 
 
-class Faults:
+class S3FaultInjector:
     """Injects S3 failures through botocore's HTTP event hooks."""
 
     def __init__(self, clients: Clients) -> None:
@@ -105,12 +105,16 @@ class Faults:
         message: str = "",
         headers: dict[str, str] | None = None,
     ) -> None:
-        body = b"" if operation == "HeadBucket" else _error_body(code, message)
+        body = b"" if operation == "HeadBucket" else _build_error_body(code, message)
 
         def respond(request: Any, **_: Any) -> AWSResponse:
             raw = _Raw(body)
-            said = {"content-type": "application/xml", "x-amz-request-id": "TX1", **(headers or {})}
-            return AWSResponse(request.url, status, said, raw)
+            response_headers = {
+                "content-type": "application/xml",
+                "x-amz-request-id": "TX1",
+                **(headers or {}),
+            }
+            return AWSResponse(request.url, status, response_headers, raw)
 
         self._hook(operation, respond)
 
@@ -146,7 +150,7 @@ class Faults:
             client.meta.events.register_first(f"before-send.s3.{operation}", handler)
 
     def _s3_clients(self) -> list[Any]:
-        return [self._clients.reader("s3"), self._clients.writer("s3")]
+        return [self._clients.retrying_client("s3"), self._clients.single_attempt_client("s3")]
 
 
 class _Raw(io.BytesIO):
@@ -154,14 +158,14 @@ class _Raw(io.BytesIO):
         yield self.read()
 
 
-def _error_body(code: str, message: str) -> bytes:
+def _build_error_body(code: str, message: str) -> bytes:
     return f"<?xml version='1.0'?><Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
 
 
 @pytest.fixture
-def faults(clients: Clients, monkeypatch: pytest.MonkeyPatch) -> Faults:
+def faults(clients: Clients, monkeypatch: pytest.MonkeyPatch) -> S3FaultInjector:
     monkeypatch.setattr(time, "sleep", lambda seconds: None)
-    return Faults(clients)
+    return S3FaultInjector(clients)
 
 
 @pytest.fixture
@@ -172,6 +176,6 @@ def calls(clients: Clients) -> list[tuple[str, dict[str, Any]]]:
     def note(params: dict[str, Any], model: Any, **_: Any) -> None:
         seen.append((model.name, dict(params)))
 
-    for client in (clients.reader("s3"), clients.writer("s3")):
+    for client in (clients.retrying_client("s3"), clients.single_attempt_client("s3")):
         client.meta.events.register("provide-client-params.s3", note)
     return seen

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from itertools import count
 
 from driftwarden.errors import StateConflict, StateError
-from driftwarden.state.bucket import Stored, Written
+from driftwarden.state.bucket import ObjectVersion, StateObject
 
 
-class Memory:
+class FakeStateBucket:
     """An in-memory bucket. The `before_request` and `after_request` hooks may raise or block."""
 
     name = "state"
@@ -21,21 +21,21 @@ class Memory:
         self.after_request: Callable[[str], None] = lambda operation: None
         self._etags = count()
 
-    def get(self, key: str) -> Stored | None:
+    def get(self, key: str) -> StateObject | None:
         self.before_request("get")
-        found = self.objects.get(key)
+        stored = self.objects.get(key)
         self.after_request("get")
-        if found is None:
+        if stored is None:
             return None
-        return Stored(key=key, body=found[0], etag=found[1], version_id=None, last_modified=None)
+        return StateObject(key=key, body=stored[0], etag=stored[1], version_id=None, last_modified=None)
 
-    def create(self, key: str, body: bytes) -> Written:
+    def create(self, key: str, body: bytes) -> ObjectVersion:
         self.before_request("create")
         if key in self.objects:
             raise StateConflict(f"{key} is there")
         return self._write("create", key, body)
 
-    def replace(self, key: str, body: bytes, *, etag: str) -> Written:
+    def replace(self, key: str, body: bytes, *, etag: str) -> ObjectVersion:
         self.before_request("replace")
         if key not in self.objects or self.objects[key][1] != etag:
             raise StateConflict(f"{key} is another one")
@@ -43,28 +43,28 @@ class Memory:
 
     def delete(self, key: str, *, etag: str) -> None:
         self.before_request("delete")
-        found = self.objects.get(key)
-        if found and found[1] != etag:
+        stored = self.objects.get(key)
+        if stored and stored[1] != etag:
             raise StateConflict(f"{key} is another one")
         self.objects.pop(key, None)
         self.after_request("delete")
 
-    def _write(self, operation: str, key: str, body: bytes) -> Written:
+    def _write(self, operation: str, key: str, body: bytes) -> ObjectVersion:
         etag = f'"{next(self._etags)}"'
         self.objects[key] = body, etag
         self.after_request(operation)
-        return Written(etag=etag, version_id=None)
+        return ObjectVersion(etag=etag, version_id=None)
 
 
-def lost(operation: str) -> None:
+def raise_connection_lost(operation: str) -> None:
     raise StateError(f"{operation} got no response")
 
 
-class Killed(BaseException):
+class ProcessKilled(BaseException):
     """Unwinds the thread of a killed process."""
 
 
-class Process:
+class SteppedProcess:
     """A thread that pauses before each request until `step` is called."""
 
     def __init__(self, program: Callable[[], None]) -> None:
@@ -88,17 +88,17 @@ class Process:
     def pause(self) -> None:
         """Block the process's own thread until the next step."""
         if self._killed:
-            raise Killed
+            raise ProcessKilled
         self._stopped.release()
         self._go.acquire()
         if self._killed:
-            raise Killed
+            raise ProcessKilled
 
     def _run(self) -> None:
         try:
             self.pause()
             self._program()
-        except Killed:
+        except ProcessKilled:
             pass
         finally:
             self.ended = True

@@ -10,12 +10,12 @@ from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, 
 from driftwarden.errors import StateBucketError, StateConflict, StateError
 from driftwarden.model import StackRef
 from driftwarden.state import StateStore
-from driftwarden.trust import DamagedAnswer
+from driftwarden.trust import MalformedResponseError
 
 REF = StackRef("Shop", "us-east-1")
 
 
-def failure(store: StateStore) -> StateError:
+def get_load_error(store: StateStore) -> StateError:
     with pytest.raises(StateError) as caught:
         store.load(REF)
     return caught.value
@@ -23,7 +23,7 @@ def failure(store: StateStore) -> StateError:
 
 def test_denied_names_the_object_the_operation_and_the_permission(store: StateStore, faults: Any) -> None:
     faults.return_error("GetObject", 403, "AccessDenied", message="User is not authorized: kms:Decrypt")
-    error = failure(store)
+    error = get_load_error(store)
     assert isinstance(error, StateBucketError)
     for part in (
         "s3:GetObject on s3://cdkd-state-123456789012/cdkd/Shop/us-east-1/state.json was denied",
@@ -43,7 +43,7 @@ def test_denied_listing_names_the_list_permission(store: StateStore, faults: Any
 @pytest.mark.parametrize("code", ["SlowDown", "ServiceUnavailable", "Throttling"])
 def test_throttling_is_not_a_permission_error(store: StateStore, faults: Any, code: str) -> None:
     faults.return_error("GetObject", 503, code)
-    error = failure(store)
+    error = get_load_error(store)
     assert not isinstance(error, StateBucketError)
     assert "s3:GetObject" in str(error)
     assert f"throttled ({code})" in str(error)
@@ -51,13 +51,13 @@ def test_throttling_is_not_a_permission_error(store: StateStore, faults: Any, co
 
 def test_redirect_reports_wrong_region(store: StateStore, faults: Any) -> None:
     faults.return_error("GetObject", 301, "PermanentRedirect")
-    assert "another region (PermanentRedirect)" in str(failure(store))
+    assert "another region (PermanentRedirect)" in str(get_load_error(store))
 
 
 @pytest.mark.parametrize("code", ["ExpiredToken", "InvalidAccessKeyId"])
 def test_invalid_credentials_are_not_a_permission_error(store: StateStore, faults: Any, code: str) -> None:
     faults.return_error("GetObject", 400 if code == "ExpiredToken" else 403, code)
-    error = str(failure(store))
+    error = str(get_load_error(store))
     assert f"credentials ({code})" in error
     assert "Allow" not in error
 
@@ -65,7 +65,7 @@ def test_invalid_credentials_are_not_a_permission_error(store: StateStore, fault
 def test_missing_credentials_are_reported(store: StateStore, faults: Any) -> None:
     assert store.bucket.name
     faults.raise_error("GetObject", NoCredentialsError())
-    assert "credentials" in str(failure(store))
+    assert "credentials" in str(get_load_error(store))
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_missing_credentials_are_reported(store: StateStore, faults: Any) -> Non
 def test_network_error_on_read_reports_no_change(store: StateStore, faults: Any, error: Exception) -> None:
     assert store.bucket.name
     faults.raise_error("GetObject", error)
-    message = str(failure(store))
+    message = str(get_load_error(store))
     assert "s3:GetObject" in message
     assert "no response" in message
     assert "Nothing was changed" in message
@@ -86,21 +86,21 @@ def test_network_error_on_read_reports_no_change(store: StateStore, faults: Any,
 
 @pytest.mark.parametrize("operation", ["HeadBucket", "GetObject"])
 def test_malformed_response_is_reported(store: StateStore, faults: Any, operation: str) -> None:
-    faults.raise_error(operation, DamagedAnswer(operation=operation, what="an HTML page"))
-    message = str(failure(store))
+    faults.raise_error(operation, MalformedResponseError(operation=operation, defect="an HTML page"))
+    message = str(get_load_error(store))
     assert "a malformed response (an HTML page)" in message
 
 
 def test_head_bucket_error_is_translated(store: StateStore, faults: Any) -> None:
     faults.raise_error("HeadBucket", EndpointConnectionError(endpoint_url="https://s3"))
-    assert "s3:HeadBucket (s3:ListBucket) got no response" in str(failure(store)).replace(
+    assert "s3:HeadBucket (s3:ListBucket) got no response" in str(get_load_error(store)).replace(
         " on s3://cdkd-state-123456789012", ""
     )
 
 
 def test_unknown_error_message_is_escaped(store: StateStore, faults: Any) -> None:
     faults.return_error("GetObject", 500, "InternalError", message="try\n\u202eagain")
-    message = str(failure(store))
+    message = str(get_load_error(store))
     assert "InternalError: try\\u000a\\u202eagain" in message
     assert message.isprintable()
 

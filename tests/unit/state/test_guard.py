@@ -11,18 +11,18 @@ from typing import Any
 import pytest
 
 from driftwarden.errors import StateError
-from driftwarden.model import Record, StackRef
+from driftwarden.model import ResourceState, StackRef
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.hidden import hidden_places
+from driftwarden.secrets.hidden import find_secret_paths
 from driftwarden.state import LockOperation, StateStore, store
 
 SHOP = StackRef("Shop", "us-east-1")
 SECRET = "tr0ub4dor-and-3"
 REFERENCE = "{{resolve:secretsmanager:db}}"
-DRIVER = Path(store.__file__).parents[1]
+PACKAGE_ROOT = Path(store.__file__).parents[1]
 
 
-def variables(**values: Any) -> dict[str, Any]:
+def make_environment(**values: Any) -> dict[str, Any]:
     return {"Environment": {"Variables": values}}
 
 
@@ -30,13 +30,25 @@ FUNCTION = "AWS::Lambda::Function"
 MACHINE = "AWS::StepFunctions::StateMachine"
 DEFINITION = json.dumps({"StartAt": "A", "Comment": "${Password}"})
 
-PLACES: dict[str, tuple[dict[str, Any], list[str], Any]] = {
-    "at a mask": ({"properties": variables(KEY="***")}, ["Environment", "Variables", "KEY"], "live"),
-    "at a reference": ({"properties": variables(KEY=REFERENCE)}, ["Environment", "Variables", "KEY"], "live"),
+PROTECTED_PATHS: dict[str, tuple[dict[str, Any], list[str], Any]] = {
+    "at a mask": ({"properties": make_environment(KEY="***")}, ["Environment", "Variables", "KEY"], "live"),
+    "at a reference": (
+        {"properties": make_environment(KEY=REFERENCE)},
+        ["Environment", "Variables", "KEY"],
+        "live",
+    ),
     "inside of a text with a reference": ({"properties": {"Url": f"a{REFERENCE}b"}}, ["Url"], "live"),
-    "above a reference": ({"properties": variables(KEY=REFERENCE)}, ["Environment"], {"Variables": {}}),
-    "below a mask": ({"properties": {"Environment": "***"}}, ["Environment"], variables(KEY="live")),
-    "beside a reference as a key": ({"properties": variables(**{REFERENCE: "1"})}, ["Environment"], {}),
+    "above a reference": (
+        {"properties": make_environment(KEY=REFERENCE)},
+        ["Environment"],
+        {"Variables": {}},
+    ),
+    "below a mask": ({"properties": {"Environment": "***"}}, ["Environment"], make_environment(KEY="live")),
+    "beside a reference as a key": (
+        {"properties": make_environment(**{REFERENCE: "1"})},
+        ["Environment"],
+        {},
+    ),
     "in a list with a reference": ({"properties": {"Tags": [{"Value": REFERENCE}]}}, ["Tags"], []),
     "in a document with a reference": (
         {"properties": {"Doc": json.dumps({"a": REFERENCE})}},
@@ -44,14 +56,17 @@ PLACES: dict[str, tuple[dict[str, Any], list[str], Any]] = {
         json.dumps({"a": "live"}),
     ),
     "at a NoEcho leaf whose value was captured": (
-        {"properties": variables(KEY="***"), "observedProperties": variables(KEY=SECRET)}
+        {"properties": make_environment(KEY="***"), "observedProperties": make_environment(KEY=SECRET)}
         | {"noEchoLeaves": [["Environment", "Variables", "KEY"]]},
         ["Environment", "Variables", "KEY"],
         "live",
     ),
     "at a NoEcho leaf in another case": (
         {"properties": {"Environment": {"variables": {"KEY": "***"}}}}
-        | {"observedProperties": variables(KEY="old"), "noEchoLeaves": [["Environment", "variables", "KEY"]]},
+        | {
+            "observedProperties": make_environment(KEY="old"),
+            "noEchoLeaves": [["Environment", "variables", "KEY"]],
+        },
         ["Environment", "Variables", "KEY"],
         "live",
     ),
@@ -83,7 +98,7 @@ PLACES: dict[str, tuple[dict[str, Any], list[str], Any]] = {
     ),
 }
 
-VALUES: dict[str, Any] = {
+SECRET_VALUES: dict[str, Any] = {
     "a known secret": SECRET,
     "a known secret inside": f"postgres://shop:{SECRET}@db",
     "a known secret as a key": {SECRET: 1},
@@ -96,20 +111,20 @@ VALUES: dict[str, Any] = {
 }
 
 
-def changed(row: dict[str, Any], path: list[str], value: Any) -> dict[str, Any]:
+def copy_with_value(row: dict[str, Any], path: list[str], value: Any) -> dict[str, Any]:
     row = copy.deepcopy(row)
-    bag = row["observedProperties"] if "observedProperties" in row else row["properties"]
+    properties = row["observedProperties"] if "observedProperties" in row else row["properties"]
     for step in path[:-1]:
-        bag = bag.setdefault(step, {})
-    bag[path[-1]] = value
+        properties = properties.setdefault(step, {})
+    properties[path[-1]] = value
     return row
 
 
 @pytest.fixture
 def redactor() -> Redactor:
-    one = Redactor()
-    one.add(SECRET)
-    return one
+    instance = Redactor()
+    instance.add(SECRET)
+    return instance
 
 
 @pytest.fixture
@@ -131,33 +146,37 @@ def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
     return saved
 
 
-@pytest.mark.parametrize(("row", "path", "value"), PLACES.values(), ids=PLACES.keys())
+@pytest.mark.parametrize(("row", "path", "value"), PROTECTED_PATHS.values(), ids=PROTECTED_PATHS.keys())
 def test_protected_path_cannot_be_overwritten(
     save: Any, row: dict[str, Any], path: list[str], value: Any
 ) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, **row}
-    said = save(row, changed(row, path, value))
-    assert "Q." in said
-    assert "the state has a secret reference or a mask at this path" in said
-    assert "live" not in said
+    message = save(row, copy_with_value(row, path, value))
+    assert "Q." in message
+    assert "the state has a secret reference or a mask at this path" in message
+    assert "live" not in message
 
 
 def test_protected_path_cannot_be_removed(save: Any) -> None:
-    row = {"physicalId": "q", "resourceType": FUNCTION, "properties": variables(KEY=REFERENCE, MODE="a")}
-    assert save(row, {**row, "properties": variables(MODE="a")})
+    row = {
+        "physicalId": "q",
+        "resourceType": FUNCTION,
+        "properties": make_environment(KEY=REFERENCE, MODE="a"),
+    }
+    assert save(row, {**row, "properties": make_environment(MODE="a")})
     assert save(row, {**row, "properties": {}})
 
 
-@pytest.mark.parametrize("value", VALUES.values(), ids=VALUES.keys())
-@pytest.mark.parametrize("bag", ["properties", "observedProperties"])
-def test_secret_in_properties_is_rejected(save: Any, bag: str, value: Any) -> None:
+@pytest.mark.parametrize("value", SECRET_VALUES.values(), ids=SECRET_VALUES.keys())
+@pytest.mark.parametrize("properties", ["properties", "observedProperties"])
+def test_secret_in_properties_is_rejected(save: Any, properties: str, value: Any) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, "properties": {}, "observedProperties": {}}
-    said = save(row, {**row, bag: {"Description": value}})
-    assert "Description" in said
-    assert SECRET not in said
+    message = save(row, {**row, properties: {"Description": value}})
+    assert "Description" in message
+    assert SECRET not in message
 
 
-@pytest.mark.parametrize("value", VALUES.values(), ids=VALUES.keys())
+@pytest.mark.parametrize("value", SECRET_VALUES.values(), ids=SECRET_VALUES.keys())
 def test_secret_in_outputs_or_attributes_is_rejected(save: Any, value: Any) -> None:
     row = {"physicalId": "q", "resourceType": FUNCTION, "properties": {}}
     assert save(row, row, outputs={"Url": value})
@@ -168,21 +187,23 @@ def test_unprotected_sibling_can_be_written(save: Any) -> None:
     row = {
         "physicalId": "q",
         "resourceType": FUNCTION,
-        "properties": {**variables(KEY=REFERENCE, MODE="a"), "Description": "*** old ***", "Tags": []},
+        "properties": {**make_environment(KEY=REFERENCE, MODE="a"), "Description": "*** old ***", "Tags": []},
     }
-    after = changed(changed(row, ["Environment", "Variables", "MODE"], "b"), ["MemorySize"], 512)
+    after = copy_with_value(
+        copy_with_value(row, ["Environment", "Variables", "MODE"], "b"), ["MemorySize"], 512
+    )
     assert save(row, after) == ""
 
 
 def test_aliases_of_protected_property_are_protected() -> None:
-    record = Record(
+    record = ResourceState(
         logical_id="M",
         resource_type=MACHINE,
         physical_id="m",
         properties={"DefinitionString": json.dumps({"States": {"A": REFERENCE}})},
         no_echo_leaves=(("DefinitionSubstitutions", "Password"),),
     )
-    assert hidden_places(record) == {
+    assert find_secret_paths(record) == {
         ("definitionstring", "states", "a"),
         ("definition", "states", "a"),
         ("definitionsubstitutions", "password"),
@@ -195,9 +216,9 @@ def test_only_the_store_and_the_lock_write_into_the_state_bucket() -> None:
     """Any new write path must go through the secret guard."""
     writing = re.compile(r"bucket\.(?:create|replace)\(|\.put_object\(")
     users = {
-        str(module.relative_to(DRIVER))
+        str(module.relative_to(PACKAGE_ROOT))
         for package in ("state", "remedy", "secrets", "read", "compare", "commands")
-        for module in (DRIVER / package).rglob("*.py")
+        for module in (PACKAGE_ROOT / package).rglob("*.py")
         if writing.search(module.read_text(encoding="utf-8"))
     }
     assert users == {"state/bucket.py", "state/lock.py", "state/store.py"}

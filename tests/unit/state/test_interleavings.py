@@ -16,32 +16,32 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 from driftwarden.errors import LockHeld, StateConflict, StateError
 from driftwarden.model import StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
-from tests.unit.state.memory import Memory, Process, lost
+from tests.unit.state.memory import FakeStateBucket, SteppedProcess, raise_connection_lost
 
 REF = StackRef("Shop", "eu-west-1")
 LOCK, STATE = "lock.json", "state.json"
 REQUESTS = 8
 """Number of scheduling choices to enumerate. The processes then finish sequentially."""
 
-DEAD = b'{"owner": "dead", "expiresAt": 1}'
-LIVE = b'{"owner": "deploy", "expiresAt": 99999999999999}'
+EXPIRED_LOCK = b'{"owner": "dead", "expiresAt": 1}'
+ACTIVE_LOCK = b'{"owner": "deploy", "expiresAt": 99999999999999}'
 
 
-class World:
+class CounterScenario:
     """Writers that increment a counter in the state while holding the lock."""
 
     def __init__(self, lock: bytes | None = None) -> None:
-        self.bucket: Any = Memory()
+        self.bucket: Any = FakeStateBucket()
         self.now = 1_700_000_000.0
-        self.counted = 0
+        self.successful_writes = 0
         self.bucket.create(STATE, b'{"count": 0}')
         if lock:
             self.bucket.create(LOCK, lock)
-        self.processes: dict[int, Process] = {}
+        self.processes: dict[int, SteppedProcess] = {}
         self.bucket.before_request = self._stop
 
-    def start(self) -> Process:
-        process = Process(self._count_up)
+    def start(self) -> SteppedProcess:
+        process = SteppedProcess(self._increment)
         self.processes[process.thread.ident or 0] = process
         return process
 
@@ -58,81 +58,81 @@ class World:
         if process:
             process.pause()
 
-    def _count_up(self) -> None:
+    def _increment(self) -> None:
         lock = self.lock()
         with suppress(StateError):
             try:
                 lock.acquire()
                 stored = self.bucket.get(STATE)
-                more = {"count": json.loads(stored.body)["count"] + 1}
+                updated = {"count": json.loads(stored.body)["count"] + 1}
                 lock.check(REF)
-                self.bucket.replace(STATE, json.dumps(more).encode(), etag=stored.etag)
-                self.counted += 1
+                self.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
+                self.successful_writes += 1
             finally:
                 lock.release()
 
 
-def finish(*processes: Process) -> None:
+def finish(*processes: SteppedProcess) -> None:
     for process in processes:
         for _ in range(50):
             process.step()
         assert process.ended
 
 
-@pytest.mark.parametrize("found", [None, DEAD], ids=["free", "expired"])
-def test_no_interleaving_loses_a_write_or_leaks_the_lock(found: bytes | None) -> None:
+@pytest.mark.parametrize("existing_lock", [None, EXPIRED_LOCK], ids=["free", "expired"])
+def test_no_interleaving_loses_a_write_or_leaks_the_lock(existing_lock: bytes | None) -> None:
     for order in product((0, 1), repeat=REQUESTS):
-        world = World(found)
-        pair = world.start(), world.start()
+        scenario = CounterScenario(existing_lock)
+        pair = scenario.start(), scenario.start()
         for choice in order:
             pair[choice].step()
         finish(*pair)
-        assert world.count() == world.counted >= 1
-        assert LOCK not in world.bucket.objects
+        assert scenario.count() == scenario.successful_writes >= 1
+        assert LOCK not in scenario.bucket.objects
 
 
 def test_active_lock_blocks_all_writers() -> None:
     for order in product((0, 1), repeat=4):
-        world = World(LIVE)
-        pair = world.start(), world.start()
+        scenario = CounterScenario(ACTIVE_LOCK)
+        pair = scenario.start(), scenario.start()
         for choice in order:
             pair[choice].step()
         finish(*pair)
-        assert world.count() == world.counted == 0
-        assert world.bucket.objects[LOCK][0] == LIVE
+        assert scenario.count() == scenario.successful_writes == 0
+        assert scenario.bucket.objects[LOCK][0] == ACTIVE_LOCK
 
 
-@pytest.mark.parametrize("found", [None, DEAD], ids=["free", "expired"])
+@pytest.mark.parametrize("existing_lock", [None, EXPIRED_LOCK], ids=["free", "expired"])
 def test_crash_leaves_valid_state_and_expiring_lock(
-    found: bytes | None,
+    existing_lock: bytes | None,
 ) -> None:
     for steps in range(10):
-        world = World(found)
-        killed = world.start()
+        scenario = CounterScenario(existing_lock)
+        killed = scenario.start()
         for _ in range(steps):
             killed.step()
         killed.kill()
         finish(killed)
-        before = world.count()
+        before = scenario.count()
         assert before in (0, 1)
-        world.now += TIME_TO_LIVE + 1
-        finish(world.start())
-        assert world.count() == before + 1
-        assert LOCK not in world.bucket.objects
+        scenario.now += TIME_TO_LIVE + 1
+        finish(scenario.start())
+        assert scenario.count() == before + 1
+        assert LOCK not in scenario.bucket.objects
 
 
-class Locks(RuleBasedStateMachine):
+class LockStateMachine(RuleBasedStateMachine):
     """Three processes, a clock, and a connection that loses requests or responses."""
 
     index = st.integers(0, 2)
 
     def __init__(self) -> None:
         super().__init__()
-        self.world = World()
+        self.world = CounterScenario()
         self.locks = [self.world.lock() for _ in range(3)]
         self.read: list[Any] = [None] * 3
 
-    def _tried(self, index: int, call: str) -> bool:
+    def _try_call(self, index: int, call: str) -> bool:
         try:
             getattr(self.locks[index], call)()
         except StateError:
@@ -150,48 +150,48 @@ class Locks(RuleBasedStateMachine):
     def acquire(self, index: int) -> None:
         if not self._holds(index):
             self.locks[index] = self.world.lock()
-            if not self._tried(index, "acquire"):
+            if not self._try_call(index, "acquire"):
                 self.locks[index].release()
 
     @rule(index=index)
     def renew(self, index: int) -> None:
-        self._tried(index, "renew")
+        self._try_call(index, "renew")
 
     @rule(index=index)
     def release(self, index: int) -> None:
         self.locks[index].release()
 
     @rule(index=index)
-    def dies(self, index: int) -> None:
+    def crash(self, index: int) -> None:
         self.locks[index] = self.world.lock()
 
     @rule(seconds=st.sampled_from([1, 600, 1200, 1801]))
-    def time_passes(self, seconds: int) -> None:
+    def advance_clock(self, seconds: int) -> None:
         self.world.now += seconds
 
     @rule(index=index)
-    def reads(self, index: int) -> None:
+    def read_state(self, index: int) -> None:
         self.read[index] = self.world.bucket.get(STATE)
 
     @rule(index=index)
-    def writes(self, index: int) -> None:
+    def write_state(self, index: int) -> None:
         stored = self.read[index]
         if stored and self._holds(index):
-            more = {"count": json.loads(stored.body)["count"] + 1}
+            updated = {"count": json.loads(stored.body)["count"] + 1}
             with suppress(StateConflict):
-                self.world.bucket.replace(STATE, json.dumps(more).encode(), etag=stored.etag)
-                self.world.counted += 1
+                self.world.bucket.replace(STATE, json.dumps(updated).encode(), etag=stored.etag)
+                self.world.successful_writes += 1
 
     @rule(index=index, call=st.sampled_from(["acquire", "renew", "release"]), after=st.booleans())
-    def a_request_is_lost(self, index: int, call: str, after: bool) -> None:
+    def lose_request(self, index: int, call: str, after: bool) -> None:
         name = "after_request" if after else "before_request"
-        whole = getattr(self.world.bucket, name)
-        setattr(self.world.bucket, name, lost)
+        original = getattr(self.world.bucket, name)
+        setattr(self.world.bucket, name, raise_connection_lost)
         try:
             if call != "acquire" or not self._holds(index):
-                self._tried(index, call)
+                self._try_call(index, call)
         finally:
-            setattr(self.world.bucket, name, whole)
+            setattr(self.world.bucket, name, original)
 
     @invariant()
     def one_holder_at_the_most(self) -> None:
@@ -199,8 +199,8 @@ class Locks(RuleBasedStateMachine):
 
     @invariant()
     def no_write_is_lost(self) -> None:
-        assert self.world.count() == self.world.counted
+        assert self.world.count() == self.world.successful_writes
 
 
-TestLocks = Locks.TestCase
+TestLocks = LockStateMachine.TestCase
 TestLocks.settings = settings(max_examples=60, stateful_step_count=30, deadline=None)

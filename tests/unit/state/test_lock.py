@@ -17,7 +17,7 @@ BUCKET = "cdkd-state-123456789012"
 KEY = "cdkd/Shop/us-east-1/lock.json"
 SHOP = StackRef("Shop", "us-east-1")
 MINUTE = 60
-LOST = ReadTimeoutError(endpoint_url="https://s3")
+READ_TIMEOUT = ReadTimeoutError(endpoint_url="https://s3")
 
 
 @pytest.fixture
@@ -25,7 +25,7 @@ def lock(store: StateStore) -> StackLock:
     return store.lock(SHOP, LockOperation.REVERT)
 
 
-def lock_in(s3: Any) -> dict[str, Any] | None:
+def get_stored_lock(s3: Any) -> dict[str, Any] | None:
     try:
         body = orjson.loads(s3.get_object(Bucket=BUCKET, Key=KEY)["Body"].read())
     except s3.exceptions.NoSuchKey:
@@ -37,21 +37,21 @@ def put_lock(s3: Any, body: Any) -> None:
     s3.put_object(Bucket=BUCKET, Key=KEY, Body=body if isinstance(body, bytes) else orjson.dumps(body))
 
 
-def somebodys(clock: Any, *, age: float, **changes: Any) -> dict[str, Any]:
-    taken = int((clock.now - age) * 1000)
-    fields = {"owner": "ann@build:7", "timestamp": taken, "expiresAt": taken + 30 * MINUTE * 1000}
+def make_foreign_lock(clock: Any, *, age: float, **changes: Any) -> dict[str, Any]:
+    acquired_at = int((clock.now - age) * 1000)
+    fields = {"owner": "ann@build:7", "timestamp": acquired_at, "expiresAt": acquired_at + 30 * MINUTE * 1000}
     return {**fields, "operation": "deploy", **changes}
 
 
 def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any, clock: Any) -> None:
     with lock:
-        assert lock_in(s3) == {
+        assert get_stored_lock(s3) == {
             "owner": lock.owner,
             "timestamp": int(clock.now * 1000),
             "expiresAt": int(clock.now * 1000) + 30 * MINUTE * 1000,
             "operation": "drift-revert",
         }
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
 def test_operation_names_match_cdkd_format() -> None:
@@ -59,7 +59,7 @@ def test_operation_names_match_cdkd_format() -> None:
 
 
 def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: Any) -> None:
-    put_lock(s3, somebodys(clock, age=5 * MINUTE))
+    put_lock(s3, make_foreign_lock(clock, age=5 * MINUTE))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
     for part in (
@@ -71,7 +71,7 @@ def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: Any) 
         f"aws s3 rm s3://{BUCKET}/{KEY}",
     ):
         assert part in str(caught.value)
-    assert lock_in(s3) == somebodys(clock, age=5 * MINUTE)
+    assert get_stored_lock(s3) == make_foreign_lock(clock, age=5 * MINUTE)
 
 
 def test_two_of_our_own_processes_exclude_each_other(store: StateStore, lock: StackLock) -> None:
@@ -80,35 +80,35 @@ def test_two_of_our_own_processes_exclude_each_other(store: StateStore, lock: St
 
 
 def test_locks_of_other_stacks_and_regions_do_not_matter(store: StateStore, lock: StackLock) -> None:
-    elsewhere = store.lock(StackRef("Shop", "eu-west-1"), LockOperation.ACCEPT)
-    with lock, elsewhere:
+    other_lock = store.lock(StackRef("Shop", "eu-west-1"), LockOperation.ACCEPT)
+    with lock, other_lock:
         lock.check(SHOP)
-        elsewhere.check(StackRef("Shop", "eu-west-1"))
+        other_lock.check(StackRef("Shop", "eu-west-1"))
 
 
 def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: Any) -> None:
-    put_lock(s3, somebodys(clock, age=30 * MINUTE))
+    put_lock(s3, make_foreign_lock(clock, age=30 * MINUTE))
     with lock:
-        held = lock_in(s3)
-        assert held is not None
-        assert held["owner"] == lock.owner
+        stored = get_stored_lock(s3)
+        assert stored is not None
+        assert stored["owner"] == lock.owner
 
 
 def test_concurrently_renewed_lock_is_not_taken_over(
     lock: StackLock, s3: Any, clock: Any, faults: Any
 ) -> None:
-    put_lock(s3, somebodys(clock, age=31 * MINUTE))
-    renewed = somebodys(clock, age=0)
+    put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
+    renewed = make_foreign_lock(clock, age=0)
     faults.run_before("DeleteObject", lambda: put_lock(s3, renewed))
     with pytest.raises(LockHeld, match="ann@build:7"):
         lock.acquire()
-    assert lock_in(s3) == renewed
+    assert get_stored_lock(s3) == renewed
 
 
 def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
-    put_lock(s3, somebodys(clock, age=31 * MINUTE))
+    put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
     faults.run_before("DeleteObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
-    winner = somebodys(clock, age=0, owner="bob@ci:1")
+    winner = make_foreign_lock(clock, age=0, owner="bob@ci:1")
 
     def take() -> None:
         faults.run_before("PutObject", lambda: put_lock(s3, winner))
@@ -116,11 +116,11 @@ def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, clock: Any,
     faults.run_before("DeleteObject", take)
     with pytest.raises(LockHeld, match="bob@ci:1"):
         lock.acquire()
-    assert lock_in(s3) == winner
+    assert get_stored_lock(s3) == winner
 
 
 def test_concurrently_released_lock_is_acquired(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
-    put_lock(s3, somebodys(clock, age=MINUTE))
+    put_lock(s3, make_foreign_lock(clock, age=MINUTE))
     faults.run_before("GetObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     with lock:
         lock.check(SHOP)
@@ -148,7 +148,7 @@ def test_malformed_lock_blocks_with_removal_hint(lock: StackLock, s3: Any, body:
 def test_invalid_lock_fields_give_printable_message(
     lock: StackLock, s3: Any, clock: Any, changes: dict[str, Any]
 ) -> None:
-    put_lock(s3, somebodys(clock, age=0, **changes))
+    put_lock(s3, make_foreign_lock(clock, age=0, **changes))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
     assert str(caught.value).isprintable()
@@ -166,9 +166,9 @@ def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: Any) -> None:
         lock.renew()
         clock.now += 20 * MINUTE
         lock.check(SHOP)
-        held = lock_in(s3)
-        assert held is not None
-        assert held["expiresAt"] == int((clock.now + 10 * MINUTE) * 1000)
+        stored = get_stored_lock(s3)
+        assert stored is not None
+        assert stored["expiresAt"] == int((clock.now + 10 * MINUTE) * 1000)
 
 
 def test_check_fails_after_expiry(lock: StackLock, clock: Any) -> None:
@@ -179,16 +179,16 @@ def test_check_fails_after_expiry(lock: StackLock, clock: Any) -> None:
 
 
 def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any, clock: Any) -> None:
-    others = somebodys(clock, age=0)
+    foreign_lock = make_foreign_lock(clock, age=0)
     with lock:
-        put_lock(s3, others)
+        put_lock(s3, foreign_lock)
         with pytest.raises(LockHeld, match="not held any more"):
             lock.renew()
         with pytest.raises(LockHeld):
             lock.check(SHOP)
         with pytest.raises(LockHeld):
             lock.renew()
-    assert lock_in(s3) == others
+    assert get_stored_lock(s3) == foreign_lock
 
 
 def test_deleted_lock_cannot_be_renewed(lock: StackLock, s3: Any) -> None:
@@ -196,20 +196,20 @@ def test_deleted_lock_cannot_be_renewed(lock: StackLock, s3: Any) -> None:
         s3.delete_object(Bucket=BUCKET, Key=KEY)
         with pytest.raises(LockHeld):
             lock.renew()
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
 def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: Any, clock: Any) -> None:
-    others = somebodys(clock, age=0)
+    foreign_lock = make_foreign_lock(clock, age=0)
     with lock:
-        put_lock(s3, others)
-    assert lock_in(s3) == others
+        put_lock(s3, foreign_lock)
+    assert get_stored_lock(s3) == foreign_lock
 
 
 def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, clock: Any, faults: Any) -> None:
     with lock:
         clock.now += 20 * MINUTE
-        faults.run_before("PutObject", _raise(LOST))
+        faults.run_before("PutObject", _raise(READ_TIMEOUT))
         with pytest.raises(StateError, match="no response"):
             lock.renew()
         lock.check(SHOP)
@@ -222,47 +222,47 @@ def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, clock: 
 
 def test_lock_survives_lost_renewal_response(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
     with lock:
-        faults.lose_response("PutObject", LOST)
+        faults.lose_response("PutObject", READ_TIMEOUT)
         with pytest.raises(StateError, match="no response"):
             lock.renew()
         clock.now += 20 * MINUTE
         lock.renew()
         clock.now += 20 * MINUTE
         lock.check(SHOP)
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
 def test_release_works_after_lost_renewal_response(lock: StackLock, s3: Any, faults: Any, clock: Any) -> None:
     with lock:
         clock.now += MINUTE
-        faults.lose_response("PutObject", LOST)
+        faults.lose_response("PutObject", READ_TIMEOUT)
         with pytest.raises(StateError):
             lock.renew()
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
-@pytest.mark.parametrize("error", [LOST, KeyboardInterrupt()])
+@pytest.mark.parametrize("error", [READ_TIMEOUT, KeyboardInterrupt()])
 def test_an_interrupted_acquire_leaves_no_lock_behind(
     lock: StackLock, s3: Any, faults: Any, error: BaseException
 ) -> None:
     faults.lose_response("PutObject", error)
     with pytest.raises((StateError, KeyboardInterrupt)), lock:
         pass
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
 def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: Any, clock: Any) -> None:
-    put_lock(s3, somebodys(clock, age=0))
+    put_lock(s3, make_foreign_lock(clock, age=0))
     with pytest.raises(LockHeld), lock:
         pass
-    assert lock_in(s3) == somebodys(clock, age=0)
+    assert get_stored_lock(s3) == make_foreign_lock(clock, age=0)
 
 
 @pytest.mark.parametrize("error", [ValueError("x"), KeyboardInterrupt(), SystemExit(3)])
 def test_any_exception_releases_lock(lock: StackLock, s3: Any, error: BaseException) -> None:
     with pytest.raises(type(error)), lock:
         raise error
-    assert lock_in(s3) is None
+    assert get_stored_lock(s3) is None
 
 
 def test_failed_release_warns_without_masking_error(
@@ -280,21 +280,21 @@ def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: Any
         lock.acquire()
 
 
-class TestRenewalInTheBackground:
-    def held(self, store: StateStore, clock: Any) -> StackLock:
+class TestBackgroundRenewal:
+    def make_lock(self, store: StateStore, clock: Any) -> StackLock:
         return StackLock(
             store.bucket, key=KEY, ref=SHOP, operation=LockOperation.REVERT, clock=clock, renew_every=0.005
         )
 
     def test_a_long_run_keeps_its_lock(self, store: StateStore, clock: Any, s3: Any, faults: Any) -> None:
-        with self.held(store, clock) as lock:
+        with self.make_lock(store, clock) as lock:
             clock.now += 40 * MINUTE
             for _ in range(2):
                 renewed = threading.Event()
                 faults.run_before("PutObject", renewed.set)
                 assert renewed.wait(30)
             lock.check(SHOP)
-        assert lock_in(s3) is None
+        assert get_stored_lock(s3) is None
 
     def test_a_renewal_that_fails_once_is_tried_again(
         self, store: StateStore, clock: Any, faults: Any, caplog: pytest.LogCaptureFixture
@@ -303,9 +303,9 @@ class TestRenewalInTheBackground:
 
         def fail_and_expect_another() -> None:
             faults.run_before("PutObject", again.set)
-            raise LOST
+            raise READ_TIMEOUT
 
-        with self.held(store, clock):
+        with self.make_lock(store, clock):
             faults.run_before("PutObject", fail_and_expect_another)
             assert again.wait(30)
         assert "could not be renewed yet" in caplog.text
@@ -313,18 +313,18 @@ class TestRenewalInTheBackground:
     def test_a_lost_lock_stops_the_renewal_and_the_next_write(
         self, store: StateStore, clock: Any, s3: Any, faults: Any
     ) -> None:
-        others = somebodys(clock, age=0)
-        with self.held(store, clock) as lock:
-            looked = threading.Event()
-            faults.run_before("GetObject", looked.set)
-            put_lock(s3, others)
-            assert looked.wait(30)
+        foreign_lock = make_foreign_lock(clock, age=0)
+        with self.make_lock(store, clock) as lock:
+            lock_read = threading.Event()
+            faults.run_before("GetObject", lock_read.set)
+            put_lock(s3, foreign_lock)
+            assert lock_read.wait(30)
             with pytest.raises(LockHeld):
                 lock.check(SHOP)
-        assert lock_in(s3) == others
+        assert get_stored_lock(s3) == foreign_lock
 
     def test_nothing_renews_after_release(self, store: StateStore, clock: Any) -> None:
-        with self.held(store, clock):
+        with self.make_lock(store, clock):
             assert "lock-renewal" in {thread.name for thread in threading.enumerate()}
         assert "lock-renewal" not in {thread.name for thread in threading.enumerate()}
 

@@ -8,9 +8,9 @@ import orjson
 import pytest
 
 from driftwarden.errors import StateUnreadable
-from driftwarden.model import Cause, StackRef, StackState, StateOrigin
+from driftwarden.model import NotComparedCause, StackRef, StackState, StateOrigin
 from driftwarden.state import parse_state
-from driftwarden.state.schema import UNKNOWN_REGION, version_to_write
+from driftwarden.state.schema import UNKNOWN_REGION, choose_write_version
 
 REF = StackRef("Shop", "eu-west-1")
 ORIGIN = StateOrigin(bucket="states", key="cdkd/Shop/eu-west-1/state.json", etag='"e"')
@@ -20,7 +20,7 @@ def parse(document: Any, ref: StackRef = REF) -> StackState:
     return parse_state(document if isinstance(document, bytes) else orjson.dumps(document), ref, ORIGIN)
 
 
-def row(**changes: Any) -> dict[str, Any]:
+def make_row(**changes: Any) -> dict[str, Any]:
     return {
         "physicalId": "q",
         "resourceType": "AWS::SQS::Queue",
@@ -30,7 +30,7 @@ def row(**changes: Any) -> dict[str, Any]:
 
 
 def test_a_record_of_the_newest_version_is_read_field_by_field() -> None:
-    queue = row(
+    queue = make_row(
         observedProperties={"DelaySeconds": 2},
         attributes={"Arn": "arn"},
         provisionedBy="cc-api",
@@ -50,11 +50,11 @@ def test_a_record_of_the_newest_version_is_read_field_by_field() -> None:
 
 @pytest.mark.parametrize("version", range(1, 12))
 def test_every_version_from_1_to_11_is_readable(version: int) -> None:
-    assert parse({"version": version, "resources": {"Q": row()}}).version == version
+    assert parse({"version": version, "resources": {"Q": make_row()}}).version == version
 
 
 def test_a_record_without_a_version_is_version_1_with_its_defaults() -> None:
-    state = parse({"resources": {"Q": row()}})
+    state = parse({"resources": {"Q": make_row()}})
     record = state.records["Q"]
 
     assert state.version == 1
@@ -110,13 +110,13 @@ def test_empty_stack_has_no_records_or_warnings() -> None:
 def test_non_object_resources_are_unreadable(resources: Any) -> None:
     state = parse({"version": 8, "resources": resources})
     (bad,) = state.unreadable
-    assert (bad.logical_id, bad.cause) == ("(resources map)", Cause.UNREADABLE_MAP)
+    assert (bad.logical_id, bad.cause) == ("(resources map)", NotComparedCause.UNREADABLE_MAP)
     assert state.records == {}
 
 
 def test_missing_resources_field_is_unreadable() -> None:
     (bad,) = parse({"version": 8}).unreadable
-    assert bad.cause is Cause.UNREADABLE_MAP
+    assert bad.cause is NotComparedCause.UNREADABLE_MAP
 
 
 @pytest.mark.parametrize(
@@ -126,34 +126,34 @@ def test_missing_resources_field_is_unreadable() -> None:
         ([], "", "not an object"),
         (None, "", "not an object"),
         ({"physicalId": "x", "properties": {}}, "", "no resourceType"),
-        (row(resourceType=""), "", "no resourceType"),
-        (row(resourceType=5), "", "resourceType is not text"),
-        (row(properties=[]), "AWS::SQS::Queue", "properties is not an object"),
-        (row(properties=None), "AWS::SQS::Queue", "properties is not an object"),
+        (make_row(resourceType=""), "", "no resourceType"),
+        (make_row(resourceType=5), "", "resourceType is not text"),
+        (make_row(properties=[]), "AWS::SQS::Queue", "properties is not an object"),
+        (make_row(properties=None), "AWS::SQS::Queue", "properties is not an object"),
         ({"resourceType": "AWS::SQS::Queue"}, "AWS::SQS::Queue", "no properties"),
-        (row(observedProperties=[]), "AWS::SQS::Queue", "observedProperties is not an object"),
-        (row(physicalId=5), "AWS::SQS::Queue", "physicalId is not text"),
+        (make_row(observedProperties=[]), "AWS::SQS::Queue", "observedProperties is not an object"),
+        (make_row(physicalId=5), "AWS::SQS::Queue", "physicalId is not text"),
     ],
 )
 def test_malformed_row_does_not_affect_others(bad: Any, resource_type: str, reason: str) -> None:
-    state = parse({"version": 8, "resources": {"Good": row(), "Bad": bad, "AlsoGood": row()}})
+    state = parse({"version": 8, "resources": {"Good": make_row(), "Bad": bad, "AlsoGood": make_row()}})
     (unreadable,) = state.unreadable
 
     assert list(state.records) == ["Good", "AlsoGood"]
-    assert (unreadable.logical_id, unreadable.cause) == ("Bad", Cause.UNREADABLE_RECORD)
+    assert (unreadable.logical_id, unreadable.cause) == ("Bad", NotComparedCause.UNREADABLE_RECORD)
     assert unreadable.resource_type == resource_type
     assert reason in unreadable.reason
 
 
 def test_the_reason_of_a_bad_row_shows_none_of_its_values() -> None:
-    state = parse({"version": 8, "resources": {"Bad": row(properties="hunter2"), "Worse": "hunter2"}})
+    state = parse({"version": 8, "resources": {"Bad": make_row(properties="hunter2"), "Worse": "hunter2"}})
     assert len(state.unreadable) == 2
     assert "hunter2" not in repr(state.unreadable)
 
 
 @pytest.mark.parametrize("missing", [{"physicalId": None}, {"physicalId": ""}])
 def test_a_row_without_a_physical_id_stays_a_record(missing: dict[str, Any]) -> None:
-    assert parse({"resources": {"Q": row(**missing)}}).records["Q"].physical_id == ""
+    assert parse({"resources": {"Q": make_row(**missing)}}).records["Q"].physical_id == ""
 
 
 @pytest.mark.parametrize(
@@ -161,18 +161,20 @@ def test_a_row_without_a_physical_id_stays_a_record(missing: dict[str, Any]) -> 
     ["Name", {"a": 1}, ["Name"], [["Name", True]], [["Name", 1.5]], [["Name", -1]], [[]], [["a"], None]],
 )
 def test_malformed_no_echo_leaves_count_as_absent(leaves: Any) -> None:
-    state = parse({"version": 11, "resources": {"Q": row(noEchoLeaves=leaves)}})
+    state = parse({"version": 11, "resources": {"Q": make_row(noEchoLeaves=leaves)}})
     assert state.records["Q"].no_echo_leaves == ()
 
 
 @pytest.mark.parametrize("value", ["true", 1, {}, None])
 def test_only_true_refuses_a_baseline(value: Any) -> None:
-    assert not parse({"resources": {"Q": row(observedBaselineRefused=value)}}).records["Q"].baseline_refused
+    assert (
+        not parse({"resources": {"Q": make_row(observedBaselineRefused=value)}}).records["Q"].baseline_refused
+    )
 
 
 def test_unknown_fields_are_ignored() -> None:
     state = parse(
-        {"version": 8, "resources": {"Q": row(physical_id="other", future={"a": 1})}, "orphans": [1]}
+        {"version": 8, "resources": {"Q": make_row(physical_id="other", future={"a": 1})}, "orphans": [1]}
     )
     assert state.records["Q"].physical_id == "q"
 
@@ -234,6 +236,6 @@ def test_control_characters_in_names_never_reach_an_error_message() -> None:
 
 @pytest.mark.parametrize("field", ["noEchoLeaves", "noEchoAttributeNames"])
 def test_the_version_rises_to_11_only_for_a_field_of_11(field: str) -> None:
-    assert version_to_write({"resources": {"Q": row()}}, 5) == 5
-    assert version_to_write({"resources": {"Q": row(**{field: []}), "Bad": 3}}, 5) == 11
-    assert version_to_write({"resources": []}, 5) == 5
+    assert choose_write_version({"resources": {"Q": make_row()}}, 5) == 5
+    assert choose_write_version({"resources": {"Q": make_row(**{field: []}), "Bad": 3}}, 5) == 11
+    assert choose_write_version({"resources": []}, 5) == 5

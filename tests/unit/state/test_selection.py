@@ -26,13 +26,13 @@ def test_several_stacks_without_a_name_are_listed() -> None:
 
 
 def test_all_means_every_record_of_every_region() -> None:
-    assert select_stacks(ALL, every=True) == ALL
+    assert select_stacks(ALL, all_stacks=True) == ALL
 
 
 def test_all_in_one_region() -> None:
-    assert select_stacks(ALL, every=True, region="eu-west-1") == (WEB_WEST,)
+    assert select_stacks(ALL, all_stacks=True, region="eu-west-1") == (WEB_WEST,)
     with pytest.raises(StateNotFound, match=r"No stack has state in ap-south-1.*eu-west-1, us-east-1"):
-        select_stacks(ALL, every=True, region="ap-south-1")
+        select_stacks(ALL, all_stacks=True, region="ap-south-1")
 
 
 def test_names_are_deduplicated_in_order() -> None:
@@ -57,7 +57,7 @@ def test_pattern_in_wrong_region_lists_regions() -> None:
 
 def test_names_and_all_exclude_each_other() -> None:
     with pytest.raises(UsageError, match="--all"):
-        select_stacks(ALL, names=["Shop"], every=True)
+        select_stacks(ALL, names=["Shop"], all_stacks=True)
 
 
 def test_a_stack_in_two_regions_needs_stack_region() -> None:
@@ -91,7 +91,7 @@ def test_long_listing_is_truncated() -> None:
         select_stacks(many)
 
 
-@pytest.mark.parametrize("request_", [{}, {"every": True}, {"names": ["Shop"]}])
+@pytest.mark.parametrize("request_", [{}, {"all_stacks": True}, {"names": ["Shop"]}])
 def test_an_empty_bucket_holds_no_stack(request_: dict[str, Any]) -> None:
     with pytest.raises(StateNotFound, match="holds no stack"):
         select_stacks([], **request_)
@@ -105,7 +105,7 @@ def test_control_characters_are_escaped() -> None:
         assert str(caught.value).isprintable()
 
 
-class TestInTheStore:
+class TestStoreSelect:
     def test_a_named_stack_is_found_without_listing_the_bucket(
         self, store: StateStore, put: Any, calls: list[tuple[str, dict[str, Any]]]
     ) -> None:
@@ -127,7 +127,7 @@ class TestInTheStore:
 
     def test_all_and_none(self, store: StateStore, put: Any) -> None:
         put("Shop/us-east-1/state.json")
-        assert store.select() == store.select(every=True) == (SHOP,)
+        assert store.select() == store.select(all_stacks=True) == (SHOP,)
 
     @pytest.mark.parametrize("region", [None, "us-east-1"])
     def test_legacy_state_without_region_is_selected(

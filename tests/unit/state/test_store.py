@@ -17,15 +17,15 @@ from driftwarden.state.schema import UNKNOWN_REGION
 
 BUCKET = "cdkd-state-123456789012"
 SHOP = StackRef("Shop", "us-east-1")
-HERE = "Shop/us-east-1/state.json"
-LEGACY = "Shop/state.json"
+REGIONAL_KEY = "Shop/us-east-1/state.json"
+LEGACY_KEY = "Shop/state.json"
 
 
-def body_of(s3: Any, key: str) -> Any:
+def read_json(s3: Any, key: str) -> Any:
     return orjson.loads(s3.get_object(Bucket=BUCKET, Key=f"cdkd/{key}")["Body"].read())
 
 
-def keys_in(s3: Any) -> list[str]:
+def list_keys(s3: Any) -> list[str]:
     return [entry["Key"] for entry in s3.list_objects_v2(Bucket=BUCKET).get("Contents", ())]
 
 
@@ -82,20 +82,20 @@ class TestListing:
         assert [name for name, _ in calls].count("ListObjectsV2") == 2
 
     def test_a_legacy_record_that_was_migrated_is_one_stack(self, store: StateStore, put: Any) -> None:
-        put(HERE)
-        put(LEGACY, region="us-east-1")
+        put(REGIONAL_KEY)
+        put(LEGACY_KEY, region="us-east-1")
         assert store.list_stacks() == (SHOP,)
 
     def test_migrated_state_hides_legacy_state_without_region(self, store: StateStore, put: Any) -> None:
-        put(HERE)
-        put(LEGACY)
+        put(REGIONAL_KEY)
+        put(LEGACY_KEY)
         assert store.list_stacks() == (SHOP,)
 
     @pytest.mark.parametrize(
         "body", [b"{", b'{"version": 12, "region": "us-east-1"}', b"{}", b'{"region": 5}']
     )
     def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Any, body: bytes) -> None:
-        put(LEGACY, body)
+        put(LEGACY_KEY, body)
         assert store.list_stacks() == (StackRef("Shop", ""),)
 
     def test_names_with_control_characters_survive_the_listing(self, store: StateStore, put: Any) -> None:
@@ -108,10 +108,10 @@ class TestListing:
 class TestLoading:
     def test_origin_identifies_object_version(self, store: StateStore, s3: Any, put: Any) -> None:
         s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
-        put(HERE)
-        head = s3.head_object(Bucket=BUCKET, Key=f"cdkd/{HERE}")
+        put(REGIONAL_KEY)
+        head = s3.head_object(Bucket=BUCKET, Key=f"cdkd/{REGIONAL_KEY}")
         origin = store.load(SHOP).origin
-        assert (origin.bucket, origin.key, origin.etag) == (BUCKET, f"cdkd/{HERE}", head["ETag"])
+        assert (origin.bucket, origin.key, origin.etag) == (BUCKET, f"cdkd/{REGIONAL_KEY}", head["ETag"])
         assert origin.version_id == head["VersionId"]
         assert origin.last_modified == head["LastModified"].isoformat().replace("+00:00", "Z")
 
@@ -122,12 +122,12 @@ class TestLoading:
             store.load(SHOP)
 
     def test_a_legacy_record_of_the_wanted_region_is_read(self, store: StateStore, put: Any) -> None:
-        put(LEGACY, region="us-east-1")
+        put(LEGACY_KEY, region="us-east-1")
         state = store.load(SHOP)
-        assert (state.ref, state.origin.key) == (SHOP, f"cdkd/{LEGACY}")
+        assert (state.ref, state.origin.key) == (SHOP, f"cdkd/{LEGACY_KEY}")
 
     def test_a_legacy_record_of_another_region_is_not_this_stack(self, store: StateStore, put: Any) -> None:
-        put(LEGACY, region="eu-west-1")
+        put(LEGACY_KEY, region="eu-west-1")
         with pytest.raises(StateNotFound):
             store.load(SHOP)
 
@@ -135,20 +135,20 @@ class TestLoading:
     def test_a_legacy_record_without_a_region_asks_for_a_deploy(
         self, store: StateStore, put: Any, region: str
     ) -> None:
-        put(LEGACY)
+        put(LEGACY_KEY)
         with pytest.raises(StateUnreadable, match="Deploy the stack once to migrate"):
             store.load(StackRef("Shop", region))
 
     def test_the_key_of_the_current_layout_wins(self, store: StateStore, put: Any) -> None:
-        put(HERE, version=9)
-        put(LEGACY, version=1, region="us-east-1")
+        put(REGIONAL_KEY, version=9)
+        put(LEGACY_KEY, version=1, region="us-east-1")
         assert store.load(SHOP).version == 9
 
     @pytest.mark.parametrize("body", [b"{", b'{"version": 12}', b"[]"])
     def test_an_unreadable_record_is_an_error_in_either_layout(
         self, store: StateStore, put: Any, body: bytes
     ) -> None:
-        put(HERE, body)
+        put(REGIONAL_KEY, body)
         put("Old/state.json", body)
         for ref in store.list_stacks():
             with pytest.raises(StateUnreadable):
@@ -156,10 +156,10 @@ class TestLoading:
 
     def test_unknown_fields_are_preserved(self, store: StateStore, put: Any) -> None:
         document = {"version": 8, "resources": {"Q": 5}, "future": {"deep": [1, None]}}
-        put(HERE, document)
-        read = store.load_document(SHOP)
-        assert read.document == document
-        assert read.state == store.load(SHOP)
+        put(REGIONAL_KEY, document)
+        loaded = store.load_document(SHOP)
+        assert loaded.document == document
+        assert loaded.state == store.load(SHOP)
 
     def test_stacks_load_concurrently(self, clients: Clients, s3: Any, put: Any) -> None:
         names = [f"Stack{number}" for number in range(40)]
@@ -174,19 +174,23 @@ class TestLoading:
 class TestAncestors:
     CHILD = StackRef("Shop~A~B", "us-east-1")
 
-    def put_family(self, put: Any, **root: Any) -> None:
+    def put_nested_stacks(self, put: Any, **root: Any) -> None:
         put("Shop~A~B/us-east-1/state.json", parentStack="Shop~A", parentRegion="us-east-1")
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="us-east-1")
-        put(HERE, **root)
+        put(REGIONAL_KEY, **root)
 
     def test_foreign_regions_are_inherited(self, store: StateStore, put: Any) -> None:
-        self.put_family(put, imports=[{"sourceStack": "Net", "sourceRegion": "eu-west-1", "exportName": "v"}])
+        self.put_nested_stacks(
+            put, imports=[{"sourceStack": "Net", "sourceRegion": "eu-west-1", "exportName": "v"}]
+        )
         state = store.load(self.CHILD)
         assert state.foreign_regions == {"eu-west-1"}
         assert (state.parent, state.warnings) == (StackRef("Shop~A", "us-east-1"), ())
 
     def test_local_ancestors_add_no_foreign_region(self, store: StateStore, put: Any) -> None:
-        self.put_family(put, imports=[{"sourceStack": "Net", "sourceRegion": "us-east-1", "exportName": "v"}])
+        self.put_nested_stacks(
+            put, imports=[{"sourceStack": "Net", "sourceRegion": "us-east-1", "exportName": "v"}]
+        )
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
     def test_parent_region_is_inherited(self, store: StateStore, put: Any) -> None:
@@ -195,11 +199,11 @@ class TestAncestors:
         assert store.load(StackRef("Shop~A", "us-east-1")).foreign_regions == {"eu-west-1"}
 
     def test_parent_cycle_terminates(self, store: StateStore, put: Any) -> None:
-        self.put_family(put, parentStack="Shop~A~B")
+        self.put_nested_stacks(put, parentStack="Shop~A~B")
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
     def test_a_missing_ancestor_is_a_warning(self, store: StateStore, put: Any) -> None:
-        put(HERE, parentStack="hunter22", parentRegion="hunter23")
+        put(REGIONAL_KEY, parentStack="hunter22", parentRegion="hunter23")
         state = store.load(SHOP)
         (warning,) = state.warnings
         assert warning.startswith("The record of stack Shop (us-east-1) names a parent stack (parentStack")
@@ -211,7 +215,7 @@ class TestAncestors:
         self, store: StateStore, put: Any, body: bytes
     ) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop")
-        put(HERE, body)
+        put(REGIONAL_KEY, body)
         state = store.load(StackRef("Shop~A", "us-east-1"))
         (warning,) = state.warnings
         assert "refused" in warning
@@ -221,9 +225,9 @@ class TestAncestors:
 
 class TestSaving:
     def save(self, store: StateStore, ref: StackRef = SHOP, **changes: Any) -> Any:
-        read = store.load_document(ref)
+        loaded = store.load_document(ref)
         with store.lock(ref, LockOperation.ACCEPT) as lock:
-            return store.save(read, {**read.document, **changes}, lock=lock, redactor=Redactor())
+            return store.save(loaded, {**loaded.document, **changes}, lock=lock, redactor=Redactor())
 
     def test_only_the_change_and_the_time_are_written(
         self, store: StateStore, s3: Any, put: Any, clock: Any
@@ -234,12 +238,16 @@ class TestSaving:
             "resources": {"Q": {"x": [1.5, None, "é"]}},
             "future": [{}],
         }
-        put(HERE, {**before, "lastModified": 5})
+        put(REGIONAL_KEY, {**before, "lastModified": 5})
         self.save(store, outputs={"Url": "u"})
-        assert body_of(s3, HERE) == {**before, "outputs": {"Url": "u"}, "lastModified": int(clock.now * 1000)}
+        assert read_json(s3, REGIONAL_KEY) == {
+            **before,
+            "outputs": {"Url": "u"},
+            "lastModified": int(clock.now * 1000),
+        }
 
     def test_save_returns_new_etag(self, store: StateStore, s3: Any, put: Any) -> None:
-        put(HERE)
+        put(REGIONAL_KEY)
         origin = self.save(store)
         assert origin.etag == s3.head_object(Bucket=BUCKET, Key=origin.key)["ETag"]
 
@@ -247,91 +255,91 @@ class TestSaving:
     def test_the_version_read_is_kept(
         self, store: StateStore, s3: Any, put: Any, version: int, written: int
     ) -> None:
-        put(HERE, version=version)
+        put(REGIONAL_KEY, version=version)
         self.save(store)
-        assert body_of(s3, HERE)["version"] == written
+        assert read_json(s3, REGIONAL_KEY)["version"] == written
 
     def test_an_absent_version_stays_absent(self, store: StateStore, s3: Any, put: Any) -> None:
-        put(HERE, {"resources": {}})
+        put(REGIONAL_KEY, {"resources": {}})
         self.save(store)
-        assert "version" not in body_of(s3, HERE)
+        assert "version" not in read_json(s3, REGIONAL_KEY)
 
     def test_a_field_of_11_raises_the_version_to_11(self, store: StateStore, s3: Any, put: Any) -> None:
-        put(HERE)
+        put(REGIONAL_KEY)
         self.save(store, resources={"Q": {"noEchoLeaves": [["Name"]]}})
-        assert body_of(s3, HERE)["version"] == 11
+        assert read_json(s3, REGIONAL_KEY)["version"] == 11
 
     def test_concurrent_modification_is_not_overwritten(self, store: StateStore, s3: Any, put: Any) -> None:
-        put(HERE)
-        read = store.load_document(SHOP)
-        put(HERE, outputs={"by": "somebody else"})
+        put(REGIONAL_KEY)
+        loaded = store.load_document(SHOP)
+        put(REGIONAL_KEY, outputs={"by": "somebody else"})
         refused = pytest.raises(StateConflict, match=r"Shop \(us-east-1\) changed.*nothing was written")
         with store.lock(SHOP, LockOperation.ACCEPT) as lock, refused:
-            store.save(read, read.document, lock=lock, redactor=Redactor())
-        assert body_of(s3, HERE)["outputs"] == {"by": "somebody else"}
+            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+        assert read_json(s3, REGIONAL_KEY)["outputs"] == {"by": "somebody else"}
 
     def test_a_record_that_was_deleted_meanwhile_stays_deleted(
         self, store: StateStore, s3: Any, put: Any
     ) -> None:
-        put(HERE)
-        read = store.load_document(SHOP)
-        s3.delete_object(Bucket=BUCKET, Key=f"cdkd/{HERE}")
+        put(REGIONAL_KEY)
+        loaded = store.load_document(SHOP)
+        s3.delete_object(Bucket=BUCKET, Key=f"cdkd/{REGIONAL_KEY}")
         with store.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
-            store.save(read, read.document, lock=lock, redactor=Redactor())
-        assert keys_in(s3) == []
+            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+        assert list_keys(s3) == []
 
     def test_without_the_stacks_own_lock_nothing_is_written(
         self, store: StateStore, s3: Any, put: Any, clock: Any
     ) -> None:
-        put(HERE)
-        read = store.load_document(SHOP)
+        put(REGIONAL_KEY)
+        loaded = store.load_document(SHOP)
         released = store.lock(SHOP, LockOperation.ACCEPT)
         with pytest.raises(LockHeld):
-            store.save(read, read.document, lock=released, redactor=Redactor())
+            store.save(loaded, loaded.document, lock=released, redactor=Redactor())
         with (
             store.lock(StackRef("Other", "us-east-1"), LockOperation.ACCEPT) as other,
             pytest.raises(LockHeld),
         ):
-            store.save(read, read.document, lock=other, redactor=Redactor())
+            store.save(loaded, loaded.document, lock=other, redactor=Redactor())
         with store.lock(SHOP, LockOperation.ACCEPT) as expired:
             clock.now += 31 * 60
             with pytest.raises(LockHeld):
-                store.save(read, read.document, lock=expired, redactor=Redactor())
-        assert "lastModified" not in body_of(s3, HERE)
+                store.save(loaded, loaded.document, lock=expired, redactor=Redactor())
+        assert "lastModified" not in read_json(s3, REGIONAL_KEY)
 
     def test_a_legacy_record_moves_to_the_key_of_its_region(
         self, store: StateStore, s3: Any, put: Any
     ) -> None:
-        put(LEGACY, region="us-east-1", version=1)
+        put(LEGACY_KEY, region="us-east-1", version=1)
         origin = self.save(store)
-        assert origin.key == f"cdkd/{HERE}"
-        assert keys_in(s3) == [f"cdkd/{HERE}"]
-        assert body_of(s3, HERE)["version"] == 1
+        assert origin.key == f"cdkd/{REGIONAL_KEY}"
+        assert list_keys(s3) == [f"cdkd/{REGIONAL_KEY}"]
+        assert read_json(s3, REGIONAL_KEY)["version"] == 1
 
     def test_a_legacy_record_that_cannot_be_deleted_does_not_fail_the_write(
         self, store: StateStore, s3: Any, put: Any, faults: Any
     ) -> None:
-        put(LEGACY, region="us-east-1")
-        read = store.load_document(SHOP)
+        put(LEGACY_KEY, region="us-east-1")
+        loaded = store.load_document(SHOP)
         with store.lock(SHOP, LockOperation.ACCEPT) as lock:
             faults.return_error("DeleteObject", 403, "AccessDenied")
-            store.save(read, read.document, lock=lock, redactor=Redactor())
-        assert store.load(SHOP).origin.key == f"cdkd/{HERE}"
+            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+        assert store.load(SHOP).origin.key == f"cdkd/{REGIONAL_KEY}"
 
     @pytest.mark.parametrize("change", ["legacy", "current"])
     def test_a_legacy_record_that_changed_or_moved_meanwhile_is_a_conflict(
         self, store: StateStore, s3: Any, put: Any, change: str
     ) -> None:
-        put(LEGACY, region="us-east-1")
-        read = store.load_document(SHOP)
-        put(LEGACY if change == "legacy" else HERE, region="us-east-1", outputs={"new": 1})
+        put(LEGACY_KEY, region="us-east-1")
+        loaded = store.load_document(SHOP)
+        put(LEGACY_KEY if change == "legacy" else REGIONAL_KEY, region="us-east-1", outputs={"new": 1})
         with store.lock(SHOP, LockOperation.ACCEPT) as lock, pytest.raises(StateConflict):
-            store.save(read, read.document, lock=lock, redactor=Redactor())
-        assert f"cdkd/{LEGACY}" in keys_in(s3)
+            store.save(loaded, loaded.document, lock=lock, redactor=Redactor())
+        assert f"cdkd/{LEGACY_KEY}" in list_keys(s3)
 
     @pytest.mark.parametrize("value", [2**70, "\ud800", object()])
     def test_unserializable_value_is_rejected(self, store: StateStore, s3: Any, put: Any, value: Any) -> None:
-        put(HERE)
+        put(REGIONAL_KEY)
         with pytest.raises(StateError, match="nothing was written"):
             self.save(store, outputs={"x": value})
-        assert "outputs" not in body_of(s3, HERE)
+        assert "outputs" not in read_json(s3, REGIONAL_KEY)

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Record, StackRef, StackState, StateOrigin
-from driftwarden.watching.names import Names, names_of
-from driftwarden.watching.touches import Principals, touched
+from driftwarden.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.watching.names import ResourceIndex, build_resource_index
+from driftwarden.watching.touches import KnownPrincipals, match_writes
 
 ACCOUNT = "111122223333"
 QUEUE = f"https://sqs.eu-central-1.amazonaws.com/{ACCOUNT}/orders"
@@ -40,9 +40,9 @@ ATTRIBUTES: dict[str, dict[str, Any]] = {
 
 
 @pytest.fixture
-def names() -> Names:
+def index() -> ResourceIndex:
     records = {
-        name: Record(
+        name: ResourceState(
             logical_id=name,
             resource_type=kind,
             physical_id=physical_id,
@@ -57,12 +57,12 @@ def names() -> Names:
         records=records,
         origin=StateOrigin(bucket="state", key="k", etag="e"),
     )
-    return Names.model_validate_json(
-        names_of(state, account=ACCOUNT, scanner="arn:aws:lambda:...").json_bytes()
+    return ResourceIndex.model_validate_json(
+        build_resource_index(state, account=ACCOUNT, scanner="arn:aws:lambda:...").to_json_bytes()
     )
 
 
-def record(source: str, parameters: Any, **more: Any) -> dict[str, Any]:
+def make_record(source: str, parameters: Any, **more: Any) -> dict[str, Any]:
     return {
         "eventSource": f"{source}.amazonaws.com",
         "eventName": "Write",
@@ -76,8 +76,10 @@ def record(source: str, parameters: Any, **more: Any) -> dict[str, Any]:
     }
 
 
-def found(names: Names, event: dict[str, Any], principals: Principals | None = None) -> set[str]:
-    return {touch.logical_id for _, touch in touched(event, [names], principals or Principals())}
+def match_ids(
+    index: ResourceIndex, event: dict[str, Any], principals: KnownPrincipals | None = None
+) -> set[str]:
+    return {write.logical_id for _, write in match_writes(event, [index], principals or KnownPrincipals())}
 
 
 @pytest.mark.parametrize(
@@ -98,15 +100,15 @@ def found(names: Names, event: dict[str, Any], principals: Principals | None = N
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_write_matches_resource_and_children(
-    names: Names, source: str, parameters: Any, expected: set[str]
+    index: ResourceIndex, source: str, parameters: Any, expected: set[str]
 ) -> None:
     region = "us-east-1" if source == "iam" else "eu-central-1"
-    assert found(names, record(source, parameters, awsRegion=region)) == expected
+    assert match_ids(index, make_record(source, parameters, awsRegion=region)) == expected
 
 
-def test_matches_resources_field(names: Names) -> None:
-    event = record("sns", None, resources=[{"ARN": TOPIC, "accountId": ACCOUNT}])
-    assert found(names, event) == {"News"}
+def test_matches_resources_field(index: ResourceIndex) -> None:
+    event = make_record("sns", None, resources=[{"ARN": TOPIC, "accountId": ACCOUNT}])
+    assert match_ids(index, event) == {"News"}
 
 
 @pytest.mark.parametrize(
@@ -132,40 +134,56 @@ def test_matches_resources_field(names: Names) -> None:
         "no time",
     ],
 )
-def test_unrelated_event_matches_nothing(names: Names, more: dict[str, Any]) -> None:
-    assert found(names, record("sqs", {"queueUrl": QUEUE}) | more) == set()
+def test_unrelated_event_matches_nothing(index: ResourceIndex, more: dict[str, Any]) -> None:
+    assert match_ids(index, make_record("sqs", {"queueUrl": QUEUE}) | more) == set()
 
 
-def test_own_revert_is_ignored(names: Names) -> None:
-    own = Principals(own=frozenset({WRITER}))
-    assert found(names, record("sqs", {"queueUrl": QUEUE}, userIdentity=session(WRITER)), own) == set()
-    assert found(names, record("sqs", {"queueUrl": QUEUE}, userIdentity=session(PIPELINE)), own) != set()
+def test_own_revert_is_ignored(index: ResourceIndex) -> None:
+    principals = KnownPrincipals(revert_roles=frozenset({WRITER}))
+    assert (
+        match_ids(
+            index,
+            make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(WRITER)),
+            principals,
+        )
+        == set()
+    )
+    assert (
+        match_ids(
+            index,
+            make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(PIPELINE)),
+            principals,
+        )
+        != set()
+    )
 
 
 @pytest.mark.parametrize("pattern", [PIPELINE, f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"])
-def test_deployer_write_is_marked(names: Names, pattern: str) -> None:
-    event = record("sns", {"topicArn": TOPIC}, userIdentity=session(PIPELINE))
-    ((_, touch),) = touched(event, [names], Principals(deployers=[pattern]))
-    assert touch.deployer
-    other = record("sns", {"topicArn": TOPIC}, userIdentity=session(WRITER))
-    ((_, touch),) = touched(other, [names], Principals(deployers=[pattern]))
-    assert not touch.deployer
+def test_deployer_write_is_marked(index: ResourceIndex, pattern: str) -> None:
+    event = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(PIPELINE))
+    ((_, write),) = match_writes(event, [index], KnownPrincipals(deployers=[pattern]))
+    assert write.deployer
+    other = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(WRITER))
+    ((_, write),) = match_writes(other, [index], KnownPrincipals(deployers=[pattern]))
+    assert not write.deployer
 
 
-@pytest.mark.parametrize("odd", [None, "x", 3, [], {"sessionContext": "x"}, {"arn": 5}])
-def test_malformed_identity_is_tolerated(names: Names, odd: Any) -> None:
-    event = record("sns", {"topicArn": TOPIC}, userIdentity=odd)
-    assert found(names, event, Principals(deployers=["*x"], own=frozenset({WRITER}))) == {"News"}
+@pytest.mark.parametrize("identity", [None, "x", 3, [], {"sessionContext": "x"}, {"arn": 5}])
+def test_malformed_identity_is_tolerated(index: ResourceIndex, identity: Any) -> None:
+    event = make_record("sns", {"topicArn": TOPIC}, userIdentity=identity)
+    assert match_ids(index, event, KnownPrincipals(deployers=["*x"], revert_roles=frozenset({WRITER}))) == {
+        "News"
+    }
 
 
-def test_index_contains_no_ids_or_attributes(names: Names) -> None:
-    text = names.json_bytes().decode()
+def test_index_contains_no_ids_or_attributes(index: ResourceIndex) -> None:
+    text = index.to_json_bytes().decode()
     for secret in ("orders", "sg-1", "correct-horse-battery", "worker"):
         assert secret not in text.replace("arn:aws:lambda:...", "")
-    assert "Login" not in {one.logical_id for one in names.resources}
+    assert "Login" not in {resource.logical_id for resource in index.resources}
 
 
-def session(role: str) -> dict[str, Any]:
+def make_role_identity(role: str) -> dict[str, Any]:
     name = role.rpartition("/")[2]
     return {
         "type": "AssumedRole",

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from driftwarden.wording.lists import one_sided
+from driftwarden.wording.lists import diff_lists
 
 
 @pytest.mark.parametrize(
@@ -24,12 +24,12 @@ from driftwarden.wording.lists import one_sided
 def test_returns_removed_and_added_elements(
     state: list[Any], aws: list[Any], removed: list[Any], added: list[Any]
 ) -> None:
-    assert one_sided(state, aws) == (removed, added)
+    assert diff_lists(state, aws) == (removed, added)
 
 
 @given(st.lists(st.integers(0, 5)), st.lists(st.integers(0, 5)))
 def test_applying_diff_yields_live_list(state: list[int], aws: list[int]) -> None:
-    removed, added = one_sided(state, aws)
+    removed, added = diff_lists(state, aws)
     for element in removed:
         state = [*state]
         state.remove(element)

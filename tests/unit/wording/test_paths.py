@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from driftwarden.model import Path
-from driftwarden.wording.paths import dotted
+from driftwarden.wording.paths import format_path
 
 
 @pytest.mark.parametrize(
@@ -21,4 +21,4 @@ from driftwarden.wording.paths import dotted
     ],
 )
 def test_keys_use_dots_and_indexes_use_brackets(path: Path, text: str) -> None:
-    assert dotted(path) == text
+    assert format_path(path) == text

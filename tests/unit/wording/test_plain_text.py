@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from driftwarden.wording.plain_text import escape_controls, escape_json, says_something
+from driftwarden.wording.plain_text import escape_controls, escape_json, has_readable_text
 
 HOSTILE = {
     "colour": "\x1b[31m",
@@ -85,9 +85,9 @@ def test_a_json_document_keeps_its_meaning_and_its_lines(document: object, inden
     "text", ["", "  ", "...", "-", "\u200b\u2060", "\u2800\u2800", "\u3164\u3164\u115f", "?!", "x"]
 )
 def test_text_without_words_is_not_readable(text: str) -> None:
-    assert not says_something(text)
+    assert not has_readable_text(text)
 
 
 @pytest.mark.parametrize("text", ["no", "CR-1", "\u4fee\u6b63", "\u043d\u0435\u0442", "... 42"])
 def test_short_words_are_readable(text: str) -> None:
-    assert says_something(text)
+    assert has_readable_text(text)

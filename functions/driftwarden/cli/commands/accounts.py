@@ -9,33 +9,33 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
-from driftwarden.cli.commands.detect import Presentation, tell
-from driftwarden.cli.commands.session import FAILED, Session, ignore_rules
-from driftwarden.cli.commands.sweep import Stacks
+from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
+from driftwarden.cli.commands.session import FAILED, CommandSession, load_ignore_rules
+from driftwarden.cli.commands.sweep import AccountStacks
 from driftwarden.errors import DriftwardenError, StateNotFound
 from driftwarden.exit_status import CLEAN
-from driftwarden.fleet.places import Place, unmatched
+from driftwarden.fleet.places import StateSource, find_unmatched_patterns
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
-from driftwarden.read.limits import Limits
+from driftwarden.read.limits import RateLimiter
 from driftwarden.scan import ScanSettings
-from driftwarden.state.selection import suggestion
-from driftwarden.wording.names import s3_uri, shown
+from driftwarden.state.selection import suggest_names
+from driftwarden.wording.names import format_s3_uri, format_untrusted
 
-_AT_ONCE: Final = 16
+_MAX_CONCURRENT_LISTINGS: Final = 16
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Fleet:
+class FleetContext:
     """A fleet's state sources, the session used for output, and a factory for per-source sessions."""
 
-    places: Sequence[Place]
-    session: Session
-    session_of: Callable[[Place], Session]
+    sources: Sequence[StateSource]
+    session: CommandSession
+    create_session: Callable[[StateSource], CommandSession]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Opened:
+class StateBucketListing:
     """The result of listing one state bucket.
 
     Attributes:
@@ -44,116 +44,125 @@ class Opened:
         error: Why the bucket could not be listed; empty on success.
     """
 
-    place: Place
-    session: Session
+    source: StateSource
+    session: CommandSession
     names: frozenset[str] = frozenset()
     refs: tuple[StackRef, ...] = ()
-    problem: str = ""
+    error: str = ""
 
-    def id_of(self, ref: StackRef) -> StackId:
+    def get_stack_id(self, ref: StackRef) -> StackId:
         """Return the account-qualified id of a stack in this bucket."""
-        return StackId.of(ref, self.session.clients.account_id)
+        return StackId.from_ref(ref, self.session.clients.account_id)
 
     @property
-    def records(self) -> str:
+    def state_uri(self) -> str:
         """S3 URI of the state prefix."""
-        return s3_uri(self.session.store.bucket.name, self.place.state_prefix)
+        return format_s3_uri(self.session.store.bucket.name, self.source.state_prefix)
 
 
-def drift_fleet(
-    fleet: Fleet,
+def detect_fleet_drift(
+    fleet: FleetContext,
     names: Sequence[str],
     settings: ScanSettings,
     *,
     ignore_file: Path | None = None,
-    presentation: Presentation | None = None,
+    presentation: ReportOptions | None = None,
 ) -> int:
     """Scan the stacks of every state source in order and return the exit code.
 
     An unreadable source prints a warning and fails the run; the others are still scanned. Without
     `ignore_file`, each source uses the ignore rules in its own bucket.
     """
-    found = open_places(fleet)
-    faults = list(problems(found))
-    for fault in faults:
-        fleet.session.out.warn(fault)
+    listings = list_state_buckets(fleet)
+    errors = list(find_listing_errors(listings))
+    for error in errors:
+        fleet.session.out.warn(error)
     accounts = [
-        Stacks(
-            session=one.session,
-            refs=one.refs,
-            settings=replace(settings, ignore=ignore_rules(one.session, ignore_file)),
-            account=one.session.clients.account_id,
+        AccountStacks(
+            session=listing.session,
+            refs=listing.refs,
+            settings=replace(settings, ignore=load_ignore_rules(listing.session, ignore_file)),
+            account=listing.session.clients.account_id,
         )
-        for one in chosen_stacks(found, names)
-        if one.refs
+        for listing in select_fleet_stacks(listings, names)
+        if listing.refs
     ]
     if not accounts:
         raise StateNotFound("The fleet has no stacks to scan. Check the fleet file.")
-    status = tell(fleet.session, accounts, presentation or Presentation())
-    return FAILED if faults else status
+    status = scan_and_report(fleet.session, accounts, presentation or ReportOptions())
+    return FAILED if errors else status
 
 
-def list_fleet(fleet: Fleet, names: Sequence[str]) -> int:
+def list_fleet(fleet: FleetContext, names: Sequence[str]) -> int:
     """Print the fleet's stacks, one per line or as a JSON array of {stack, region, account, owner}."""
-    found = open_places(fleet)
-    faults = list(problems(found))
-    for fault in faults:
-        fleet.session.out.warn(fault)
+    listings = list_state_buckets(fleet)
+    errors = list(find_listing_errors(listings))
+    for error in errors:
+        fleet.session.out.warn(error)
     out, rows = fleet.session.out, []
-    for one in chosen_stacks(found, names):
-        account = one.session.clients.account_id
-        for ref in one.refs:
-            owner = one.place.owner_of(ref.name)
+    for listing in select_fleet_stacks(listings, names):
+        account = listing.session.clients.account_id
+        for ref in listing.refs:
+            owner = listing.source.get_owner(ref.name)
             rows.append({"stack": ref.name, "region": ref.region, "account": account, "owner": owner})
             if not out.json:
-                whose = f", {shown(owner)}" if owner else ""
-                out.say(f"{shown(ref.name)} ({shown(ref.region)}, account {account}{whose})")
+                owner_suffix = f", {format_untrusted(owner)}" if owner else ""
+                out.print_line(
+                    f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)}, "
+                    f"account {account}{owner_suffix})"
+                )
     if out.json:
-        out.payload(rows)
-    return FAILED if faults else CLEAN
+        out.print_json(rows)
+    return FAILED if errors else CLEAN
 
 
-def open_places(fleet: Fleet) -> list[Opened]:
+def list_state_buckets(fleet: FleetContext) -> list[StateBucketListing]:
     """List all state buckets concurrently, recording failures in the results instead of raising."""
 
-    def opened(place: Place) -> Opened:
-        session = fleet.session_of(place)
+    def list_bucket(source: StateSource) -> StateBucketListing:
+        session = fleet.create_session(source)
         try:
-            found = session.store.list_stacks()
+            refs = session.store.list_stacks()
         except DriftwardenError as error:
-            return Opened(place=place, session=session, problem=str(error))
-        names = frozenset(ref.name for ref in found)
-        return Opened(place=place, session=session, names=names, refs=tuple(filter(place.takes, found)))
+            return StateBucketListing(source=source, session=session, error=str(error))
+        names = frozenset(ref.name for ref in refs)
+        return StateBucketListing(
+            source=source, session=session, names=names, refs=tuple(filter(source.includes, refs))
+        )
 
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
-        return list(pool.map(opened, fleet.places))
+    with ThreadPoolExecutor(_MAX_CONCURRENT_LISTINGS) as pool:
+        return list(pool.map(list_bucket, fleet.sources))
 
 
-def problems(found: Sequence[Opened]) -> Iterator[str]:
+def find_listing_errors(listings: Sequence[StateBucketListing]) -> Iterator[str]:
     """Yield a message for each unreadable source, unmatched stack pattern and duplicate stack."""
-    for one in found:
-        if one.problem:
-            yield f"{one.place}: none of its stacks was scanned. {one.problem}"
-    readable = [one for one in found if not one.problem]
-    for name in unmatched([(one.place, one.refs) for one in readable]):
-        yield _no_such(name, found)
-    yield from _recorded_twice(readable)
+    for listing in listings:
+        if listing.error:
+            yield f"{listing.source}: none of its stacks was scanned. {listing.error}"
+    readable = [listing for listing in listings if not listing.error]
+    for name in find_unmatched_patterns([(listing.source, listing.refs) for listing in readable]):
+        yield _format_unknown_stack(name, listings)
+    yield from _find_duplicate_stacks(readable)
 
 
-def _recorded_twice(found: Sequence[Opened]) -> Iterator[str]:
-    first: dict[StackId, Opened] = {}
-    for one in found:
-        for stack in map(one.id_of, one.refs):
-            other = first.setdefault(stack, one)
-            if other.records != one.records:
+def _find_duplicate_stacks(listings: Sequence[StateBucketListing]) -> Iterator[str]:
+    first: dict[StackId, StateBucketListing] = {}
+    for listing in listings:
+        for stack in map(listing.get_stack_id, listing.refs):
+            other = first.setdefault(stack, listing)
+            if other.state_uri != listing.state_uri:
                 yield (
-                    f"Stack {shown(stack.name)} ({stack.region}, account {stack.account}) is recorded in "
-                    f"{other.records} and in {one.records}: only the first is scanned. Omit the wrong one "
+                    f"Stack {format_untrusted(stack.name)} ({stack.region}, "
+                    f"account {stack.account}) is recorded in "
+                    f"{other.state_uri} and in {listing.state_uri}: only the first is scanned. "
+                    f"Omit the wrong one "
                     "with `exclude`."
                 )
 
 
-def chosen_stacks(found: Sequence[Opened], names: Sequence[str]) -> list[Opened]:
+def select_fleet_stacks(
+    listings: Sequence[StateBucketListing], names: Sequence[str]
+) -> list[StateBucketListing]:
     """Filter listings by the glob patterns in `names` (empty means all) and remove duplicate stacks.
 
     The first source that contains a stack wins. Sources in the same account share rate limits.
@@ -162,22 +171,26 @@ def chosen_stacks(found: Sequence[Opened], names: Sequence[str]) -> list[Opened]
         StateNotFound: A pattern matches no stack.
     """
     seen: set[StackId] = set()
-    limits: dict[str, Limits] = {}
-    chosen = []
-    for one in found:
-        if one.problem:
+    limits: dict[str, RateLimiter] = {}
+    selected = []
+    for listing in listings:
+        if listing.error:
             continue
-        named = (ref for ref in one.refs if not names or any(fnmatchcase(ref.name, name) for name in names))
-        refs = tuple(ref for ref in named if one.id_of(ref) not in seen)
-        seen.update(map(one.id_of, refs))
-        shared = limits.setdefault(one.session.clients.account_id, one.session.limits)
-        chosen.append(replace(one, refs=refs, session=replace(one.session, limits=shared)))
+        matching = (
+            ref for ref in listing.refs if not names or any(fnmatchcase(ref.name, name) for name in names)
+        )
+        refs = tuple(ref for ref in matching if listing.get_stack_id(ref) not in seen)
+        seen.update(map(listing.get_stack_id, refs))
+        account_limits = limits.setdefault(listing.session.clients.account_id, listing.session.limits)
+        selected.append(replace(listing, refs=refs, session=replace(listing.session, limits=account_limits)))
     for name in names:
         if not any(fnmatchcase(stack.name, name) for stack in seen):
-            raise StateNotFound(_no_such(name, found))
-    return chosen
+            raise StateNotFound(_format_unknown_stack(name, listings))
+    return selected
 
 
-def _no_such(name: str, found: Sequence[Opened]) -> str:
-    known = frozenset[str]().union(*(one.names for one in found))
-    return f"The fleet has no stack {shown(name)}. {suggestion(name, known, 'There is state for')}"
+def _format_unknown_stack(name: str, listings: Sequence[StateBucketListing]) -> str:
+    known = frozenset[str]().union(*(listing.names for listing in listings))
+    return (
+        f"The fleet has no stack {format_untrusted(name)}. {suggest_names(name, known, 'There is state for')}"
+    )

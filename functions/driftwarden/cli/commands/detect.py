@@ -8,26 +8,26 @@ from dataclasses import field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from driftwarden.cli.commands.keeping import Keeping, Run
+from driftwarden.cli.commands.keeping import CheckpointedRun, CheckpointOptions
 from driftwarden.cli.commands.session import (
     FAILED,
-    Selection,
-    Session,
-    ignore_rules,
-    selected,
-    tell_missed,
+    CommandSession,
+    StackSelection,
+    load_ignore_rules,
+    resolve_stack_refs,
+    warn_unmatched_paths,
 )
-from driftwarden.cli.commands.sweep import Stacks, Swept, sweep
-from driftwarden.exit_status import detection_status
+from driftwarden.cli.commands.sweep import AccountStacks, StackScanResult, scan_accounts
+from driftwarden.exit_status import compute_exit_code
 from driftwarden.frozen import dataclass
-from driftwarden.ignore import RuleUse
-from driftwarden.model import Level
-from driftwarden.report.formats import FORMATS, Scan, pieces
+from driftwarden.ignore import RuleUsage
+from driftwarden.model import SeverityLevel
+from driftwarden.report.formats import FORMATS, ReportView, render_chunks
 from driftwarden.scan import ScanSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Presentation:
+class ReportOptions:
     """Output options for drift detection.
 
     Attributes:
@@ -39,15 +39,15 @@ class Presentation:
 
     format: str = ""
     file: Path | None = None
-    fail_on: Level | None = None
-    keeping: Keeping = field(default_factory=Keeping)
+    fail_on: SeverityLevel | None = None
+    checkpoint: CheckpointOptions = field(default_factory=CheckpointOptions)
 
 
 def detect(
-    session: Session,
-    selection: Selection,
+    session: CommandSession,
+    selection: StackSelection,
     settings: ScanSettings,
-    presentation: Presentation | None = None,
+    presentation: ReportOptions | None = None,
     *,
     ignore_file: Path | None = None,
 ) -> int:
@@ -55,48 +55,65 @@ def detect(
 
     Ignore rules come from `ignore_file` or the state bucket, and are loaded while the stacks are listed.
     """
-    with ThreadPoolExecutor(1) as aside:
-        rules = aside.submit(ignore_rules, session, ignore_file)
-        refs = selected(session, selection)
-    stacks = Stacks(session=session, refs=refs, settings=replace(settings, ignore=rules.result()))
-    return tell(session, [stacks], presentation or Presentation())
+    with ThreadPoolExecutor(1) as pool:
+        rules = pool.submit(load_ignore_rules, session, ignore_file)
+        refs = resolve_stack_refs(session, selection)
+    stacks = AccountStacks(session=session, refs=refs, settings=replace(settings, ignore=rules.result()))
+    return scan_and_report(session, [stacks], presentation or ReportOptions())
 
 
-def tell(session: Session, accounts: Sequence[Stacks], wanted: Presentation) -> int:
+def scan_and_report(
+    session: CommandSession, accounts: Sequence[AccountStacks], report_options: ReportOptions
+) -> int:
     """Scan stacks, stream their reports in order and return the exit code.
 
     A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
     """
-    use = RuleUse()
-    asked = sum(len(one.refs) for one in accounts)
+    rule_usage = RuleUsage()
+    stack_count = sum(len(account.refs) for account in accounts)
     only = accounts[0].settings.only
 
-    def counted(swept: Iterable[Swept]) -> Iterator[Swept]:
-        for one in swept:
-            tell_missed(session, only, [one.report])
-            run.keep(one, detection_status([one.report], wanted.fail_on) if one.usable else FAILED)
-            yield one
+    def record_results(results: Iterable[StackScanResult]) -> Iterator[StackScanResult]:
+        for result in results:
+            warn_unmatched_paths(session, only, [result.report])
+            run.record_result(
+                result,
+                compute_exit_code([result.report], report_options.fail_on)
+                if result.state_readable
+                else FAILED,
+            )
+            yield result
 
-    with Run(session, wanted.keeping) as run:
-        left = [
-            replace(one, settings=replace(one.settings, rule_use=use))
-            for one in run.left(accounts)
-            if one.refs
+    with CheckpointedRun(session, report_options.checkpoint) as run:
+        remaining = [
+            replace(account, settings=replace(account.settings, rule_use=rule_usage))
+            for account in run.select_remaining(accounts)
+            if account.refs
         ]
-        with session.out.progress("reading") as progress:
-            _present(session, counted(sweep(left, progress, of=asked)), wanted)
-    if sum(len(one.refs) for one in left) == asked:
-        for idle in use.idle():
-            session.out.warn(idle)
-    return run.status
+        with session.out.show_progress("reading") as progress:
+            _write_reports(
+                session,
+                record_results(scan_accounts(remaining, progress, selected_count=stack_count)),
+                report_options,
+            )
+    if sum(len(account.refs) for account in remaining) == stack_count:
+        for warning in rule_usage.list_unused_warnings():
+            session.out.warn(warning)
+    return run.exit_code
 
 
-def _present(session: Session, swept: Iterable[Swept], wanted: Presentation) -> None:
-    if wanted.format not in FORMATS:
-        session.out.reports((one.report for one in swept), wanted.file)
+def _write_reports(
+    session: CommandSession, results: Iterable[StackScanResult], report_options: ReportOptions
+) -> None:
+    if report_options.format not in FORMATS:
+        session.out.print_reports((result.report for result in results), report_options.file)
         return
     scans = (
-        Scan.of(session.redactor.redact_report(one.report), one.session.clients.account_id, datetime.now(UTC))
-        for one in swept
+        ReportView.from_stack_report(
+            session.redactor.redact_report(result.report),
+            result.session.clients.account_id,
+            datetime.now(UTC),
+        )
+        for result in results
     )
-    session.out.document(pieces(wanted.format, scans), wanted.file)
+    session.out.write_document(render_chunks(report_options.format, scans), report_options.file)

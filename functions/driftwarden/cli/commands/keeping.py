@@ -13,25 +13,25 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Final
 from uuid import uuid4
 
-from driftwarden.cli.commands.session import Session
-from driftwarden.cli.commands.sweep import Stacks, Swept
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.commands.sweep import AccountStacks, StackScanResult
 from driftwarden.errors import StateError, UsageError
-from driftwarden.exit_status import DRIFTED, INCOMPLETE, joint_status
+from driftwarden.exit_status import DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
-from driftwarden.wording.moments import timestamp
-from driftwarden.wording.names import shown
+from driftwarden.wording.moments import format_timestamp
+from driftwarden.wording.names import format_untrusted
 
 if TYPE_CHECKING:
     from driftwarden.reports_bucket.folder import ReportFolder
 
 _JOURNAL: Final = "unfinished.jsonl"
 """Holds one line per completed stack. Deleted when the run finishes."""
-_NAMED: Final = 20
+_MAX_LISTED_STACKS: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Keeping:
+class CheckpointOptions:
     """Options for saving reports and skipping stacks.
 
     Attributes:
@@ -41,26 +41,26 @@ class Keeping:
         reports_bucket: Bucket to check for recent scans, in addition to `directory`.
     """
 
-    folder: Path | None = None
+    directory: Path | None = None
     resume: bool = False
     since: datetime | None = None
-    reports: str | None = None
+    reports_bucket: str | None = None
 
 
-class Run:
+class CheckpointedRun:
     """Context manager that journals completed stacks so that an interrupted run can be resumed."""
 
-    def __init__(self, session: Session, keeping: Keeping) -> None:
+    def __init__(self, session: CommandSession, options: CheckpointOptions) -> None:
         self._session = session
-        self._keeping = keeping
-        self._folder = _folder(keeping.folder) if keeping.folder else None
-        self._journal = keeping.folder / _JOURNAL if keeping.folder else None
+        self._options = options
+        self._folder = _open_report_directory(options.directory) if options.directory else None
+        self._journal = options.directory / _JOURNAL if options.directory else None
         self._id, self._started = uuid4().hex, datetime.now(UTC)
-        self._done = _read(self._journal) if keeping.resume else {}
-        self._before = dict(self._done)
+        self._exit_codes = _read_journal(self._journal) if options.resume else {}
+        self._resumed_exit_codes = dict(self._exit_codes)
 
-    def __enter__(self) -> Run:
-        if self._journal is not None and not self._keeping.resume:
+    def __enter__(self) -> CheckpointedRun:
+        if self._journal is not None and not self._options.resume:
             self._journal.parent.mkdir(parents=True, exist_ok=True)
             self._journal.write_bytes(b"")
         return self
@@ -72,95 +72,115 @@ class Run:
             return
         if error is None:
             self._journal.unlink(missing_ok=True)
-            if self._before:
-                self._sum_up()
-        elif self._done:
+            if self._resumed_exit_codes:
+                self._print_summary()
+        elif self._exit_codes:
             self._session.out.warn(
-                f"{len(self._done):,} stacks are done; rerun with --resume to scan the rest."
+                f"{len(self._exit_codes):,} stacks are done; rerun with --resume to scan the rest."
             )
 
-    def _sum_up(self) -> None:
+    def _print_summary(self) -> None:
         """Print totals that include the stacks scanned before the interruption."""
-        found = Counter(self._done.values())
-        wrong = [f"{shown(one.name)} ({one.region})" for one, status in self._before.items() if status]
-        more = f" and {len(wrong) - _NAMED:,} more" if len(wrong) > _NAMED else ""
-        before = f"; before the interruption: {', '.join(wrong[:_NAMED])}{more}" if wrong else ""
-        self._session.out.say(
-            f"{len(self._done):,} stacks in total: {found[DRIFTED]:,} drifted or failed, "
-            f"{found[INCOMPLETE]:,} not fully compared{before}. "
-            f"All reports are in {self._keeping.folder}."
+        counts = Counter(self._exit_codes.values())
+        failed = [
+            f"{format_untrusted(stack.name)} ({stack.region})"
+            for stack, status in self._resumed_exit_codes.items()
+            if status
+        ]
+        more = f" and {len(failed) - _MAX_LISTED_STACKS:,} more" if len(failed) > _MAX_LISTED_STACKS else ""
+        before = (
+            f"; before the interruption: {', '.join(failed[:_MAX_LISTED_STACKS])}{more}" if failed else ""
+        )
+        self._session.out.print_line(
+            f"{len(self._exit_codes):,} stacks in total: {counts[DRIFTED]:,} drifted or failed, "
+            f"{counts[INCOMPLETE]:,} not fully compared{before}. "
+            f"All reports are in {self._options.directory}."
         )
 
     @property
-    def status(self) -> int:
+    def exit_code(self) -> int:
         """Combined exit code of all stacks, including those scanned before an interruption."""
-        return joint_status(*self._done.values())
+        return combine_exit_codes(*self._exit_codes.values())
 
-    def left(self, accounts: Sequence[Stacks]) -> list[Stacks]:
+    def select_remaining(self, accounts: Sequence[AccountStacks]) -> list[AccountStacks]:
         """Return the stacks that still need scanning, and print how many are skipped."""
-        rest = self._without(accounts, self._done.keys(), "were scanned before the interruption")
-        if (since := self._keeping.since) is None:
-            return rest
-        seen = {*self._scanned(since), *_deployed(rest, since)}
-        return self._without(rest, seen, f"were deployed or scanned since {timestamp(since)}")
+        remaining = self._skip_stacks(
+            accounts, self._exit_codes.keys(), "were scanned before the interruption"
+        )
+        if (since := self._options.since) is None:
+            return remaining
+        seen = {*self._list_scanned_since(since), *_list_deployed_since(remaining, since)}
+        return self._skip_stacks(remaining, seen, f"were deployed or scanned since {format_timestamp(since)}")
 
-    def _scanned(self, since: datetime) -> Iterator[StackId]:
+    def _list_scanned_since(self, since: datetime) -> Iterator[StackId]:
         from driftwarden.reports_bucket.bucket import ReportBucket
-        from driftwarden.reports_bucket.latest import scanned_since
+        from driftwarden.reports_bucket.latest import iter_scanned_since
 
         if self._folder is not None:
-            yield from scanned_since(self._folder, since)
-        if self._keeping.reports:
-            yield from scanned_since(ReportBucket(self._session.clients, self._keeping.reports), since)
+            yield from iter_scanned_since(self._folder, since)
+        if self._options.reports_bucket:
+            yield from iter_scanned_since(
+                ReportBucket(self._session.clients, self._options.reports_bucket), since
+            )
 
-    def _without(self, accounts: Sequence[Stacks], done: Collection[StackId], why: str) -> list[Stacks]:
-        left = [
-            replace(one, refs=[ref for ref in one.refs if _id_of(ref, one) not in done]) if done else one
-            for one in accounts
+    def _skip_stacks(
+        self, accounts: Sequence[AccountStacks], done: Collection[StackId], reason: str
+    ) -> list[AccountStacks]:
+        remaining = [
+            replace(account, refs=[ref for ref in account.refs if _get_stack_id(ref, account) not in done])
+            if done
+            else account
+            for account in accounts
         ]
-        fewer = sum(len(one.refs) for one in accounts) - sum(len(one.refs) for one in left)
-        if fewer:
-            self._session.out.say(f"{fewer:,} stacks {why} and are skipped.")
-        return left
+        skipped_count = sum(len(account.refs) for account in accounts) - sum(
+            len(item.refs) for item in remaining
+        )
+        if skipped_count:
+            self._session.out.print_line(f"{skipped_count:,} stacks {reason} and are skipped.")
+        return remaining
 
-    def keep(self, one: Swept, status: int) -> None:
+    def record_result(self, result: StackScanResult, status: int) -> None:
         """Record a stack's exit code and save its report. Raise OSError if writing fails."""
-        account = one.session.clients.account_id
-        stack = StackId.of(one.report.ref, account)
-        self._done[stack] = status
+        account = result.session.clients.account_id
+        stack = StackId.from_ref(result.report.ref, account)
+        self._exit_codes[stack] = status
         if self._folder is None or self._journal is None:
             return
         # Imported lazily because most runs save no reports.
-        from driftwarden.report.document import ScanId, completed, crashed
+        from driftwarden.report.document import ScanMetadata, build_failure_report, build_scan_report
 
-        scan = ScanId(scan_id=self._id, account=account, started=self._started)
-        told = partial(completed, replace(one.report, account=""))
-        if not one.usable:
-            told = partial(crashed, one.report.ref, StateError(one.report.findings[0].reason))
+        scan = ScanMetadata(scan_id=self._id, account=account, started=self._started)
+        build_report = partial(build_scan_report, replace(result.report, account=""))
+        if not result.state_readable:
+            build_report = partial(
+                build_failure_report, result.report.ref, StateError(result.report.findings[0].reason)
+            )
         self._folder.store_latest(
-            told(scan=scan, finished=datetime.now(UTC), redactor=self._session.redactor)
+            build_report(scan=scan, finished=datetime.now(UTC), redactor=self._session.redactor)
         )
         with self._journal.open("a", encoding="utf-8") as journal:
             journal.write(json.dumps([stack.account, stack.region, stack.name, status]) + "\n")
 
 
-def _folder(path: Path) -> ReportFolder:
+def _open_report_directory(path: Path) -> ReportFolder:
     from driftwarden.reports_bucket.folder import ReportFolder
 
     return ReportFolder(path)
 
 
-def _deployed(accounts: Sequence[Stacks], since: datetime) -> Iterator[StackId]:
-    for one in accounts:
-        written = one.session.store.written()
-        yield from (_id_of(ref, one) for ref, moment in written.items() if moment >= since)
+def _list_deployed_since(accounts: Sequence[AccountStacks], since: datetime) -> Iterator[StackId]:
+    for account in accounts:
+        last_modified = account.session.store.list_modified_times()
+        yield from (
+            _get_stack_id(ref, account) for ref, modified_at in last_modified.items() if modified_at >= since
+        )
 
 
-def _id_of(ref: StackRef, stacks: Stacks) -> StackId:
-    return StackId.of(ref, stacks.session.clients.account_id)
+def _get_stack_id(ref: StackRef, stacks: AccountStacks) -> StackId:
+    return StackId.from_ref(ref, stacks.session.clients.account_id)
 
 
-def _read(journal: Path | None) -> dict[StackId, int]:
+def _read_journal(journal: Path | None) -> dict[StackId, int]:
     if journal is None or not journal.exists():
         raise UsageError(
             "There is no interrupted run to resume. "

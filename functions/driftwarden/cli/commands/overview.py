@@ -6,53 +6,75 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from driftwarden.cli.commands.accounts import Fleet, Opened, chosen_stacks, open_places
-from driftwarden.cli.commands.session import Session
-from driftwarden.fleet.gather import stack_rows, unwatched_accounts, unwatched_buckets
-from driftwarden.fleet.page import fleet_page
-from driftwarden.fleet.report import Unread, Unwatched, fleet_report
-from driftwarden.reports_bucket.bucket import Reports
+from driftwarden.cli.commands.accounts import (
+    FleetContext,
+    StateBucketListing,
+    list_state_buckets,
+    select_fleet_stacks,
+)
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.fleet.gather import collect_stack_rows, find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import UnreadableSource, UnwatchedItem, build_fleet_report
+from driftwarden.reports_bucket.bucket import ReportSource
 
 
-def index(
-    session: Session, reports: Reports, *, fleet: Fleet | None, as_page: bool, file: Path | None
+def write_fleet_report(
+    session: CommandSession,
+    reports: ReportSource,
+    *,
+    fleet: FleetContext | None,
+    as_html: bool,
+    file: Path | None,
 ) -> int:
     """Write the fleet report as HTML or JSON. Unwatched stacks are listed only if `fleet` is given."""
     now = datetime.now(UTC)
-    found = open_places(fleet) if fleet else []
+    listings = list_state_buckets(fleet) if fleet else []
     owners = {
-        one.id_of(ref): one.place.owner_of(ref.name) for one in chosen_stacks(found, ()) for ref in one.refs
+        entry.get_stack_id(ref): entry.source.get_owner(ref.name)
+        for entry in select_fleet_stacks(listings, ())
+        for ref in entry.refs
     }
-    rows = list(stack_rows(reports, now, lambda stack: owners.get(stack, "")))
+    rows = list(collect_stack_rows(reports, now, lambda stack: owners.get(stack, "")))
     watched = {(row.account, row.region, row.stack) for row in rows}
-    told = [
-        *_unread(session, found),
+    coverage_gaps = [
+        *_find_unreadable_sources(session, listings),
         *(
-            Unwatched(kind="stack", account=stack.account, name=stack.name, region=stack.region)
+            UnwatchedItem(kind="stack", account=stack.account, name=stack.name, region=stack.region)
             for stack in owners
             if (stack.account, stack.region, stack.name) not in watched
         ),
-        *(_unwatched(session, found) if fleet else ()),
+        *(_find_unwatched(session, listings) if fleet else ()),
     ]
-    report = fleet_report(
+    report = build_fleet_report(
         rows,
         now=now,
-        unread=[one for one in told if isinstance(one, Unread)],
-        unwatched=[one for one in told if isinstance(one, Unwatched)],
+        unread=[entry for entry in coverage_gaps if isinstance(entry, UnreadableSource)],
+        unwatched=[entry for entry in coverage_gaps if isinstance(entry, UnwatchedItem)],
     )
-    session.out.document([fleet_page(report) if as_page else report.json_bytes()], file)
+    session.out.write_document([render_fleet_page(report) if as_html else report.to_json_bytes()], file)
     return 0
 
 
-def _unread(session: Session, found: Sequence[Opened]) -> Iterator[Unread]:
-    for one in found:
-        if one.problem:
-            yield Unread(place=str(one.place), reason=session.redactor.safe_text(one.problem))
+def _find_unreadable_sources(
+    session: CommandSession, listings: Sequence[StateBucketListing]
+) -> Iterator[UnreadableSource]:
+    for listing in listings:
+        if listing.error:
+            yield UnreadableSource(
+                place=str(listing.source), reason=session.redactor.sanitize_text(listing.error)
+            )
 
 
-def _unwatched(session: Session, found: Sequence[Opened]) -> Iterator[Unread | Unwatched]:
-    readable = {one.session.clients.account_id: one.session.clients for one in found if not one.problem}
-    buckets = {one.session.store.bucket.name for one in found if not one.problem}
+def _find_unwatched(
+    session: CommandSession, listings: Sequence[StateBucketListing]
+) -> Iterator[UnreadableSource | UnwatchedItem]:
+    readable = {
+        listing.session.clients.account_id: listing.session.clients
+        for listing in listings
+        if not listing.error
+    }
+    buckets = {listing.session.store.bucket.name for listing in listings if not listing.error}
     for clients in readable.values():
-        yield from unwatched_buckets(clients, buckets)
-    yield from unwatched_accounts(session.clients, readable.keys())
+        yield from find_unwatched_buckets(clients, buckets)
+    yield from find_unwatched_accounts(session.clients, readable.keys())

@@ -6,179 +6,206 @@ from collections.abc import Iterable, Sequence
 from itertools import count
 from typing import Final, Literal, TypeAlias
 
-from driftwarden.choice import EVERYTHING
-from driftwarden.cli.commands.session import FAILED, Selection, Session, chosen, load, selected, tell_missed
+from driftwarden.choice import SELECT_ALL
+from driftwarden.cli.commands.session import (
+    FAILED,
+    CommandSession,
+    StackSelection,
+    filter_by_selector,
+    load_states,
+    resolve_stack_refs,
+    warn_unmatched_paths,
+)
 from driftwarden.errors import DriftwardenError, StateUnreadable
 from driftwarden.frozen import dataclass
 from driftwarden.model import Outcome, StackReport, StackState
 from driftwarden.remedy import text
 from driftwarden.remedy.accept import accept, plan_accept
 from driftwarden.remedy.plan import plan_stack
-from driftwarden.remedy.revert import CONCURRENCY, Result, Reverter, unreadable_rows
-from driftwarden.remedy.steps import PlanContent, Refusal, Status
-from driftwarden.scan import ScanSettings, StackExamination, examine_all
+from driftwarden.remedy.revert import DEFAULT_CONCURRENCY, Reverter, RevertResult, format_unreadable_state
+from driftwarden.remedy.steps import PlanContent, RefusalKind, RevertStatus
+from driftwarden.scan import ScanSettings, StackScanDetails, scan_with_details
 
 Direction: TypeAlias = Literal["accept", "revert"]
 
-DONE: Final = 0
+SUCCESS: Final = 0
 PARTIAL: Final = 2
 """Exit code of a run that finished with some drift unresolved."""
 
-_HARMLESS: Final = frozenset({Refusal.NOT_COMPARED, Refusal.LEFT_ALONE})
+_NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Remedy:
+class RemediationOptions:
     """Options for `--accept` and `--revert`. `concurrency` limits parallel resource updates."""
 
     direction: Direction
     dry_run: bool = False
-    yes: bool = False
-    concurrency: int = CONCURRENCY
+    skip_confirmation: bool = False
+    concurrency: int = DEFAULT_CONCURRENCY
     remove_undeclared: bool = False
     """Also remove undeclared values when reverting."""
 
 
-def remedy(session: Session, selection: Selection, settings: ScanSettings, wanted: Remedy) -> int:
+def remediate_stacks(
+    session: CommandSession, selection: StackSelection, settings: ScanSettings, options: RemediationOptions
+) -> int:
     """Scan the selected stacks, accept or revert their drift and return the exit code.
 
     An error in one stack fails the run; the other stacks are still processed.
     """
-    refs = selected(session, selection)
-    loaded = chosen(settings.only, load(session, refs, alone=len(refs) == 1))
-    states = [one for one in loaded if isinstance(one, StackState)]
-    with session.out.progress("reading") as progress:
-        examined = examine_all(
+    refs = resolve_stack_refs(session, selection)
+    loaded = filter_by_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
+    states = [stack for stack in loaded if isinstance(stack, StackState)]
+    with session.out.show_progress("reading") as progress:
+        scanned = scan_with_details(
             states, session.clients, settings=settings, progress=progress, redactor=session.redactor
         )
-    tell_missed(session, settings.only, (one.report for one in examined))
-    _print_reports(session, loaded, examined)
-    statuses = [_remedied(session, one, settings, wanted, states) for one in examined]
+    warn_unmatched_paths(session, settings.only, (stack.report for stack in scanned))
+    _print_reports(session, loaded, scanned)
+    statuses = [_remediate_stack(session, stack, settings, options, states) for stack in scanned]
     if len(states) < len(loaded) or FAILED in statuses:
         return FAILED
-    return max(statuses, default=DONE)
+    return max(statuses, default=SUCCESS)
 
 
 def _print_reports(
-    session: Session, loaded: Sequence[StackState | StackReport], examined: Iterable[StackExamination]
+    session: CommandSession, loaded: Sequence[StackState | StackReport], scanned: Iterable[StackScanDetails]
 ) -> None:
     """Print errors for stacks with unreadable state and, with --json, the scan reports."""
-    scanned = iter(examined)
-    reports = [next(scanned).report if isinstance(one, StackState) else one for one in loaded]
+    remaining = iter(scanned)
+    reports = [next(remaining).report if isinstance(stack, StackState) else stack for stack in loaded]
     if session.out.json:
-        session.out.reports(reports)
-    for one in loaded:
-        if isinstance(one, StackReport):
-            session.out.fail(f"{one.ref.name} ({one.ref.region}): {one.findings[0].reason}")
+        session.out.print_reports(reports)
+    for stack in loaded:
+        if isinstance(stack, StackReport):
+            session.out.print_error(f"{stack.ref.name} ({stack.ref.region}): {stack.findings[0].reason}")
 
 
-def _remedied(
-    session: Session,
-    examined: StackExamination,
+def _remediate_stack(
+    session: CommandSession,
+    scanned: StackScanDetails,
     settings: ScanSettings,
-    wanted: Remedy,
+    options: RemediationOptions,
     states: Sequence[StackState],
 ) -> int:
-    report = examined.report
-    came_up = wanted.remove_undeclared and any(f.appeared for f in report.findings)
-    if not came_up and not any(f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings):
-        session.out.lines(text.nothing_lines(report, wanted.direction))
-        return DONE
+    report = scanned.report
+    has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
+    if not has_removals and not any(f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings):
+        session.out.print_lines(text.render_no_drift(report, options.direction))
+        return SUCCESS
     try:
-        if examined.examiner.state.unreadable:
-            raise StateUnreadable(unreadable_rows(examined.examiner.state))
-        if wanted.direction == "accept":
-            return _accept(session, examined, wanted)
-        return _revert(session, plan_stack(examined, states), examined.report, settings, wanted)
+        if scanned.scanner.state.unreadable:
+            raise StateUnreadable(format_unreadable_state(scanned.scanner.state))
+        if options.direction == "accept":
+            return _accept(session, scanned, options)
+        return _revert(session, plan_stack(scanned, states), scanned.report, settings, options)
     except DriftwardenError as error:
-        session.out.fail(str(error))
+        session.out.print_error(str(error))
         return FAILED
 
 
-def _accept(session: Session, examined: StackExamination, wanted: Remedy) -> int:
-    plan = plan_accept(examined)
-    session.out.lines(text.accept_plan_lines(plan))
-    session.out.lines(text.uncompared_lines(examined.report))
-    if not _go_on(
-        session, wanted, plan.edits, f"Write {plan.edits} value(s) into the state of {text.stack(plan.ref)}?"
+def _accept(session: CommandSession, scanned: StackScanDetails, options: RemediationOptions) -> int:
+    plan = plan_accept(scanned)
+    session.out.print_lines(text.render_accept_plan(plan))
+    session.out.print_lines(text.render_not_compared(scanned.report))
+    if not _confirm_changes(
+        session,
+        options,
+        plan.edit_count,
+        f"Write {plan.edit_count} value(s) into the state of {text.format_stack(plan.ref)}?",
     ):
-        return DONE if wanted.dry_run else _accept_status(plan.deleted)
+        return SUCCESS if options.dry_run else _get_accept_exit_code(plan.deleted)
     accept(session.store, plan, session.redactor)
-    session.out.say(f"✓ State updated: {text.stack(plan.ref)}, {plan.edits} value(s) accepted")
-    return _accept_status(plan.deleted)
+    session.out.print_line(
+        f"✓ State updated: {text.format_stack(plan.ref)}, {plan.edit_count} value(s) accepted"
+    )
+    return _get_accept_exit_code(plan.deleted)
 
 
-def _accept_status(deleted: Sequence[object]) -> int:
+def _get_accept_exit_code(deleted: Sequence[object]) -> int:
     """Return PARTIAL if a resource was deleted, because it stays in the state and still drifts."""
-    return PARTIAL if deleted else DONE
+    return PARTIAL if deleted else SUCCESS
 
 
 def _revert(
-    session: Session, plan: PlanContent, report: StackReport, settings: ScanSettings, wanted: Remedy
+    session: CommandSession,
+    plan: PlanContent,
+    report: StackReport,
+    settings: ScanSettings,
+    options: RemediationOptions,
 ) -> int:
-    session.out.lines(text.revert_plan_lines(plan))
-    session.out.lines(text.uncompared_lines(report))
-    session.out.lines(text.removal_lines(plan, wanted=wanted.remove_undeclared))
-    number = plan.removable if wanted.remove_undeclared else 0
-    results: list[Result] = []
-    if _go_on(session, wanted, len(plan.resources) + number, _question(plan, number)):
+    session.out.print_lines(text.render_revert_plan(plan))
+    session.out.print_lines(text.render_not_compared(report))
+    session.out.print_lines(text.render_removals(plan, requested=options.remove_undeclared))
+    removal_count = plan.removable_count if options.remove_undeclared else 0
+    results: list[RevertResult] = []
+    if _confirm_changes(
+        session, options, len(plan.resources) + removal_count, _format_revert_prompt(plan, removal_count)
+    ):
         reverter = Reverter(
             store=session.store,
             clients=session.clients,
             redactor=session.redactor,
             settings=settings,
-            concurrency=wanted.concurrency,
+            concurrency=options.concurrency,
         )
-        results = _carried_out(session, reverter, plan, wanted)
-    elif wanted.dry_run or plan.resources or number:
-        return DONE
-    session.out.lines([text.summary_line(results, plan.refused)])
-    stays = wanted.remove_undeclared and any(item.cannot for one in plan.removals for item in one.items)
-    return max(_revert_status(plan, results), PARTIAL if stays else DONE)
+        results = _execute_revert(session, reverter, plan, options)
+    elif options.dry_run or plan.resources or removal_count:
+        return SUCCESS
+    session.out.print_lines([text.render_summary(results, plan.refused)])
+    has_unremovable = options.remove_undeclared and any(
+        item.cannot for removal in plan.removals for item in removal.items
+    )
+    return max(_get_revert_exit_code(plan, results), PARTIAL if has_unremovable else SUCCESS)
 
 
-def _carried_out(session: Session, reverter: Reverter, plan: PlanContent, wanted: Remedy) -> list[Result]:
+def _execute_revert(
+    session: CommandSession, reverter: Reverter, plan: PlanContent, options: RemediationOptions
+) -> list[RevertResult]:
     names = {step.logical_id for step in plan.resources}
-    if wanted.remove_undeclared:
+    if options.remove_undeclared:
         names |= {removal.logical_id for removal in plan.removals if removal.removable}
     done = count(1)
-    with session.out.progress(f"reverting {plan.ref.name}") as progress:
+    with session.out.show_progress(f"reverting {plan.ref.name}") as progress:
 
-        def told(result: Result) -> None:
-            session.out.lines(text.result_lines(plan.ref, result))
+        def print_result(result: RevertResult) -> None:
+            session.out.print_lines(text.render_result(plan.ref, result))
             if progress:
                 progress(next(done), len(names))
 
         if progress:
             progress(0, len(names))
-        removals = EVERYTHING if wanted.remove_undeclared else None
-        return reverter.revert(plan, removals=removals, told=told)
+        removals = SELECT_ALL if options.remove_undeclared else None
+        return reverter.revert(plan, removals=removals, on_result=print_result)
 
 
-def _question(plan: PlanContent, number: int) -> str:
-    where = text.stack(plan.ref)
-    pushed = f"Revert {len(plan.resources)} resource(s) of {where}"
-    if not number:
-        return f"{pushed}?"
-    removed = f"REMOVE {number} undeclared value(s) ({text.removed_values(plan)})"
-    return f"{pushed}, and {removed}?" if plan.resources else f"{removed} from {where}?"
+def _format_revert_prompt(plan: PlanContent, removal_count: int) -> str:
+    stack_label = text.format_stack(plan.ref)
+    revert_text = f"Revert {len(plan.resources)} resource(s) of {stack_label}"
+    if not removal_count:
+        return f"{revert_text}?"
+    removal_text = f"REMOVE {removal_count} undeclared value(s) ({text.summarize_removals(plan)})"
+    return f"{revert_text}, and {removal_text}?" if plan.resources else f"{removal_text} from {stack_label}?"
 
 
-def _revert_status(plan: PlanContent, results: Iterable[Result]) -> int:
-    undone = any(result.status is not Status.REVERTED for result in results)
-    refused = any(refusal.kind not in _HARMLESS for refusal in plan.refused)
-    return PARTIAL if undone or refused else DONE
+def _get_revert_exit_code(plan: PlanContent, results: Iterable[RevertResult]) -> int:
+    incomplete = any(result.status is not RevertStatus.REVERTED for result in results)
+    refused = any(refusal.kind not in _NON_FAILING_REFUSALS for refusal in plan.refused)
+    return PARTIAL if incomplete or refused else SUCCESS
 
 
-def _go_on(session: Session, wanted: Remedy, number: int, question: str) -> bool:
+def _confirm_changes(
+    session: CommandSession, options: RemediationOptions, change_count: int, question: str
+) -> bool:
     """Return whether to proceed: there are changes, this is not a dry run, and the user agrees."""
-    if wanted.dry_run:
-        session.out.say("Dry run — nothing was locked, and nothing was changed.")
+    if options.dry_run:
+        session.out.print_line("Dry run — nothing was locked, and nothing was changed.")
         return False
-    if not number:
-        session.out.say(f"Nothing here can be {wanted.direction}ed.")
+    if not change_count:
+        session.out.print_line(f"Nothing here can be {options.direction}ed.")
         return False
-    if wanted.yes or session.out.confirm(question):
+    if options.skip_confirmation or session.out.confirm(question):
         return True
-    session.out.say("Cancelled — nothing was changed.")
+    session.out.print_line("Cancelled — nothing was changed.")
     return False

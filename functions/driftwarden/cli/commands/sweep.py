@@ -8,43 +8,50 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from driftwarden.cli.commands.session import LOADS_AT_ONCE, Session, chosen, load
-from driftwarden.cli.side_by_side import side_by_side
+from driftwarden.cli.commands.session import (
+    MAX_CONCURRENT_LOADS,
+    CommandSession,
+    filter_by_selector,
+    load_states,
+)
+from driftwarden.cli.side_by_side import chain_concurrently
 from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef, StackReport, StackState
-from driftwarden.scan import Progress, ScanSettings, scan
-from driftwarden.state.settled import settled
+from driftwarden.scan import ProgressCallback, ScanSettings, scan_stacks
+from driftwarden.state.settled import rescan_if_deployed
 
-PART: Final = 2_000
+RESOURCES_PER_BATCH: Final = 2_000
 """Large enough to keep every service busy, small enough to fit in memory."""
 
-_ACCOUNTS_AT_ONCE: Final = 4
+_MAX_CONCURRENT_ACCOUNTS: Final = 4
 """Quotas are per account, so the limit is local CPU."""
 
-_AHEAD: Final = 500
+_MAX_BUFFERED_REPORTS: Final = 500
 """Reports buffered per account while earlier accounts are still being printed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stacks:
+class AccountStacks:
     """The stacks to scan in one account, in order. `account` is copied to each report."""
 
-    session: Session
+    session: CommandSession
     refs: Sequence[StackRef]
     settings: ScanSettings
     account: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Swept:
+class StackScanResult:
     """One stack's report, with the session that produced it."""
 
-    session: Session
+    session: CommandSession
     report: StackReport
-    usable: bool
+    state_readable: bool
 
 
-def sweep(accounts: Sequence[Stacks], progress: Progress | None = None, *, of: int = 0) -> Iterator[Swept]:
+def scan_accounts(
+    accounts: Sequence[AccountStacks], progress: ProgressCallback | None = None, *, selected_count: int = 0
+) -> Iterator[StackScanResult]:
     """Scan all accounts and yield one result per stack, in input order.
 
     Args:
@@ -55,87 +62,109 @@ def sweep(accounts: Sequence[Stacks], progress: Progress | None = None, *, of: i
     Raises:
         StateError: Exactly one stack was selected and its state is unreadable.
     """
-    stacks = sum(len(one.refs) for one in accounts)
-    count = _Count(stacks, of or stacks, progress)
-    lanes = [_scanned(stacks, count) for stacks in accounts]
-    if len(lanes) == 1:
+    stacks = sum(len(account.refs) for account in accounts)
+    tracker = _ProgressTracker(stacks, selected_count or stacks, progress)
+    streams = [_scan_account(stacks, tracker) for stacks in accounts]
+    if len(streams) == 1:
         # Stay on the calling thread, which receives Ctrl-C.
-        yield from lanes[0]
+        yield from streams[0]
         return
-    yield from side_by_side(lanes, at_once=_ACCOUNTS_AT_ONCE, ahead=_AHEAD, over=count.over)
+    yield from chain_concurrently(
+        streams,
+        max_workers=_MAX_CONCURRENT_ACCOUNTS,
+        buffer_size=_MAX_BUFFERED_REPORTS,
+        stop_event=tracker.stop_event,
+    )
 
 
-def _scanned(stacks: Stacks, count: _Count) -> Iterator[Swept]:
+def _scan_account(stacks: AccountStacks, tracker: _ProgressTracker) -> Iterator[StackScanResult]:
     session = stacks.session
-    for loaded in _parts(stacks, alone=count.of == 1):
-        part = chosen(stacks.settings.only, loaded)
+    for loaded in _load_batches(stacks, raise_errors=tracker.selected_count == 1):
+        batch = filter_by_selector(stacks.settings.only, loaded)
         # With a single batch, the scan itself can report unused ignore rules.
         settings = stacks.settings
-        if len(loaded) == count.of:
+        if len(loaded) == tracker.selected_count:
             settings = replace(settings, rule_use=None)
-        states = [one for one in part if isinstance(one, StackState)]
-        look = partial(
-            scan, clients=session.clients, settings=settings, redactor=session.redactor, limits=session.limits
+        states = [stack for stack in batch if isinstance(stack, StackState)]
+        scan_states = partial(
+            scan_stacks,
+            clients=session.clients,
+            settings=settings,
+            redactor=session.redactor,
+            rate_limiter=session.limits,
         )
-        reports = iter(look(states, progress=count.of_part(len(part))))
-        for one in part:
-            usable = isinstance(one, StackState)
-            report = _settled(one, next(reports), session, look) if isinstance(one, StackState) else one
-            yield Swept(session=session, report=replace(report, account=stacks.account), usable=usable)
+        reports = iter(scan_states(states, progress=tracker.create_batch_callback(len(batch))))
+        for stack in batch:
+            usable = isinstance(stack, StackState)
+            report = (
+                _recheck_after_deploy(stack, next(reports), session, scan_states)
+                if isinstance(stack, StackState)
+                else stack
+            )
+            yield StackScanResult(
+                session=session, report=replace(report, account=stacks.account), state_readable=usable
+            )
 
 
-def _settled(
-    state: StackState, report: StackReport, session: Session, look: Callable[..., list[StackReport]]
+def _recheck_after_deploy(
+    state: StackState,
+    report: StackReport,
+    session: CommandSession,
+    scan_states: Callable[..., list[StackReport]],
 ) -> StackReport:
-    _, report = settled(state, report, session.store, lambda newer: look([newer])[0])
+    _, report = rescan_if_deployed(state, report, session.store, lambda newer: scan_states([newer])[0])
     if not report.during_deployment:
         return report
-    doubt = f"the differences may be caused by a deployment: {report.during_deployment}"
-    return replace(report, warnings=(*report.warnings, doubt))
+    warning = f"the differences may be caused by a deployment: {report.during_deployment}"
+    return replace(report, warnings=(*report.warnings, warning))
 
 
-def _parts(stacks: Stacks, *, alone: bool) -> Iterator[list[StackState | StackReport]]:
+def _load_batches(stacks: AccountStacks, *, raise_errors: bool) -> Iterator[list[StackState | StackReport]]:
     """Yield loaded states in batches of about `RESOURCES_PER_BATCH` resources.
 
     With `--only` there is a single batch, so that an unknown logical id fails before any scan starts.
     """
-    part: list[StackState | StackReport] = []
-    for start in range(0, len(stacks.refs), LOADS_AT_ONCE):
-        part += load(stacks.session, stacks.refs[start : start + LOADS_AT_ONCE], alone=alone)
-        full = sum(len(one.records) for one in part if isinstance(one, StackState)) >= PART
+    batch: list[StackState | StackReport] = []
+    for start in range(0, len(stacks.refs), MAX_CONCURRENT_LOADS):
+        batch += load_states(
+            stacks.session, stacks.refs[start : start + MAX_CONCURRENT_LOADS], raise_errors=raise_errors
+        )
+        full = (
+            sum(len(stack.records) for stack in batch if isinstance(stack, StackState)) >= RESOURCES_PER_BATCH
+        )
         if full and not stacks.settings.only:
-            yield part
-            part = []
-    if part:
-        yield part
+            yield batch
+            batch = []
+    if batch:
+        yield batch
 
 
-class _Count:
+class _ProgressTracker:
     """Thread-safe count of the resources read across all batches and accounts."""
 
-    def __init__(self, stacks: int, of: int, progress: Progress | None) -> None:
-        self.of = of
+    def __init__(self, stacks: int, selected_count: int, progress: ProgressCallback | None) -> None:
+        self.selected_count = selected_count
         self._stacks = stacks
-        self.over = threading.Event()
+        self.stop_event = threading.Event()
         self._progress = progress
         self._lock = threading.Lock()
-        self._loaded = self._known = self._done = 0
+        self._loaded_stacks = self._known_resources = self._done = 0
 
-    def of_part(self, stacks: int) -> Progress:
+    def create_batch_callback(self, stacks: int) -> ProgressCallback:
         """Return a progress callback for a batch with the given number of stacks."""
-        before = 0
+        previous_done = 0
 
-        def tell(done: int, total: int) -> None:
-            nonlocal before
-            if self.over.is_set():
+        def on_progress(done: int, total: int) -> None:
+            nonlocal previous_done
+            if self.stop_event.is_set():
                 raise InterruptedError("the scan was cancelled")
             with self._lock:
-                if not before:
-                    self._loaded += stacks
-                    self._known += total
-                self._done += done - before
-                before = done
+                if not previous_done:
+                    self._loaded_stacks += stacks
+                    self._known_resources += total
+                self._done += done - previous_done
+                previous_done = done
                 if self._progress:
-                    self._progress(self._done, self._known * self._stacks // self._loaded)
+                    self._progress(self._done, self._known_resources * self._stacks // self._loaded_stacks)
 
-        return tell
+        return on_progress

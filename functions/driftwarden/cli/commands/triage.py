@@ -6,123 +6,142 @@ import shlex
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
-from driftwarden.attribution.lookup import Answer, look_up
-from driftwarden.cli.commands.inspect import one_stack, readable_record
-from driftwarden.cli.commands.session import Session
-from driftwarden.life.findings import History
-from driftwarden.life.store import load
-from driftwarden.life.text import history_lines, life_line
-from driftwarden.model import Finding, Outcome, Record, StackId, StackRef, StackReport
-from driftwarden.report.text import report_lines
+from driftwarden.attribution.lookup import LookupResult, look_up_attribution
+from driftwarden.cli.commands.inspect import get_readable_resource, load_single_stack
+from driftwarden.cli.commands.session import CommandSession
+from driftwarden.life.findings import FindingHistory
+from driftwarden.life.store import load_history
+from driftwarden.life.text import format_finding_status, format_history
+from driftwarden.model import Finding, Outcome, ResourceState, StackId, StackRef, StackReport
+from driftwarden.report.text import format_report
 from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.scan import ScanSettings, examine_one
-from driftwarden.wording.lines import Line
+from driftwarden.scan import ScanSettings, scan_single_resource
+from driftwarden.wording.lines import StyledLine
 
 
-def history(session: Session, stack: str, *, stack_region: str | None, reports: str) -> int:
+def print_history(
+    session: CommandSession, stack: str, *, stack_region: str | None, reports_bucket: str
+) -> int:
     """Print the finding history of a stack."""
-    ref = one_stack(session, stack, stack_region).ref
-    kept = _history(session, ref, reports)
+    ref = load_single_stack(session, stack, stack_region).ref
+    stack_history = _load_history(session, ref, reports_bucket)
     if session.out.json:
-        session.out.payload(kept.model_dump(by_alias=True, mode="json"))
+        session.out.print_json(stack_history.model_dump(by_alias=True, mode="json"))
     else:
-        session.out.lines(history_lines(kept))
+        session.out.print_lines(format_history(stack_history))
     return 0
 
 
-def explain(
-    session: Session,
+def explain_resource(
+    session: CommandSession,
     stack: str,
     logical_id: str,
     *,
     stack_region: str | None,
     settings: ScanSettings,
-    reports: str | None,
+    reports_bucket: str | None,
     who: bool = False,
 ) -> int:
     """Scan one resource and print its drift, history and suggested next steps.
 
     With `who`, also search CloudTrail for the caller who made the change.
     """
-    state = one_stack(session, stack, stack_region)
-    record = readable_record(state, logical_id)
-    report = examine_one(state, record, session.clients, settings=settings, redactor=session.redactor)
-    lives = _history(session, state.ref, reports) if reports else None
+    state = load_single_stack(session, stack, stack_region)
+    record = get_readable_resource(state, logical_id)
+    report = scan_single_resource(
+        state, record, session.clients, settings=settings, redactor=session.redactor
+    )
+    stack_history = _load_history(session, state.ref, reports_bucket) if reports_bucket else None
     (finding,) = report.findings
-    found = finding.changes + finding.appeared
-    answer = None
-    if who and (found or finding.outcome is Outcome.DELETED):
-        answer = look_up(
+    changes = finding.changes + finding.appeared
+    lookup = None
+    if who and (changes or finding.outcome is Outcome.DELETED):
+        lookup = look_up_attribution(
             record,
-            found,
+            changes,
             session.clients,
             region=state.ref.region,
-            since=_deployed(state.origin.last_modified),
+            since=_parse_deploy_time(state.origin.last_modified),
             now=datetime.now(UTC),
         )
-    session.out.lines(_explained(report, record, lives, answer))
+    session.out.print_lines(_format_explanation(report, record, stack_history, lookup))
     return 0
 
 
-def _history(session: Session, ref: StackRef, reports: str) -> History:
-    return load(ReportBucket(session.clients, reports), StackId.of(ref, session.clients.account_id)).history
+def _load_history(session: CommandSession, ref: StackRef, reports_bucket: str) -> FindingHistory:
+    return load_history(
+        ReportBucket(session.clients, reports_bucket), StackId.from_ref(ref, session.clients.account_id)
+    ).history
 
 
-def _deployed(last_modified: str | None) -> datetime | None:
+def _parse_deploy_time(last_modified: str | None) -> datetime | None:
     try:
-        moment = datetime.fromisoformat(last_modified or "")
+        timestamp = datetime.fromisoformat(last_modified or "")
     except ValueError:
         return None
-    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+    return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)
 
 
-def _culprit(answer: Answer) -> Iterator[Line]:
-    yield Line("  WHO")
-    if answer.suspect is None:
-        nobody = (
+def _format_attribution(lookup: LookupResult) -> Iterator[StyledLine]:
+    yield StyledLine("  WHO")
+    if lookup.attribution is None:
+        not_found = (
             "no matching CloudTrail event (events take minutes to appear; "
             "data events and events older than 90 days are not available)"
         )
-        yield Line(f"    {answer.problem or nobody}", "warn")
+        yield StyledLine(f"    {lookup.error or not_found}", "warn")
         return
-    deed = answer.suspect.deed
-    role = f" as {deed.role}" if deed.role else ""
-    yield Line(f"    {deed.person}{role}, {deed.name} at {deed.time}, by {deed.tool}")
-    yield Line(f"    confidence: {answer.suspect.certainty}; {deed.url}", "dim")
+    event = lookup.attribution.event
+    role = f" as {event.role}" if event.role else ""
+    yield StyledLine(f"    {event.person}{role}, {event.name} at {event.time}, by {event.tool}")
+    yield StyledLine(f"    confidence: {lookup.attribution.certainty}; {event.url}", "dim")
 
 
-def _explained(
-    report: StackReport, record: Record, lives: History | None, who: Answer | None
-) -> Iterator[Line]:
+def _format_explanation(
+    report: StackReport,
+    record: ResourceState,
+    stack_history: FindingHistory | None,
+    lookup: LookupResult | None,
+) -> Iterator[StyledLine]:
     (finding,) = report.findings
-    *told, _ = report_lines(report)
-    place = f"{report.ref.name} ({report.ref.region})"
-    yield Line(f"{record.logical_id} ({record.resource_type}) in {place}", "title")
-    yield Line(f"  physical id: {record.physical_id}", "dim")
-    yield from told[1:]
-    if not told:
-        yield Line("  no drift: all comparable properties match the state", "good")
-    if who is not None:
-        yield from _culprit(who)
-    if lives is not None:
-        mine = [life for life in lives.lives if life.logical_id == record.logical_id]
-        yield Line("  HISTORY")
-        yield from (Line(f"    {life.path or '(the resource)'}: {life_line(life)}", "dim") for life in mine)
-        if not mine:
-            yield Line("    no earlier findings for this resource", "dim")
-    yield Line("  NEXT STEP")
-    yield from (Line(f"    - {step}") for step in _steps(report, finding, record, asked=who is not None))
+    *details, _ = format_report(report)
+    target = f"{report.ref.name} ({report.ref.region})"
+    yield StyledLine(f"{record.logical_id} ({record.resource_type}) in {target}", "title")
+    yield StyledLine(f"  physical id: {record.physical_id}", "dim")
+    yield from details[1:]
+    if not details:
+        yield StyledLine("  no drift: all comparable properties match the state", "good")
+    if lookup is not None:
+        yield from _format_attribution(lookup)
+    if stack_history is not None:
+        tracked_findings = [
+            tracked for tracked in stack_history.lives if tracked.logical_id == record.logical_id
+        ]
+        yield StyledLine("  HISTORY")
+        yield from (
+            StyledLine(f"    {tracked.path or '(the resource)'}: {format_finding_status(tracked)}", "dim")
+            for tracked in tracked_findings
+        )
+        if not tracked_findings:
+            yield StyledLine("    no earlier findings for this resource", "dim")
+    yield StyledLine("  NEXT STEP")
+    yield from (
+        StyledLine(f"    - {step}")
+        for step in _suggest_next_steps(report, finding, record, attributed=lookup is not None)
+    )
 
 
-def _steps(report: StackReport, finding: Finding, record: Record, *, asked: bool) -> Iterator[str]:
+def _suggest_next_steps(
+    report: StackReport, finding: Finding, record: ResourceState, *, attributed: bool
+) -> Iterator[str]:
     command = (
         f"driftwarden drift {shlex.quote(report.ref.name)} --stack-region {shlex.quote(report.ref.region)}"
     )
     if finding.outcome is Outcome.DELETED:
         yield "Deploy the stack again to recreate the resource."
-    if not asked and (finding.changes or finding.appeared or finding.outcome is Outcome.DELETED):
-        place = f"{shlex.quote(report.ref.name)} {shlex.quote(record.logical_id)}"
-        yield f"Find out who made the change: driftwarden explain {place} --who"
+    if not attributed and (finding.changes or finding.appeared or finding.outcome is Outcome.DELETED):
+        target = f"{shlex.quote(report.ref.name)} {shlex.quote(record.logical_id)}"
+        yield f"Find out who made the change: driftwarden explain {target} --who"
     if finding.changes:
         yield f"To keep the change, add it to the template and deploy, or run: {command} --accept"
         yield f"To undo the change, preview the revert: {command} --revert --dry-run"

@@ -11,38 +11,38 @@ ARN = regex(
 )
 LOG_GROUP = regex(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
 SECRET = regex(r"secret:(.+)-[A-Za-z0-9]{6}")
-SUFFIX = regex(r"-[A-Za-z0-9]{6}$")
+SECRET_SUFFIX = regex(r"-[A-Za-z0-9]{6}$")
 """Random suffix that Secrets Manager appends to a secret's name. A partial ARN omits it."""
-NAMED = regex(r".+:\w+Name/(.+)")
+NAME_SUFFIX = regex(r".+:\w+Name/(.+)")
 TASK_DEFINITION = regex(r"task-definition/(.+):\d+")
 ACCOUNT_ROOT = regex(r"arn:aws[\w-]*:iam::(\d{12}):root")
 HOSTED_ZONE = regex(r"/?hostedzone/(Z[A-Z0-9]+)")
 
 
-def log_group(text: str) -> str:
+def normalize_log_group_arn(text: str) -> str:
     """Strip the trailing `:*` from a log group ARN (CloudWatch Logs, "ARN format")."""
     match = LOG_GROUP.fullmatch(text)
     return match.group(1) if match else text
 
 
-def hosted_zone(text: str) -> str:
+def normalize_hosted_zone_id(text: str) -> str:
     """Strip the `/hostedzone/` prefix that the Route 53 API adds to a zone id."""
     match = HOSTED_ZONE.fullmatch(text)
     return match.group(1) if match else text
 
 
-def plain(text: str) -> str:
+def normalize_resource_id(text: str) -> str:
     """Normalize a log group ARN or a hosted zone id. Other strings are unchanged."""
-    return hosted_zone(log_group(text))
+    return normalize_hosted_zone_id(normalize_log_group_arn(text))
 
 
-def account(text: str) -> str:
+def normalize_account_principal(text: str) -> str:
     """Convert an account root ARN to the equivalent account id. Other strings are unchanged."""
     match = ACCOUNT_ROOT.fullmatch(text)
     return match.group(1) if match else text
 
 
-def names(arn: str, region: str, account: str | None) -> frozenset[str]:
+def get_short_forms(arn: str, region: str, account: str | None) -> frozenset[str]:
     """Return the short forms of an ARN, or none if it belongs to another account or region.
 
     `arn:aws:lambda:eu-west-1:111122223333:function:f:3` -> `function:f:3`, `f:3`,
@@ -56,16 +56,16 @@ def names(arn: str, region: str, account: str | None) -> frozenset[str]:
     if match["region"] not in ("", region) or (account and match["account"] not in ("", account)):
         return frozenset()
     resource = match["resource"]
-    found = {resource, f"{match['account']}:{resource}"}
+    short_forms = {resource, f"{match['account']}:{resource}"}
     kind, separator, rest = _split(resource)
     if separator:
-        found.add(rest)
+        short_forms.add(rest)
     if separator == "/" and kind:
-        found.add(resource.rsplit("/", 1)[-1])
-    for shorter in (SECRET, TASK_DEFINITION, NAMED):
-        if (named := shorter.fullmatch(resource)) is not None:
-            found.add(named.group(1))
-    return frozenset(found)
+        short_forms.add(resource.rsplit("/", 1)[-1])
+    for pattern in (SECRET, TASK_DEFINITION, NAME_SUFFIX):
+        if (name_match := pattern.fullmatch(resource)) is not None:
+            short_forms.add(name_match.group(1))
+    return frozenset(short_forms)
 
 
 def _split(resource: str) -> tuple[str, str, str]:
@@ -73,9 +73,9 @@ def _split(resource: str) -> tuple[str, str, str]:
     return (match[1], match[2], match[3]) if match else ("", "", resource)
 
 
-def same_resource(state: str, aws: str, region: str, account: str | None) -> bool:
+def is_same_resource(state: str, aws: str, region: str, account: str | None) -> bool:
     """Return whether one value is an ARN and the other is a short form of it."""
     if state.startswith("arn:") == aws.startswith("arn:"):
-        return ":secretsmanager:" in state and SUFFIX.sub("", aws) == state
+        return ":secretsmanager:" in state and SECRET_SUFFIX.sub("", aws) == state
     arn, short = (state, aws) if state.startswith("arn:") else (aws, state)
-    return short in names(log_group(arn), region, account)
+    return short in get_short_forms(normalize_log_group_arn(arn), region, account)

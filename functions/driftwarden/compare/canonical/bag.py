@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-Same = Callable[[Any, Any], bool]
+EqualityCheck = Callable[[Any, Any], bool]
 
 
-def leftovers(state: Sequence[Any], aws: Sequence[Any], same: Same) -> tuple[list[Any], list[Any]]:
+def find_unmatched(
+    state: Sequence[Any], aws: Sequence[Any], is_equal: EqualityCheck
+) -> tuple[list[Any], list[Any]]:
     """Pair equivalent elements of two lists and return the unpaired ones.
 
     Identical elements are paired first. The rest use maximum bipartite matching, because an element such as
@@ -23,27 +25,27 @@ def leftovers(state: Sequence[Any], aws: Sequence[Any], same: Same) -> tuple[lis
         The unpaired baseline elements and the unpaired live elements.
     """
     left, right = _drop_equal(list(state), list(aws))
-    owner: dict[int, int] = {}
+    matches: dict[int, int] = {}
 
-    def place(index: int, tried: set[int]) -> bool:
+    def try_match(index: int, visited: set[int]) -> bool:
         for candidate, value in enumerate(right):
-            if candidate in tried or not same(left[index], value):
+            if candidate in visited or not is_equal(left[index], value):
                 continue
-            tried.add(candidate)
-            if candidate not in owner or place(owner[candidate], tried):
-                owner[candidate] = index
+            visited.add(candidate)
+            if candidate not in matches or try_match(matches[candidate], visited):
+                matches[candidate] = index
                 return True
         return False
 
-    unpaired = [left[index] for index in range(len(left)) if not place(index, set())]
-    return unpaired, [value for index, value in enumerate(right) if index not in owner]
+    unpaired = [left[index] for index in range(len(left)) if not try_match(index, set())]
+    return unpaired, [value for index, value in enumerate(right) if index not in matches]
 
 
 def _drop_equal(left: list[Any], right: list[Any]) -> tuple[list[Any], list[Any]]:
-    rest: list[Any] = []
+    remaining: list[Any] = []
     for value in left:
         try:
             right.remove(value)
         except ValueError:
-            rest.append(value)
-    return rest, right
+            remaining.append(value)
+    return remaining, right

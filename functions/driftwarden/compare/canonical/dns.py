@@ -7,6 +7,6 @@ from driftwarden.regex import regex
 OCTAL = regex(r"\\([0-3][0-7]{2})")
 
 
-def dns_name(text: str) -> str:
+def normalize_dns_name(text: str) -> str:
     r"""Normalize a DNS name: `\052.Example.org.` -> `*.example.org`."""
     return OCTAL.sub(lambda match: chr(int(match.group(1), 8)), text).rstrip(".").lower()

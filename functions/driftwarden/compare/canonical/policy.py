@@ -13,30 +13,30 @@ from dataclasses import field
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.compare.canonical.arns import account
+from driftwarden.compare.canonical.arns import normalize_account_principal
 from driftwarden.frozen import dataclass
 from driftwarden.model import Marker, SecretText
 from driftwarden.regex import regex
 
-SETS = ("Action", "NotAction", "Resource", "NotResource")
-PRINCIPALS = ("Principal", "NotPrincipal")
-FIRST_VERSION = "2008-10-17"
+SET_ELEMENTS = ("Action", "NotAction", "Resource", "NotResource")
+PRINCIPAL_ELEMENTS = ("Principal", "NotPrincipal")
+DEFAULT_VERSION = "2008-10-17"
 """The version that IAM assumes when a policy omits `Version`."""
-NUMBERED = regex(r"\d+")
+GENERATED_SID = regex(r"\d+")
 """Sids that services assign to statements without one."""
 
-RELATIVE = "execute-api:/"
+RELATIVE_API_PREFIX = "execute-api:/"
 """Shorthand for a REST API in its own resource policy. API Gateway expands it to the ARN."""
 
 
-class Unordered(list[Any]):
+class UnorderedList(list[Any]):
     """A list in a canonical policy that is compared without regard to order."""
 
 
 class ConditionKeys(dict[str, Any]):
     """The keys of one condition operator."""
 
-    def lost_in(self, aws: Any) -> bool:
+    def were_stripped_from(self, aws: Any) -> bool:
         """Return whether all keys start with `aws:` and the live operator is empty.
 
         IAM never stores an empty operator, so a filter meant for `aws:` tags removed the keys.
@@ -54,12 +54,12 @@ def is_policy(value: Any) -> bool:
     if not isinstance(value, Mapping) or "Statement" not in value:
         return False
     statements = value["Statement"]
-    listed = statements if isinstance(statements, list) else [statements]
-    return all(isinstance(item, Mapping) and "Effect" in item for item in listed)
+    entries = statements if isinstance(statements, list) else [statements]
+    return all(isinstance(item, Mapping) and "Effect" in item for item in entries)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Light:
+class PolicyContext:
     """Resource-specific information used to normalize a policy.
 
     Attributes:
@@ -71,74 +71,84 @@ class Light:
     """
 
     aliases: Mapping[str, str] = field(default_factory=dict)
-    itself: re.Pattern[str] | None = None
-    owner: re.Pattern[str] | None = None
-    unnumber: bool = False
+    api_arn_prefix: re.Pattern[str] | None = None
+    resource_arn: re.Pattern[str] | None = None
+    ignore_numeric_sids: bool = False
 
 
-PLAIN: Final = Light()
+DEFAULT_CONTEXT: Final = PolicyContext()
 
 
-def policy(value: Mapping[str, Any], light: Light = PLAIN) -> dict[str, Any]:
+def normalize_policy(value: Mapping[str, Any], context: PolicyContext = DEFAULT_CONTEXT) -> dict[str, Any]:
     """Return the canonical form of a policy document. The function is idempotent."""
-    out = {key: item for key, item in value.items() if key != "Statement" and item is not None}
-    out["Statement"] = Unordered(_statement(item, light) for item in statements(value))
-    if out.get("Id") in ("", None):
-        out.pop("Id", None)
-    out.setdefault("Version", FIRST_VERSION)
-    return out
+    normalized = {key: item for key, item in value.items() if key != "Statement" and item is not None}
+    normalized["Statement"] = UnorderedList(
+        _normalize_statement(item, context) for item in get_statements(value)
+    )
+    if normalized.get("Id") in ("", None):
+        normalized.pop("Id", None)
+    normalized.setdefault("Version", DEFAULT_VERSION)
+    return normalized
 
 
-def statements(value: Mapping[str, Any]) -> list[Any]:
+def get_statements(value: Mapping[str, Any]) -> list[Any]:
     """Return a policy's statements as a list, even if `Statement` is a single object."""
-    found = value["Statement"]
-    return found if isinstance(found, list) else [found]
+    entries = value["Statement"]
+    return entries if isinstance(entries, list) else [entries]
 
 
-def names_nothing(statement: Mapping[str, Any]) -> bool:
+def omits_resource(statement: Mapping[str, Any]) -> bool:
     """Return whether a statement has neither `Resource` nor `NotResource`."""
     return "Resource" not in statement and "NotResource" not in statement
 
 
-def _statement(statement: Mapping[str, Any], light: Light) -> dict[str, Any]:
-    out: dict[str, Any] = {}
+def _normalize_statement(statement: Mapping[str, Any], context: PolicyContext) -> dict[str, Any]:
+    normalized: dict[str, Any] = {}
     for key, value in statement.items():
-        if value is None or (key in ("Sid", "Condition") and not value) or _is_numbering(key, value, light):
+        if (
+            value is None
+            or (key in ("Sid", "Condition") and not value)
+            or _is_generated_sid(key, value, context)
+        ):
             continue
-        if key == "Resource" and _is_owner(value, light.owner):
+        if key == "Resource" and _is_attached_resource(value, context.resource_arn):
             continue
-        if key in PRINCIPALS:
-            out[key] = _principal(value, light.aliases)
-        elif key in SETS:
-            form = _action if key.endswith("Action") else partial(_resource, api_arn_prefix=light.itself)
-            out[key] = Unordered(form(item) for item in _listed(value))
+        if key in PRINCIPAL_ELEMENTS:
+            normalized[key] = _normalize_principal(value, context.aliases)
+        elif key in SET_ELEMENTS:
+            normalize = (
+                _normalize_action
+                if key.endswith("Action")
+                else partial(_normalize_resource, api_arn_prefix=context.api_arn_prefix)
+            )
+            normalized[key] = UnorderedList(normalize(item) for item in _to_unique_list(value))
         elif key == "Condition" and isinstance(value, Mapping):
-            out[key] = {operator: _condition(keys) for operator, keys in value.items()}
+            normalized[key] = {operator: _normalize_condition(keys) for operator, keys in value.items()}
         else:
-            out[key] = value
-    return out
+            normalized[key] = value
+    return normalized
 
 
-def _is_numbering(key: str, value: Any, light: Light) -> bool:
-    return light.unnumber and key == "Sid" and NUMBERED.fullmatch(str(value)) is not None
+def _is_generated_sid(key: str, value: Any, context: PolicyContext) -> bool:
+    return context.ignore_numeric_sids and key == "Sid" and GENERATED_SID.fullmatch(str(value)) is not None
 
 
-def _is_owner(value: Any, owner: re.Pattern[str] | None) -> bool:
-    named = _listed(value)
-    if owner is None or len(named) != 1 or type(named[0]) is not str:
+def _is_attached_resource(value: Any, resource_arn: re.Pattern[str] | None) -> bool:
+    resources = _to_unique_list(value)
+    if resource_arn is None or len(resources) != 1 or type(resources[0]) is not str:
         return False
-    return owner.fullmatch(named[0]) is not None
+    return resource_arn.fullmatch(resources[0]) is not None
 
 
-def _resource(item: Any, api_arn_prefix: re.Pattern[str] | None) -> Any:
+def _normalize_resource(item: Any, api_arn_prefix: re.Pattern[str] | None) -> Any:
     return (
         item
         if api_arn_prefix is None or not isinstance(item, str)
-        else api_arn_prefix.sub(RELATIVE, item, count=1)
+        else api_arn_prefix.sub(RELATIVE_API_PREFIX, item, count=1)
     )
 
 
-def _listed(value: Any) -> list[Any]:
+def _to_unique_list(value: Any) -> list[Any]:
     items = value if isinstance(value, list) else [value]
     unique: list[Any] = []
     for item in items:
@@ -147,39 +157,43 @@ def _listed(value: Any) -> list[Any]:
     return unique
 
 
-def _action(item: Any) -> Any:
+def _normalize_action(item: Any) -> Any:
     return item.lower() if isinstance(item, str) and not isinstance(item, SecretText) else item
 
 
-def _principal(value: Any, aliases: Mapping[str, str]) -> Any:
+def _normalize_principal(value: Any, aliases: Mapping[str, str]) -> Any:
     if isinstance(value, Marker):
         return value
     by_kind = value if isinstance(value, Mapping) else {"AWS": value}
-    out: dict[str, Unordered] = {}
+    normalized: dict[str, UnorderedList] = {}
     for kind, items in by_kind.items():
-        for item in _listed(items):
+        for item in _to_unique_list(items):
             arn = aliases.get(item) if isinstance(item, str) else None
-            held = out.setdefault(kind if arn is None else "AWS", Unordered())
-            name = _account(item if arn is None else arn)
-            if name not in held:
-                held.append(name)
-    return out
+            principals = normalized.setdefault(kind if arn is None else "AWS", UnorderedList())
+            name = _normalize_account(item if arn is None else arn)
+            if name not in principals:
+                principals.append(name)
+    return normalized
 
 
-def _account(item: Any) -> Any:
-    return account(item) if isinstance(item, str) and not isinstance(item, SecretText) else item
+def _normalize_account(item: Any) -> Any:
+    return (
+        normalize_account_principal(item)
+        if isinstance(item, str) and not isinstance(item, SecretText)
+        else item
+    )
 
 
-def _condition(keys: Any) -> Any:
+def _normalize_condition(keys: Any) -> Any:
     if not isinstance(keys, Mapping):
         return keys
     return ConditionKeys(
-        (key.lower(), Unordered(_listed([_text(item) for item in _listed(value)])))
+        (key.lower(), UnorderedList(_to_unique_list([_stringify(item) for item in _to_unique_list(value)])))
         for key, value in keys.items()
     )
 
 
-def _text(item: Any) -> Any:
+def _stringify(item: Any) -> Any:
     """Convert booleans and numbers to strings, as IAM does for condition values."""
     if isinstance(item, bool):
         return "true" if item else "false"

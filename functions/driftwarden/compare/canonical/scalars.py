@@ -9,10 +9,10 @@ from typing import Any
 from driftwarden.regex import regex
 
 SEPARATOR = regex(r"(?<=[A-Za-z0-9])[-_](?=[A-Za-z])")
-NUMBERS = frozenset({"number", "integer"})
+NUMERIC_TYPES = frozenset({"number", "integer"})
 
 
-def as_text(value: Any) -> Any:
+def stringify_scalar(value: Any) -> Any:
     """Convert a number or boolean to the string that AWS stores. Return other values unchanged."""
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -23,30 +23,34 @@ def as_text(value: Any) -> Any:
     return value
 
 
-def is_written_out(state: Any, aws: Any) -> bool:
+def matches_float_repr(state: Any, aws: Any) -> bool:
     """Return whether one value is a float and the other its repr, as with the versions 5.0 and "5.0"."""
     return (isinstance(state, float) and repr(state) == aws) or (
         isinstance(aws, float) and repr(aws) == state
     )
 
 
-def same_by_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
+def is_equal_as_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
     """Compare two strings as the schema's type: `60.0` equals `60`, and `True` equals `true`."""
-    if "string" not in kinds and NUMBERS & set(kinds):
-        left, right = _number(state), _number(aws)
-        return left is not None and right is not None and (left == right or _single(left) == _single(right))
+    if "string" not in kinds and NUMERIC_TYPES & set(kinds):
+        left, right = _parse_number(state), _parse_number(aws)
+        return (
+            left is not None
+            and right is not None
+            and (left == right or _to_float32(left) == _to_float32(right))
+        )
     if kinds == ("boolean",):
-        left_flag, right_flag = _flag(state), _flag(aws)
+        left_flag, right_flag = _parse_bool(state), _parse_bool(aws)
         return left_flag is not None and left_flag == right_flag
     return False
 
 
-def word(text: str) -> str:
+def normalize_enum_value(text: str) -> str:
     """Lowercase an enum value and drop separators, so that `lowest-price` equals `lowestPrice`."""
     return SEPARATOR.sub("", text).lower()
 
 
-def _single(number: Decimal) -> bytes | Decimal:
+def _to_float32(number: Decimal) -> bytes | Decimal:
     """Round a fraction to single precision. Some services return 0.1 as 0.10000000149011612."""
     if number == number.to_integral_value():
         return number
@@ -56,12 +60,12 @@ def _single(number: Decimal) -> bytes | Decimal:
         return number
 
 
-def _number(text: str) -> Decimal | None:
+def _parse_number(text: str) -> Decimal | None:
     try:
         return Decimal(text)
     except InvalidOperation:
         return None
 
 
-def _flag(text: str) -> bool | None:
+def _parse_bool(text: str) -> bool | None:
     return {"true": True, "false": False}.get(text.lower())

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.scalars import as_text
-from driftwarden.resources.tagging import authored_by_aws
+from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.resources.tagging import is_aws_managed_tag
 
-SPELLINGS = (("Key", "Value"), ("key", "value"), ("TagKey", "TagValue"))
+TAG_FIELD_NAMES = (("Key", "Value"), ("key", "value"), ("TagKey", "TagValue"))
 
-Tags = dict[str, tuple[Any, Any]]
+NormalizedTags = dict[str, tuple[Any, Any]]
 """Maps a tag key to its value and any extra fields, such as `PropagateAtLaunch`."""
 
 
-def tags(value: Any) -> Tags | None:
+def normalize_tags(value: Any) -> NormalizedTags | None:
     """Return the user-defined tags by key, or None if the value is not a tag list or tag map.
 
     A property named `Tags` can also contain conditions on tags.
@@ -24,26 +24,30 @@ def tags(value: Any) -> Tags | None:
             return None
         pairs: Iterable[tuple[Any, Any, Any]] = ((key, text, None) for key, text in value.items())
     elif isinstance(value, list):
-        entries = [_entry(item) for item in value if item is not None]
+        entries = [_parse_entry(item) for item in value if item is not None]
         if None in entries:
             return None
         pairs = [entry for entry in entries if entry is not None]
     else:
         return None
-    found: Tags = {}
-    for key, text, rest in pairs:
+    normalized: NormalizedTags = {}
+    for key, text, extra_fields in pairs:
         if not isinstance(key, str):
             return None
-        if not authored_by_aws(key):
-            found[key] = ("" if text is None else as_text(text), rest)
-    return found
+        if not is_aws_managed_tag(key):
+            normalized[key] = ("" if text is None else stringify_scalar(text), extra_fields)
+    return normalized
 
 
-def _entry(item: Any) -> tuple[Any, Any, Any] | None:
+def _parse_entry(item: Any) -> tuple[Any, Any, Any] | None:
     if not isinstance(item, Mapping):
         return None
-    for key, value in SPELLINGS:
+    for key, value in TAG_FIELD_NAMES:
         if key in item:
-            rest = {name: as_text(more) for name, more in item.items() if name not in (key, value)}
-            return item[key], item.get(value), rest or None
+            extra_fields = {
+                name: stringify_scalar(field_value)
+                for name, field_value in item.items()
+                if name not in (key, value)
+            }
+            return item[key], item.get(value), extra_fields or None
     return None

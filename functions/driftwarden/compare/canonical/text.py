@@ -10,13 +10,13 @@ from driftwarden.regex import regex
 UNITS = regex(r"(\d*\.?\d+)\s*(vcpu|gb)", re.IGNORECASE)
 EPOCH = regex(r"1\d{9}(?:\.0+|000)?")
 MASK = regex(r"\*{4,}")
-LOST, OUTSIDE = regex(r"\?{3,}"), regex(r"[^\x00-\x7f]+")
+QUESTION_MARKS, NON_ASCII = regex(r"\?{3,}"), regex(r"[^\x00-\x7f]+")
 RATE = regex(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
 ISO = regex(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
 MINUTES = {"minute": 1, "hour": 60, "day": 1440}
 
 
-def version_covers(declared: str, live: str) -> bool:
+def is_version_prefix(declared: str, live: str) -> bool:
     """Return whether the live version extends the declared one by whole components.
 
     `8.0` matches `8.0.45` and `6.x` matches `6.2`, but `1` does not match `15.6`.
@@ -34,68 +34,68 @@ def is_later_minor(before: str, after: str) -> bool:
     old, new = before.split("."), after.split(".")
     if old[:-1] != new[:-1] or not all(part.isdecimal() for part in (*old, *new)):
         return False
-    full = len(old) > (1 if int(old[0]) >= 10 else 2)  # noqa: PLR2004
-    return full and int(old[-1]) < int(new[-1])
+    is_full_version = len(old) > (1 if int(old[0]) >= 10 else 2)  # noqa: PLR2004
+    return is_full_version and int(old[-1]) < int(new[-1])
 
 
-def schedule(text: str) -> str:
+def normalize_schedule(text: str) -> str:
     """Convert a rate expression to minutes: `rate(1 hour)` -> `rate(60)`. Other strings are unchanged."""
     match = RATE.fullmatch(text.strip())
     return f"rate({int(match[1]) * MINUTES[match[2]]})" if match else text
 
 
-def instant(text: str) -> str:
+def normalize_timestamp(text: str) -> str:
     """Convert an ISO 8601 date or time, or an epoch time, to ISO 8601 in UTC."""
     if EPOCH.fullmatch(text) is not None:
         return datetime.fromtimestamp(int(text[:10]), UTC).isoformat()
     if ISO.fullmatch(text) is None:
         return text
     try:
-        moment = datetime.fromisoformat(text)
+        timestamp = datetime.fromisoformat(text)
     except ValueError:
         return text
-    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).astimezone(UTC).isoformat()
+    return (timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)).astimezone(UTC).isoformat()
 
 
-def units(text: str) -> str:
+def normalize_task_size(text: str) -> str:
     """Convert to CPU units or MiB: `.5 vCPU` -> `512`, `2GB` -> `2048` (Amazon ECS, "Task size")."""
     match = UNITS.fullmatch(text.strip())
     return f"{float(match[1]) * 1024:.0f}" if match else text
 
 
-def url(text: str) -> str:
+def strip_https_prefix(text: str) -> str:
     """Strip `https://`, as IAM does when it stores an identity provider's URL."""
     return text.removeprefix("https://")
 
 
-def assignments(text: str) -> str:
+def sort_assignments(text: str) -> str:
     """Sort semicolon-separated assignments: `b=2;a=1;` -> `a=1;b=2`."""
     return ";".join(sorted(part for part in map(str.strip, text.split(";")) if part))
 
 
-def custom_name(text: str) -> str:
+def strip_custom_prefix(text: str) -> str:
     """Strip the `dev:` and `custom:` prefixes (Amazon Cognito, "Custom attributes")."""
     return text.removeprefix("dev:").removeprefix("custom:")
 
 
-def pem(text: str) -> str:
+def normalize_pem(text: str) -> str:
     """Strip whitespace around the lines of a PEM block. Other strings are unchanged."""
     if not text.lstrip().startswith("-----BEGIN "):
         return text
     return "\n".join(line.strip() for line in text.split("\n") if line.strip())
 
 
-def bucket_path(text: str) -> str:
+def strip_s3_prefix(text: str) -> str:
     """Strip the scheme from an S3 URI: `s3://bucket/path` -> `bucket/path`."""
     return text.removeprefix("s3://")
 
 
-def masked(text: str) -> bool:
+def is_service_mask(text: str) -> bool:
     """Return whether the string is four or more asterisks, which services return for sensitive values."""
     return MASK.fullmatch(text) is not None
 
 
-def is_lost(declared: str, live: str) -> bool:
+def has_lost_non_ascii(declared: str, live: str) -> bool:
     """Return whether `declared` is `live` with every character replaced by `?`.
 
     CloudFormation returns templates with `?` for each non-ASCII character. Strings that also contain other
@@ -103,6 +103,6 @@ def is_lost(declared: str, live: str) -> bool:
     """
     return (
         len(declared) == len(live)
-        and LOST.fullmatch(declared) is not None
-        and OUTSIDE.fullmatch(live) is not None
+        and QUESTION_MARKS.fullmatch(declared) is not None
+        and NON_ASCII.fullmatch(live) is not None
     )

@@ -9,23 +9,23 @@ from typing import Any, Final
 
 from driftwarden.model import ABSENT
 
-_ONE_AT_A_TIME: Final = Lock()
+_EVALUATION_LOCK: Final = Lock()
 """Evaluation stores its input on the compiled expression, which all threads share."""
 
 
-def reproduces(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
+def matches_transform(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
     """Return whether any expression, evaluated on `scope`, equals the live value.
 
     Results are not treated as regular expressions, and a missing live value never matches.
     """
     if aws is ABSENT or aws is None:
         return False
-    plain = _plain(scope)
-    return any(_evaluate(expression, plain) == aws for expression in expressions)
+    json_scope = _copy_json(scope)
+    return any(_evaluate(expression, json_scope) == aws for expression in expressions)
 
 
 @lru_cache(maxsize=256)
-def _compiled(expression: str) -> Any:
+def _compile(expression: str) -> Any:
     import jsonata
 
     return jsonata.Jsonata(expression)
@@ -36,18 +36,18 @@ def _evaluate(expression: str, scope: Any) -> Any:
     from jsonata.jexception import JException
 
     try:
-        with _ONE_AT_A_TIME:
-            return _compiled(expression).evaluate(scope)
+        with _EVALUATION_LOCK:
+            return _compile(expression).evaluate(scope)
     except (JException, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
         return None
 
 
-def _plain(value: Any) -> Any:
+def _copy_json(value: Any) -> Any:
     """Copy a value without its markers and secrets."""
     if isinstance(value, Mapping):
-        return {key: _plain(item) for key, item in value.items() if _is_json(item)}
+        return {key: _copy_json(item) for key, item in value.items() if _is_json(item)}
     if isinstance(value, list):
-        return [_plain(item) for item in value if _is_json(item)]
+        return [_copy_json(item) for item in value if _is_json(item)]
     return value
 
 

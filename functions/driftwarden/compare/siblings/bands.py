@@ -4,34 +4,36 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.compare.context import Context
-from driftwarden.compare.rules import rules_of
-from driftwarden.model import Record
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.model import ResourceState
 from driftwarden.schema import SchemaPath
 
 
-def in_band(record: Record, context: Context, pattern: SchemaPath, aws: Any) -> bool:
+def is_in_scaling_range(
+    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, aws: Any
+) -> bool:
     """Return whether a live number is within the range of a scaling resource in the stack."""
-    bands = rules_of(record.resource_type).moved_by.get(pattern)
-    if bands is None or (value := _number(aws)) is None:
+    get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
+    if get_ranges is None or (value := _parse_number(aws)) is None:
         return False
-    for low, high in bands(record, context):
-        lowest, highest = _number(low), _number(high)
-        if lowest is not None and highest is not None and lowest <= value <= highest:
+    for low, high in get_ranges(record, context):
+        minimum, maximum = _parse_number(low), _parse_number(high)
+        if minimum is not None and maximum is not None and minimum <= value <= maximum:
             return True
     return False
 
 
-def moved(record: Record, context: Context) -> tuple[SchemaPath, ...]:
+def get_autoscaled_paths(record: ResourceState, context: ComparisonContext) -> tuple[SchemaPath, ...]:
     """Return the paths of the resource's properties that a scaling resource in the stack controls."""
     return tuple(
         pattern
-        for pattern, bands in rules_of(record.resource_type).moved_by.items()
-        if next(bands(record, context), None) is not None
+        for pattern, get_ranges in get_type_rules(record.resource_type).autoscaled_by.items()
+        if next(get_ranges(record, context), None) is not None
     )
 
 
-def _number(value: Any) -> float | None:
+def _parse_number(value: Any) -> float | None:
     try:
         return None if isinstance(value, bool) else float(value)
     except (TypeError, ValueError):

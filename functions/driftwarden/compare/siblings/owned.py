@@ -5,61 +5,79 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from driftwarden.compare.context import Context
-from driftwarden.compare.rules import Place
-from driftwarden.model import ABSENT, Record
-from driftwarden.resources.siblings import EVERYTHING, With, listed, refers
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.model import ABSENT, ResourceState
+from driftwarden.resources.siblings import ALL_ELEMENTS, MatchByField, list_or_empty, refers_to
 
-Same = Callable[[Place, Any, Any], bool]
+TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]
 
 
-def unexplained(record: Record, context: Context, place: Place, state: Any, aws: Any, covers: Same) -> Any:
+def remove_sibling_values(
+    record: ResourceState,
+    context: ComparisonContext,
+    prop: PropertyContext,
+    state: Any,
+    aws: Any,
+    matches: TemplateMatcher,
+) -> Any:
     """Return the live value without the parts that sibling resources manage.
 
     List elements that the baseline also contains are kept. A sibling-managed scalar or object is replaced by
     the baseline's value. If nothing is removed, the `aws` object itself is returned. `matches` checks a live
     value against a template value.
     """
-    owner = place.rules.owned_by.get(place.pattern)
+    owner = prop.rules.owned_by.get(prop.pattern)
     if owner is None:
-        return _pruned(record, context, place, state, aws, covers) if isinstance(aws, Mapping) else aws
+        return (
+            _remove_nested_sibling_values(record, context, prop, state, aws, matches)
+            if isinstance(aws, Mapping)
+            else aws
+        )
     owned = list(owner(record, context))
     if not isinstance(aws, list):
-        return state if any(covers(place, known, aws) for known in owned) else aws
-    if EVERYTHING in owned:
-        return aws if place.name in record.properties else state
+        return state if any(matches(prop, expected, aws) for expected in owned) else aws
+    if ALL_ELEMENTS in owned:
+        return aws if prop.name in record.properties else state
     if not owned:
         return aws
-    ours = listed(state)
-    rest = [
+    baseline = list_or_empty(state)
+    remaining = [
         item
         for item in aws
-        if any(covers(place.element, known, item) for known in ours)
-        or not any(_explains(known, item, place, covers) for known in owned)
+        if any(matches(prop.element, expected, item) for expected in baseline)
+        or not any(_matches_owned_value(expected, item, prop, matches) for expected in owned)
     ]
-    return aws if len(rest) == len(aws) else rest
+    return aws if len(remaining) == len(aws) else remaining
 
 
-def _pruned(
-    record: Record, context: Context, place: Place, state: Any, aws: Mapping[str, Any], covers: Same
+def _remove_nested_sibling_values(
+    record: ResourceState,
+    context: ComparisonContext,
+    prop: PropertyContext,
+    state: Any,
+    aws: Mapping[str, Any],
+    matches: TemplateMatcher,
 ) -> Mapping[str, Any]:
-    ours = state if isinstance(state, Mapping) else {}
-    rest = dict(aws)
-    for name in _owned_below(place) & aws.keys():
-        left = unexplained(record, context, place.member(name), ours.get(name, ABSENT), aws[name], covers)
-        if left is ABSENT or left == []:
-            del rest[name]
+    baseline = state if isinstance(state, Mapping) else {}
+    remaining = dict(aws)
+    for name in _get_sibling_owned_fields(prop) & aws.keys():
+        filtered = remove_sibling_values(
+            record, context, prop.get_child(name), baseline.get(name, ABSENT), aws[name], matches
+        )
+        if filtered is ABSENT or filtered == []:
+            del remaining[name]
         else:
-            rest[name] = left
-    return aws if rest == aws else rest
+            remaining[name] = filtered
+    return aws if remaining == aws else remaining
 
 
-def _owned_below(place: Place) -> set[str]:
-    depth = len(place.pattern)
-    return {path[depth] for path in place.rules.owned_by if path[:depth] == place.pattern != path}
+def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
+    depth = len(prop.pattern)
+    return {path[depth] for path in prop.rules.owned_by if path[:depth] == prop.pattern != path}
 
 
-def has_policy_of_its_own(record: Record, context: Context) -> bool:
+def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bool:
     """Return whether a policy resource in the stack, such as a BucketPolicy, refers to this resource."""
     policies = (name for name in context.by_type if name.endswith("Policy"))
     return any(
@@ -70,11 +88,11 @@ def has_policy_of_its_own(record: Record, context: Context) -> bool:
     )
 
 
-def _mentions(value: Any, record: Record) -> bool:
-    return refers(value, record) or any(refers(item, record) for item in listed(value))
+def _mentions(value: Any, record: ResourceState) -> bool:
+    return refers_to(value, record) or any(refers_to(item, record) for item in list_or_empty(value))
 
 
-def _explains(known: Any, item: Any, place: Place, covers: Same) -> bool:
-    if isinstance(known, With):
-        return isinstance(item, Mapping) and item.get(known.member) == known.value
-    return covers(place.element, known, item)
+def _matches_owned_value(expected: Any, item: Any, prop: PropertyContext, matches: TemplateMatcher) -> bool:
+    if isinstance(expected, MatchByField):
+        return isinstance(item, Mapping) and item.get(expected.field) == expected.value
+    return matches(prop.element, expected, item)

@@ -6,35 +6,35 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from importlib import import_module
 from typing import Final, TypeAlias
 
-from driftwarden.report.formats.rows import Scan
+from driftwarden.report.formats.rows import ReportView
 
-Format: TypeAlias = Callable[[Sequence[Scan]], bytes]
+ReportRenderer: TypeAlias = Callable[[Sequence[ReportView]], bytes]
 
 
-def _of(module: str, function: str = "written") -> Format:
+def _create_lazy_renderer(module: str, function: str = "render") -> ReportRenderer:
 
-    def write(scans: Sequence[Scan]) -> bytes:
-        written: Format = getattr(import_module(f"{__name__}.{module}"), function)
-        return written(scans)
+    def write(scans: Sequence[ReportView]) -> bytes:
+        render: ReportRenderer = getattr(import_module(f"{__name__}.{module}"), function)
+        return render(scans)
 
     return write
 
 
-FORMATS: Final[Mapping[str, Format]] = {
-    "jsonl": _of("jsonl"),
-    "html": _of("html"),
-    "sarif": _of("sarif"),
-    "junit": _of("junit"),
-    "markdown": _of("markdown"),
-    "csv": _of("csv"),
-    "ocsf": _of("ocsf", "detections"),
-    "ocsf-compliance": _of("ocsf", "compliance"),
-    "asff": _of("asff"),
+FORMATS: Final[Mapping[str, ReportRenderer]] = {
+    "jsonl": _create_lazy_renderer("jsonl"),
+    "html": _create_lazy_renderer("html"),
+    "sarif": _create_lazy_renderer("sarif"),
+    "junit": _create_lazy_renderer("junit"),
+    "markdown": _create_lazy_renderer("markdown"),
+    "csv": _create_lazy_renderer("csv"),
+    "ocsf": _create_lazy_renderer("ocsf", "render_detections"),
+    "ocsf-compliance": _create_lazy_renderer("ocsf", "render_compliance"),
+    "asff": _create_lazy_renderer("asff"),
 }
 """Renderers by `--format` name. The CLI implements `text` and `json` itself."""
 
 
-def pieces(name: str, scans: Iterable[Scan]) -> Iterator[bytes]:
+def render_chunks(name: str, scans: Iterable[ReportView]) -> Iterator[bytes]:
     """Yield the output in the named format: one chunk per stack for JSON Lines, otherwise one in total."""
     if name == "jsonl":
         yield from (FORMATS[name]([scan]) for scan in scans)
@@ -42,4 +42,4 @@ def pieces(name: str, scans: Iterable[Scan]) -> Iterator[bytes]:
         yield FORMATS[name]([*scans])
 
 
-__all__ = ["FORMATS", "Format", "Scan", "pieces"]
+__all__ = ["FORMATS", "ReportRenderer", "ReportView", "render_chunks"]

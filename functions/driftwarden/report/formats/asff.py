@@ -5,39 +5,43 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.model import Level
-from driftwarden.report.formats.rows import Row, Scan
-from driftwarden.resources.partition import partition_of
+from driftwarden.model import SeverityLevel
+from driftwarden.report.formats.rows import FindingRow, ReportView
+from driftwarden.resources.partition import get_partition
 from driftwarden.version import __version__
 from driftwarden.wording.excerpt import shorten
-from driftwarden.wording.moments import timestamp
+from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.plain_json import dumps
 
-BATCH: Final = 100
+MAX_BATCH_SIZE: Final = 100
 """Maximum number of findings in a BatchImportFindings request."""
 
-_NORMALISED: Final[Mapping[Level, int]] = {
-    Level.CRITICAL: 90,
-    Level.HIGH: 70,
-    Level.MEDIUM: 40,
-    Level.LOW: 1,
+_NORMALIZED_SEVERITY: Final[Mapping[SeverityLevel, int]] = {
+    SeverityLevel.CRITICAL: 90,
+    SeverityLevel.HIGH: 70,
+    SeverityLevel.MEDIUM: 40,
+    SeverityLevel.LOW: 1,
 }
-_LONGEST_ID: Final = 512
-_LONGEST_NAME: Final = 250
-_LONGEST_TEXT: Final = 1000
+_MAX_ID_LENGTH: Final = 512
+_MAX_NAME_LENGTH: Final = 250
+_MAX_TEXT_LENGTH: Final = 1000
 _TYPES: Final = ["Software and Configuration Checks/AWS Security Best Practices/Configuration Drift"]
 
 
-def written(scans: Sequence[Scan]) -> bytes:
+def render(scans: Sequence[ReportView]) -> bytes:
     """Render `{"Findings": [...]}` for `aws securityhub batch-import-findings --cli-input-json`.
 
     The caller must split more than `MAX_BATCH_SIZE` findings into several requests.
     """
-    found = [finding(row, scan.account, timestamp(scan.finished)) for scan in scans for row in scan.rows]
-    return dumps({"Findings": found}, indent=True) + b"\n"
+    findings = [
+        build_asff_finding(row, scan.account, format_timestamp(scan.finished))
+        for scan in scans
+        for row in scan.rows
+    ]
+    return dumps({"Findings": findings}, indent=True) + b"\n"
 
 
-def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
+def build_asff_finding(row: FindingRow, account: str, observed_at: str) -> dict[str, Any]:
     """Build an ASFF finding with a stable `Id`. Closed findings are marked `ARCHIVED`.
 
     Args:
@@ -45,9 +49,9 @@ def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
         account: Id of the stack's AWS account.
         observed_at: Scan time (ISO 8601). Security Hub ignores an update unless this increases.
     """
-    partition = partition_of(row.region)
+    partition = get_partition(row.region)
     product = f"arn:{partition}:securityhub:{row.region}:{account}:product/{account}/default"
-    first_seen = row.life.first_seen if row.life else moment
+    first_seen = row.history_entry.first_seen if row.history_entry else observed_at
     return {
         "SchemaVersion": "2018-10-08",
         "Id": f"driftwarden/{row.key}",
@@ -56,13 +60,13 @@ def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
         "AwsAccountId": account,
         "Types": _TYPES,
         "CreatedAt": first_seen,
-        "UpdatedAt": moment,
+        "UpdatedAt": observed_at,
         "FirstObservedAt": first_seen,
-        "LastObservedAt": moment,
-        "Severity": {"Label": row.severity.name, "Normalized": _NORMALISED[row.severity]},
+        "LastObservedAt": observed_at,
+        "Severity": {"Label": row.severity.name, "Normalized": _NORMALIZED_SEVERITY[row.severity]},
         "FindingProviderFields": {"Severity": {"Label": row.severity.name}, "Types": _TYPES},
         "Title": shorten(row.title, 220),
-        "Description": shorten(_description(row), _LONGEST_TEXT - 30),
+        "Description": shorten(_format_description(row), _MAX_TEXT_LENGTH - 30),
         "Remediation": {
             "Recommendation": {
                 "Text": "To keep the change, add it to the template and deploy. Otherwise request a revert."
@@ -70,20 +74,25 @@ def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
         },
         "ProductFields": {
             "driftwarden/version": __version__,
-            "driftwarden/stack": row.stack[:_LONGEST_NAME],
-            "driftwarden/path": shorten(row.path, _LONGEST_NAME) or "(the resource)",
+            "driftwarden/stack": row.stack[:_MAX_NAME_LENGTH],
+            "driftwarden/path": shorten(row.path, _MAX_NAME_LENGTH) or "(the resource)",
             "driftwarden/rule": row.rule or "drift",
             "driftwarden/controls": " ".join(row.controls) or "none",
-            **({"driftwarden/changedBy": shorten(row.by, _LONGEST_NAME)} if row.by else {}),
+            **(
+                {"driftwarden/changedBy": shorten(row.changed_by, _MAX_NAME_LENGTH)} if row.changed_by else {}
+            ),
         },
         "Resources": [
             {
                 "Type": "Other",
-                "Id": f"{row.stack}/{row.logical_id}"[:_LONGEST_ID],
+                "Id": f"{row.stack}/{row.logical_id}"[:_MAX_ID_LENGTH],
                 "Partition": partition,
                 "Region": row.region,
                 "Details": {
-                    "Other": {"Type": row.resource_type, "LogicalId": shorten(row.logical_id, _LONGEST_NAME)}
+                    "Other": {
+                        "Type": row.resource_type,
+                        "LogicalId": shorten(row.logical_id, _MAX_NAME_LENGTH),
+                    }
                 },
             }
         ],
@@ -91,7 +100,7 @@ def finding(row: Row, account: str, moment: str) -> dict[str, Any]:
     }
 
 
-def _description(row: Row) -> str:
+def _format_description(row: FindingRow) -> str:
     difference = f" {row.difference}." if row.difference else ""
     reason = f" {row.reason[:1].upper()}{row.reason[1:]}." if row.reason else ""
     return f"{row.title} in stack {row.stack} ({row.region}).{difference}{reason}"

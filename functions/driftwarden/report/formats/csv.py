@@ -7,8 +7,8 @@ import io
 from collections.abc import Sequence
 from typing import Any, Final
 
-from driftwarden.report.formats.rows import Scan
-from driftwarden.wording.moments import timestamp
+from driftwarden.report.formats.rows import ReportView
+from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.plain_json import dumps
 from driftwarden.wording.plain_text import escape_controls
 
@@ -30,12 +30,12 @@ COLUMNS: Final = (
     "scannedAt",
 )
 # Characters that start a spreadsheet formula, including full-width forms (OWASP, "CSV Injection").
-_FORMULA: Final = frozenset("=+-@\t\r\n\0\uff1d\uff0b\uff0d\uff20")
-_LONGEST: Final = 32_000
+_FORMULA_PREFIXES: Final = frozenset("=+-@\t\r\n\0\uff1d\uff0b\uff0d\uff20")
+_MAX_CELL_LENGTH: Final = 32_000
 """Excel allows 32,767 characters per cell."""
 
 
-def written(scans: Sequence[Scan]) -> bytes:
+def render(scans: Sequence[ReportView]) -> bytes:
     """Render one row per finding, with the byte-order mark that Excel needs to detect UTF-8."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
@@ -51,24 +51,24 @@ def written(scans: Sequence[Scan]) -> bytes:
                 row.resource_type,
                 row.kind,
                 row.path,
-                _value(row.sides, "stateValue"),
-                _value(row.sides, "awsValue"),
+                _format_value(row.sides, "stateValue"),
+                _format_value(row.sides, "awsValue"),
                 row.reason,
                 row.rule,
                 " ".join(row.controls),
                 row.key,
-                timestamp(scan.finished),
+                format_timestamp(scan.finished),
             )
-            writer.writerow(map(_cell, cells))
+            writer.writerow(map(_escape_cell, cells))
     return b"\xef\xbb\xbf" + text.getvalue().encode()
 
 
-def _value(sides: Any, name: str) -> str:
+def _format_value(sides: Any, name: str) -> str:
     return dumps(sides[name]).decode() if name in sides else ""
 
 
-def _cell(text: str) -> str:
-    shown = escape_controls(text)
-    if len(shown) > _LONGEST:
-        shown = f"{shown[:_LONGEST]}... ({len(shown):,} characters)"
-    return f"'{shown}" if text[:1] in _FORMULA else shown
+def _escape_cell(text: str) -> str:
+    escaped = escape_controls(text)
+    if len(escaped) > _MAX_CELL_LENGTH:
+        escaped = f"{escaped[:_MAX_CELL_LENGTH]}... ({len(escaped):,} characters)"
+    return f"'{escaped}" if text[:1] in _FORMULA_PREFIXES else escaped

@@ -5,26 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from driftwarden.report.formats.rows import Scan
-from driftwarden.wording.moments import timestamp
+from driftwarden.report.formats.rows import ReportView
+from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.plain_json import dumps
 
 
-def written(scans: Sequence[Scan]) -> bytes:
+def render(scans: Sequence[ReportView]) -> bytes:
     """Render one UTF-8 line per finding or uncompared resource."""
-    return b"".join(dumps(entry) + b"\n" for scan in scans for entry in entries(scan))
+    return b"".join(dumps(entry) + b"\n" for scan in scans for entry in build_entries(scan))
 
 
-def entries(scan: Scan) -> Iterator[dict[str, Any]]:
+def build_entries(scan: ReportView) -> Iterator[dict[str, Any]]:
     """Yield a stack's findings, most severe first, then its uncompared resources."""
-    head = {"stack": scan.name, "region": scan.region, "account": scan.account}
-    moment = timestamp(scan.finished)
+    stack_fields = {"stack": scan.name, "region": scan.region, "account": scan.account}
+    scanned_at = format_timestamp(scan.finished)
     for row in scan.rows:
         yield {
             "key": row.key,
             "kind": row.kind,
-            **head,
-            "scannedAt": moment,
+            **stack_fields,
+            "scannedAt": scanned_at,
             "logicalId": row.logical_id,
             "type": row.resource_type,
             "path": row.path,
@@ -37,8 +37,8 @@ def entries(scan: Scan) -> Iterator[dict[str, Any]]:
     for entry in scan.stack["notCompared"]:
         yield {
             "kind": "notCompared",
-            **head,
-            "scannedAt": moment,
+            **stack_fields,
+            "scannedAt": scanned_at,
             "logicalId": entry["logicalId"],
             "type": entry["type"],
             "cause": entry["cause"],

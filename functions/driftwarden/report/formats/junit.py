@@ -9,11 +9,11 @@ import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.report.formats.rows import Row, Scan
-from driftwarden.wording.moments import timestamp
+from driftwarden.report.formats.rows import FindingRow, ReportView
+from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.plain_text import escape_controls
 
-_SKIPPED: Final = {
+_SKIP_MESSAGES: Final = {
     "notSupported": "unsupported resource type",
     "skipped": "this type has no properties to compare",
 }
@@ -23,66 +23,71 @@ _GROUPS: Final = (
 )
 
 
-def written(scans: Sequence[Scan]) -> bytes:
+def render(scans: Sequence[ReportView]) -> bytes:
     """Render the XML document. Ignored and unsupported resources are marked as skipped."""
     root = ET.Element("testsuites", name="driftwarden")
     for scan in scans:
-        _suite(root, scan)
+        _add_suite(root, scan)
     ET.indent(root)
     xml: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
     return xml + b"\n"
 
 
-def _suite(root: ET.Element, scan: Scan) -> None:
+def _add_suite(root: ET.Element, scan: ReportView) -> None:
     suite = ET.SubElement(
-        root, "testsuite", name=_text(f"{scan.name} ({scan.region})"), timestamp=timestamp(scan.finished)[:-1]
+        root,
+        "testsuite",
+        name=_escape(f"{scan.name} ({scan.region})"),
+        timestamp=format_timestamp(scan.finished)[:-1],
     )
-    findings: dict[str, list[Row]] = {}
+    findings: dict[str, list[FindingRow]] = {}
     for row in scan.rows:
         findings.setdefault(row.logical_id, []).append(row)
-    outcomes = _outcomes(scan.stack)
+    outcomes = _collect_outcomes(scan.stack)
     counts = {"tests": 0, "failures": 0, "errors": 0, "skipped": 0}
     for (logical_id, kind), outcome in outcomes.items():
-        case = ET.SubElement(suite, "testcase", classname=_text(kind or "unknown"), name=_text(logical_id))
+        case = ET.SubElement(
+            suite, "testcase", classname=_escape(kind or "unknown"), name=_escape(logical_id)
+        )
         counts["tests"] += 1
         if rows := findings.get(logical_id):
             counts["failures"] += 1
-            _failure(case, rows)
+            _add_failure(case, rows)
         elif outcome.startswith("notCompared"):
             counts["errors"] += 1
             ET.SubElement(case, "error", type="notCompared", message=outcome.partition(":")[2])
-        elif outcome in (*_SKIPPED, "ignored"):
+        elif outcome in (*_SKIP_MESSAGES, "ignored"):
             counts["skipped"] += 1
-            ET.SubElement(case, "skipped", message=_SKIPPED.get(outcome, "accepted by an ignore rule"))
+            ET.SubElement(case, "skipped", message=_SKIP_MESSAGES.get(outcome, "accepted by an ignore rule"))
     for name, number in counts.items():
         suite.set(name, str(number))
 
 
-def _failure(case: ET.Element, rows: Sequence[Row]) -> None:
+def _add_failure(case: ET.Element, rows: Sequence[FindingRow]) -> None:
     worst = rows[0]
-    why = f"{worst.severity.value}: {worst.title}"
-    failure = ET.SubElement(case, "failure", type=worst.severity.value, message=_text(why))
-    failure.text = "\n".join(_lines(rows))
+    message = f"{worst.severity.value}: {worst.title}"
+    failure = ET.SubElement(case, "failure", type=worst.severity.value, message=_escape(message))
+    failure.text = "\n".join(_format_lines(rows))
 
 
-def _lines(rows: Sequence[Row]) -> Iterator[str]:
+def _format_lines(rows: Sequence[FindingRow]) -> Iterator[str]:
     for row in rows:
         difference = f": {row.difference}" if row.difference else ""
-        yield _text(f"[{row.severity.value}] {row.title}{difference}")
+        yield _escape(f"[{row.severity.value}] {row.title}{difference}")
         if row.reason:
-            yield _text(f"    {row.reason} [{', '.join((row.rule, *row.controls))}]")
+            yield _escape(f"    {row.reason} [{', '.join((row.rule, *row.controls))}]")
 
 
-def _outcomes(stack: Mapping[str, Any]) -> dict[tuple[str, str], str]:
+def _collect_outcomes(stack: Mapping[str, Any]) -> dict[tuple[str, str], str]:
     """Map each `(logical id, type)` to its report group."""
-    found: dict[tuple[str, str], str] = {}
+    outcomes: dict[tuple[str, str], str] = {}
     for group in _GROUPS:
         for entry in stack.get(group, []):
-            told = f"{group}:{entry['cause']}" if group == "notCompared" else group
-            found[entry["logicalId"], entry["type"]] = told
-    return dict(sorted(found.items()))
+            outcome = f"{group}:{entry['cause']}" if group == "notCompared" else group
+            outcomes[entry["logicalId"], entry["type"]] = outcome
+    return dict(sorted(outcomes.items()))
 
 
-def _text(text: str) -> str:
+def _escape(text: str) -> str:
     """Escape control characters, which XML 1.0 cannot represent."""
     return escape_controls(text)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.model import Level
-from driftwarden.report.formats.rows import Row, Scan
+from driftwarden.model import SeverityLevel
+from driftwarden.report.formats.rows import FindingRow, ReportView
 from driftwarden.version import __version__
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_json import dumps
@@ -16,42 +16,42 @@ VERSION: Final = "1.5.0"
 _DETECTION: Final = 2004
 _COMPLIANCE: Final = 2003
 _CREATE: Final = 1
-_SEVERITIES: Final[Mapping[Level, tuple[int, str]]] = {
-    Level.LOW: (2, "Low"),
-    Level.MEDIUM: (3, "Medium"),
-    Level.HIGH: (4, "High"),
-    Level.CRITICAL: (5, "Critical"),
+_SEVERITIES: Final[Mapping[SeverityLevel, tuple[int, str]]] = {
+    SeverityLevel.LOW: (2, "Low"),
+    SeverityLevel.MEDIUM: (3, "Medium"),
+    SeverityLevel.HIGH: (4, "High"),
+    SeverityLevel.CRITICAL: (5, "Critical"),
 }
 
 
-def detections(scans: Sequence[Scan]) -> bytes:
+def render_detections(scans: Sequence[ReportView]) -> bytes:
     """Render a JSON array of Detection Findings, the class that most pipelines accept."""
-    return dumps([_detection(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
+    return dumps([_build_detection(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
 
 
-def compliance(scans: Sequence[Scan]) -> bytes:
+def render_compliance(scans: Sequence[ReportView]) -> bytes:
     """Render a JSON array of Compliance Findings, with the recorded state as the default standard."""
-    return dumps([_compliance(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
+    return dumps([_build_compliance(scan, row) for scan in scans for row in scan.rows], indent=True) + b"\n"
 
 
-def _detection(scan: Scan, row: Row) -> dict[str, Any]:
-    return {**_event(scan, row, _DETECTION, "Detection Finding"), "is_alert": True}
+def _build_detection(scan: ReportView, row: FindingRow) -> dict[str, Any]:
+    return {**_build_event(scan, row, _DETECTION, "Detection Finding"), "is_alert": True}
 
 
-def _compliance(scan: Scan, row: Row) -> dict[str, Any]:
-    measured = {
+def _build_compliance(scan: ReportView, row: FindingRow) -> dict[str, Any]:
+    details = {
         "control": row.rule or "drift",
         "standards": [*row.controls] or ["recorded state of the stack"],
         "status_id": 3,
         "status": "Fail",
         "desc": shorten(row.reason or row.title, 512),
     }
-    return {**_event(scan, row, _COMPLIANCE, "Compliance Finding"), "compliance": measured}
+    return {**_build_event(scan, row, _COMPLIANCE, "Compliance Finding"), "compliance": details}
 
 
-def _event(scan: Scan, row: Row, class_uid: int, class_name: str) -> dict[str, Any]:
-    moment = int(scan.finished.timestamp() * 1000)
-    number, name = _SEVERITIES[row.severity]
+def _build_event(scan: ReportView, row: FindingRow, class_uid: int, class_name: str) -> dict[str, Any]:
+    epoch_ms = int(scan.finished.timestamp() * 1000)
+    severity_id, name = _SEVERITIES[row.severity]
     return {
         "metadata": {
             "version": VERSION,
@@ -67,8 +67,8 @@ def _event(scan: Scan, row: Row, class_uid: int, class_name: str) -> dict[str, A
         "activity_name": "Create",
         "type_uid": class_uid * 100 + _CREATE,
         "type_name": f"{class_name}: Create",
-        "time": moment,
-        "severity_id": number,
+        "time": epoch_ms,
+        "severity_id": severity_id,
         "severity": name,
         "status_id": 1,
         "status": "New",
@@ -78,7 +78,7 @@ def _event(scan: Scan, row: Row, class_uid: int, class_name: str) -> dict[str, A
             "title": shorten(row.title, 255),
             "desc": shorten(row.reason or row.title, 512),
             "types": ["Configuration drift"],
-            "last_seen_time": moment,
+            "last_seen_time": epoch_ms,
             "data_sources": ["recorded state", "AWS APIs"],
         },
         "resources": [

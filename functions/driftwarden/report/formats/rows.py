@@ -10,21 +10,21 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
 
 from driftwarden.frozen import dataclass
-from driftwarden.model import Level, StackId, StackReport
-from driftwarden.report.stack import stack_object
-from driftwarden.wording.message_change import change_entry, change_text
+from driftwarden.model import SeverityLevel, StackId, StackReport
+from driftwarden.report.stack import build_stack_object
+from driftwarden.wording.message_change import format_change_summary, summarize_change
 from driftwarden.wording.plain_text import escape_controls
 
 if TYPE_CHECKING:
-    from driftwarden.report.document import Document, LifeEntry
+    from driftwarden.report.document import HistoryEntry, ScanReport
 
-Difference: TypeAlias = Literal["drifted", "undeclared", "recalled", "deleted"]
-Told: TypeAlias = Literal[Difference, "over", "failed", "incomplete", "recovered"]
+DriftKind: TypeAlias = Literal["drifted", "undeclared", "recalled", "deleted"]
+FindingKind: TypeAlias = Literal[DriftKind, "over", "failed", "incomplete", "recovered"]
 """Adds the kinds that only sinks receive: closed findings and scan health."""
 
 _SIDES: Final = {"stateValue": "from", "awsValue": "to"}
-_MOST_ELEMENTS: Final = 3
-_KINDS: Mapping[Told, str] = {
+_MAX_LIST_ELEMENTS: Final = 3
+_KIND_LABELS: Mapping[FindingKind, str] = {
     "drifted": "differs from the recorded state",
     "undeclared": "was added outside the template",
     "recalled": "changed since the snapshot",
@@ -37,7 +37,7 @@ _KINDS: Mapping[Told, str] = {
 
 
 @dataclass(frozen=True)
-class Row:
+class FindingRow:
     """One finding, flattened for output.
 
     Attributes:
@@ -50,52 +50,59 @@ class Row:
     account: str
     stack: str
     region: str
-    kind: Told
+    kind: FindingKind
     logical_id: str
     resource_type: str
     path: str
     sides: Mapping[str, Any]
-    level: Level | None
+    level: SeverityLevel | None
     reason: str
     rule: str
     controls: tuple[str, ...]
-    life: LifeEntry | None = None
+    history_entry: HistoryEntry | None = None
     since: str = ""
 
     @cached_property
     def key(self) -> str:
         """The finding's id, which is stable across scans (32 hexadecimal digits)."""
         stack = StackId(account=self.account, region=self.region, name=self.stack)
-        return finding_key(stack, self.logical_id, self.path)
+        return compute_finding_key(stack, self.logical_id, self.path)
 
     @property
-    def severity(self) -> Level:
+    def severity(self) -> SeverityLevel:
         """The severity level; medium if unclassified."""
-        return self.level or Level.MEDIUM
+        return self.level or SeverityLevel.MEDIUM
 
     @property
     def age(self) -> str:
         """A status such as `persisting since ..., first seen ..., seen 6 times`; empty without history."""
-        if self.life is None or self.life.state == "new":
-            return self.life.state if self.life else ""
-        times = f", seen {self.life.count:,} times" if self.life.count > 1 else ""
-        return f"{self.life.state} since {self.life.since}, first seen {self.life.first_seen}{times}"
+        if self.history_entry is None or self.history_entry.state == "new":
+            return self.history_entry.state if self.history_entry else ""
+        times = f", seen {self.history_entry.count:,} times" if self.history_entry.count > 1 else ""
+        return (
+            f"{self.history_entry.state} since {self.history_entry.since}, "
+            f"first seen {self.history_entry.first_seen}{times}"
+        )
 
     @property
-    def by(self) -> str:
+    def changed_by(self) -> str:
         """The CloudTrail attribution on one line, or an empty string."""
-        return escape_controls(self.life.who.sentence) if self.life and self.life.who else ""
+        return (
+            escape_controls(self.history_entry.who.description)
+            if self.history_entry and self.history_entry.who
+            else ""
+        )
 
     @property
-    def verdict(self) -> str:
+    def kind_label(self) -> str:
         """A phrase for the kind of finding, such as `differs from the recorded state`."""
-        return _KINDS[self.kind]
+        return _KIND_LABELS[self.kind]
 
     @property
     def title(self) -> str:
         """A one-line title such as `Orders: VisibilityTimeout differs from the recorded state`."""
-        place = f"{self.logical_id}: {self.path}" if self.path else self.logical_id
-        return escape_controls(f"{place} {self.verdict}")
+        location = f"{self.logical_id}: {self.path}" if self.path else self.logical_id
+        return escape_controls(f"{location} {self.kind_label}")
 
     @property
     def difference(self) -> str:
@@ -106,23 +113,23 @@ class Row:
         if not self.sides:
             return ""
         sides = {_SIDES[name]: value for name, value in self.sides.items()}
-        entry = change_entry(self.path, sides, most=_MOST_ELEMENTS)
-        whole, *elements = change_text(entry)
-        return " ".join(map(str.strip, elements)) or whole.strip().removeprefix(f"{entry['path']}: ")
+        entry = summarize_change(self.path, sides, max_elements=_MAX_LIST_ELEMENTS)
+        first_line, *elements = format_change_summary(entry)
+        return " ".join(map(str.strip, elements)) or first_line.strip().removeprefix(f"{entry['path']}: ")
 
 
 @dataclass(frozen=True)
-class Scan:
+class ReportView:
     """A stack's redacted results and scan metadata, prepared for rendering. `finished` is in UTC."""
 
     stack: Mapping[str, Any]
     account: str
     finished: datetime
     state_key: str = ""
-    lives: Mapping[tuple[str, str], LifeEntry] = field(default_factory=dict)
+    history_entries: Mapping[tuple[str, str], HistoryEntry] = field(default_factory=dict)
 
     @classmethod
-    def of_document(cls, document: Document) -> Scan | None:
+    def from_scan_report(cls, document: ScanReport) -> ReportView | None:
         """Create a view of a stored report, or return None if the scan failed."""
         if document.report is None:
             return None
@@ -131,14 +138,14 @@ class Scan:
             document.account,
             datetime.fromisoformat(document.finished_at),
             document.state.key if document.state else "",
-            {(life.logical_id, life.path): life for life in document.lives},
+            {(entry.logical_id, entry.path): entry for entry in document.lives},
         )
 
     @classmethod
-    def of(cls, report: StackReport, account: str, finished: datetime) -> Scan:
+    def from_stack_report(cls, report: StackReport, account: str, finished: datetime) -> ReportView:
         """Create a view of comparison results, which must already be redacted."""
         key = report.origin.key if report.origin else ""
-        return cls(stack_object(report), account, finished, key)
+        return cls(build_stack_object(report), account, finished, key)
 
     @property
     def name(self) -> str:
@@ -149,13 +156,13 @@ class Scan:
         return str(self.stack["region"])
 
     @cached_property
-    def rows(self) -> list[Row]:
+    def rows(self) -> list[FindingRow]:
         """All findings, most severe first."""
-        found = (
-            replace(row, life=self.lives.get((row.logical_id, row.path)))
-            for row in rows_of(self.stack, self.account)
+        rows = (
+            replace(row, history_entry=self.history_entries.get((row.logical_id, row.path)))
+            for row in iter_finding_rows(self.stack, self.account)
         )
-        return sorted(found, key=lambda row: row.level.rank if row.level else len(Level))
+        return sorted(rows, key=lambda row: row.level.rank if row.level else len(SeverityLevel))
 
     @property
     def reasons(self) -> list[str]:
@@ -163,19 +170,21 @@ class Scan:
         return [str(text) for text in self.stack.get("warnings", [])]
 
 
-def finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
+def compute_finding_key(stack: StackId, logical_id: str = "", path: str = "") -> str:
     """Return a stable 32-digit hexadecimal id for a finding, or for the stack if `logical_id` is empty."""
     parts = "\0".join((stack.account, stack.region, stack.name, logical_id, path))
     return hashlib.sha256(parts.encode("utf-8", "replace")).hexdigest()[:32]
 
 
-def rows_of(stack: Mapping[str, Any], account: str) -> Iterator[Row]:
+def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[FindingRow]:
     """Yield a row for each change and deletion in a stack's `--json` object, in report order."""
-    judged = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
-    remembered = {
-        (e["logicalId"], one["path"]): one["since"] for e in stack.get("recalled", []) for one in e["paths"]
+    severities = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
+    snapshot_times = {
+        (e["logicalId"], snapshot_path["path"]): snapshot_path["since"]
+        for e in stack.get("recalled", [])
+        for snapshot_path in e["paths"]
     }
-    groups: tuple[tuple[Difference, str], ...] = (
+    groups: tuple[tuple[DriftKind, str], ...] = (
         ("drifted", "drifted"),
         ("undeclared", "appeared"),
         ("deleted", "deleted"),
@@ -183,9 +192,9 @@ def rows_of(stack: Mapping[str, Any], account: str) -> Iterator[Row]:
     for kind, group in groups:
         for entry in stack.get(group, []):
             for change in entry.get("changes", [{"path": ""}]):
-                place = (entry["logicalId"], change["path"])
-                found, since = judged.get(place, {}), remembered.get(place, "")
-                yield Row(
+                location = (entry["logicalId"], change["path"])
+                severity, since = severities.get(location, {}), snapshot_times.get(location, "")
+                yield FindingRow(
                     account=account,
                     stack=stack["stack"],
                     region=stack["region"],
@@ -194,9 +203,9 @@ def rows_of(stack: Mapping[str, Any], account: str) -> Iterator[Row]:
                     resource_type=entry["type"],
                     path=change["path"],
                     sides={side: change[side] for side in ("stateValue", "awsValue") if side in change},
-                    level=Level(found["level"]) if found else None,
-                    reason=found.get("reason", ""),
-                    rule=found.get("rule", ""),
-                    controls=tuple(found.get("controls", ())),
+                    level=SeverityLevel(severity["level"]) if severity else None,
+                    reason=severity.get("reason", ""),
+                    rule=severity.get("rule", ""),
+                    controls=tuple(severity.get("controls", ())),
                     since=since,
                 )

@@ -6,61 +6,63 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
-from driftwarden.model import Level
-from driftwarden.report.formats.rows import Row, Scan
+from driftwarden.model import SeverityLevel
+from driftwarden.report.formats.rows import FindingRow, ReportView
 from driftwarden.version import __version__
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_json import dumps
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
-MOST_RESULTS: Final = 25_000
+MAX_RESULTS: Final = 25_000
 """GitHub's limit per run."""
 
-_UNJUDGED: Final = "unjudged"
-_LEVELS: Final[Mapping[Level, str]] = {
-    Level.CRITICAL: "error",
-    Level.HIGH: "error",
-    Level.MEDIUM: "warning",
-    Level.LOW: "note",
+_DEFAULT_RULE_ID: Final = "unjudged"
+_LEVELS: Final[Mapping[SeverityLevel, str]] = {
+    SeverityLevel.CRITICAL: "error",
+    SeverityLevel.HIGH: "error",
+    SeverityLevel.MEDIUM: "warning",
+    SeverityLevel.LOW: "note",
 }
-_SCORES: Final[Mapping[Level, str]] = {
-    Level.CRITICAL: "9.5",
-    Level.HIGH: "8.0",
-    Level.MEDIUM: "5.5",
-    Level.LOW: "2.0",
+_SCORES: Final[Mapping[SeverityLevel, str]] = {
+    SeverityLevel.CRITICAL: "9.5",
+    SeverityLevel.HIGH: "8.0",
+    SeverityLevel.MEDIUM: "5.5",
+    SeverityLevel.LOW: "2.0",
 }
 
 
-def written(scans: Sequence[Scan]) -> bytes:
+def render(scans: Sequence[ReportView]) -> bytes:
     """Render all stacks as one SARIF run. Uncompared resources become tool notifications."""
-    found = sorted(
+    findings = sorted(
         ((scan, row) for scan in scans for row in scan.rows), key=lambda pair: pair[1].severity.rank
     )
-    shown = found[:MOST_RESULTS]
-    notes = [note for scan in scans for note in _notes(scan)]
-    if len(found) > len(shown):
-        notes.insert(0, _note(f"{len(found) - len(shown):,} lower-severity findings are omitted"))
+    included = findings[:MAX_RESULTS]
+    notes = [note for scan in scans for note in _build_notifications(scan)]
+    if len(findings) > len(included):
+        notes.insert(
+            0, _build_notification(f"{len(findings) - len(included):,} lower-severity findings are omitted")
+        )
     run = {
         "tool": {
             "driver": {
                 "name": "driftwarden",
                 "semanticVersion": __version__,
-                "rules": _rules([row for _, row in shown]),
+                "rules": _build_rules([row for _, row in included]),
             }
         },
         "automationDetails": {"id": "driftwarden/"},
         "invocations": [{"executionSuccessful": True, "toolExecutionNotifications": notes}],
-        "results": [_result(scan, row) for scan, row in shown],
+        "results": [_build_result(scan, row) for scan, row in included],
         "columnKind": "unicodeCodePoints",
     }
     return dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=True) + b"\n"
 
 
-def _rules(rows: Sequence[Row]) -> list[dict[str, Any]]:
+def _build_rules(rows: Sequence[FindingRow]) -> list[dict[str, Any]]:
     """Describe each matched rule by its most severe finding. `rows` must be sorted by severity."""
-    first: dict[str, Row] = {}
+    first: dict[str, FindingRow] = {}
     for row in rows:
-        first.setdefault(row.rule or _UNJUDGED, row)
+        first.setdefault(row.rule or _DEFAULT_RULE_ID, row)
     return [
         {
             "id": rule,
@@ -75,12 +77,12 @@ def _rules(rows: Sequence[Row]) -> list[dict[str, Any]]:
     ]
 
 
-def _result(scan: Scan, row: Row) -> dict[str, Any]:
+def _build_result(scan: ReportView, row: FindingRow) -> dict[str, Any]:
     text = f"{row.title} in stack {row.stack} ({row.region})"
     text += f": {row.difference}" if row.difference else ""
     text += f". {row.reason[:1].upper()}{row.reason[1:]}." if row.reason else "."
     return {
-        "ruleId": row.rule or _UNJUDGED,
+        "ruleId": row.rule or _DEFAULT_RULE_ID,
         "level": _LEVELS[row.severity],
         "message": {"text": shorten(text, 1000)},
         "locations": [
@@ -109,14 +111,14 @@ def _result(scan: Scan, row: Row) -> dict[str, Any]:
     }
 
 
-def _notes(scan: Scan) -> Iterator[dict[str, Any]]:
+def _build_notifications(scan: ReportView) -> Iterator[dict[str, Any]]:
     for entry in scan.stack["notCompared"]:
-        yield _note(
+        yield _build_notification(
             f"{scan.name} ({scan.region}): {entry['logicalId']} ({entry['type']}) was not fully "
             f"compared: {entry['cause']}"
         )
-    yield from (_note(f"{scan.name} ({scan.region}): {text}") for text in scan.reasons)
+    yield from (_build_notification(f"{scan.name} ({scan.region}): {text}") for text in scan.reasons)
 
 
-def _note(text: str) -> dict[str, Any]:
+def _build_notification(text: str) -> dict[str, Any]:
     return {"level": "warning", "message": {"text": shorten(text, 1000)}}

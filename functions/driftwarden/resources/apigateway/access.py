@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.apigateway.shared import GONE, REST_API, patched
+from driftwarden.resources.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_ACCOUNT = patched("UpdateAccount", {})
+_ACCOUNT = build_patch_write("UpdateAccount", {})
 
 ACCOUNT = ResourceType(
     name="AWS::ApiGateway::Account",
     service="apigateway",
-    gone=GONE,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetAccount"),),
     properties={
         "CloudWatchRoleArn": Prop(
-            at="cloudwatchRoleArn",
+            response_path="cloudwatchRoleArn",
             empty="",
             write=_ACCOUNT,
-            to="/cloudwatchRoleArn",
+            request_path="/cloudwatchRoleArn",
             unset=ABSENT,
             warn="the logging role changes for every API in the region, including other stacks",
         )
@@ -27,13 +27,13 @@ ACCOUNT = ResourceType(
     writes=(_ACCOUNT,),
 )
 
-_AUTHORIZER = patched("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"})
+_AUTHORIZER = build_patch_write("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"})
 
 AUTHORIZER = ResourceType(
     name="AWS::ApiGateway::Authorizer",
     service="apigateway",
-    lowercase=True,
-    gone=GONE,
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"}),),
     properties={
         "AuthType": Prop(write=_AUTHORIZER),
@@ -49,7 +49,7 @@ AUTHORIZER = ResourceType(
         "IdentityValidationExpression": Prop(empty="", write=_AUTHORIZER),
         "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
         "ProviderARNs": Prop(empty=[], write=_AUTHORIZER, warn="the user pools that can call the API change"),
-        "RestApiId": Prop(at="props.RestApiId"),
+        "RestApiId": Prop(response_path="props.RestApiId"),
         "Type": Prop(),
     },
     writes=(_AUTHORIZER,),
@@ -59,7 +59,7 @@ GATEWAY_RESPONSE = ResourceType(
     name="AWS::ApiGateway::GatewayResponse",
     properties={
         "ResponseTemplates": Prop(
-            filled={"application/json": '{"message":$context.error.messageString}'}, evidence=RECORDED
+            initial_value={"application/json": '{"message":$context.error.messageString}'}, evidence=RECORDED
         )
     },
 )
@@ -67,6 +67,6 @@ GATEWAY_RESPONSE = ResourceType(
 API = ResourceType(
     name="AWS::ApiGateway::RestApi",
     properties={
-        "Policy": Prop(users_own=True, evidence=RECORDED),
+        "Policy": Prop(never_defaulted=True, evidence=RECORDED),
     },
 )

@@ -6,60 +6,60 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import capitalised, renamed
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import capitalize_keys, rename_fields
 
-_SPELLING: Final = capitalised(
+_KEY_CASING: Final = capitalize_keys(
     "requestParameters", "requestTemplates", "responseModels", "responseParameters", "responseTemplates"
 )
-_METHOD: Final = renamed({"httpMethod": "integrationHttpMethod"})
+_METHOD: Final = rename_fields({"httpMethod": "integrationHttpMethod"})
 
 
-def integration(reading: Reading) -> Any:
+def read_integration(reading: ResourceRead) -> Any:
     """Return the integration in the baseline's format: API names if captured, else template names."""
-    answer = reading.get("main.methodIntegration")
-    if _captured(reading, "Integration"):
-        return {} if answer is ABSENT else answer
-    return ABSENT if answer is ABSENT else _as_declared(answer)
+    response = reading.get("main.methodIntegration")
+    if _baseline_uses_api_format(reading, "Integration"):
+        return {} if response is ABSENT else response
+    return ABSENT if response is ABSENT else _to_template_format(response)
 
 
-def method_responses(reading: Reading) -> Any:
+def read_method_responses(reading: ResourceRead) -> Any:
     """Return the method responses in the baseline's format: a map by status code, or a template list."""
-    answer = reading.get("main.methodResponses")
-    if _captured(reading, "MethodResponses"):
-        return {} if answer is ABSENT else answer
-    return ABSENT if answer is ABSENT else _listed(answer)
+    response = reading.get("main.methodResponses")
+    if _baseline_uses_api_format(reading, "MethodResponses"):
+        return {} if response is ABSENT else response
+    return ABSENT if response is ABSENT else _to_response_list(response)
 
 
-def _captured(reading: Reading, name: str) -> bool:
+def _baseline_uses_api_format(reading: ResourceRead, name: str) -> bool:
     """Detect the baseline's format. After an accept, a captured value may be in template format."""
     observed = reading.record.observed
     if observed is None:
         return name not in reading.properties
-    held = observed.get(name)
-    return not (isinstance(held, list) or (isinstance(held, dict) and _is_declared(held)))
+    captured = observed.get(name)
+    return not (isinstance(captured, list) or (isinstance(captured, dict) and _is_template_format(captured)))
 
 
-def _is_declared(integration: Mapping[str, Any]) -> bool:
+def _is_template_format(integration: Mapping[str, Any]) -> bool:
     return any(name[:1].isupper() for name in integration)
 
 
-def _listed(by_status: Mapping[str, Any]) -> list[Any]:
-    return [_SPELLING(by_status[status]) for status in sorted(by_status)]
+def _to_response_list(by_status: Mapping[str, Any]) -> list[Any]:
+    return [_KEY_CASING(by_status[status]) for status in sorted(by_status)]
 
 
-def _as_declared(answer: Mapping[str, Any]) -> dict[str, Any]:
-    made: dict[str, Any] = _SPELLING(_METHOD(answer))
-    if "integrationResponses" in answer:
-        made["IntegrationResponses"] = _listed(answer["integrationResponses"])
-    return made
+def _to_template_format(response: Mapping[str, Any]) -> dict[str, Any]:
+    result: dict[str, Any] = _KEY_CASING(_METHOD(response))
+    if "integrationResponses" in response:
+        result["IntegrationResponses"] = _to_response_list(response["integrationResponses"])
+    return result
 
 
-def as_answered(value: Mapping[str, Any]) -> dict[str, Any]:
+def to_api_format(value: Mapping[str, Any]) -> dict[str, Any]:
     """Convert an integration in either format to API Gateway's format."""
-    if not _is_declared(value):
+    if not _is_template_format(value):
         return dict(value)
-    made: dict[str, Any] = _METHOD.write(_SPELLING.write(value))
-    if isinstance(made.get("integrationResponses"), list):
-        made["integrationResponses"] = {str(r.get("statusCode")): r for r in made["integrationResponses"]}
-    return made
+    result: dict[str, Any] = _METHOD.write(_KEY_CASING.write(value))
+    if isinstance(result.get("integrationResponses"), list):
+        result["integrationResponses"] = {str(r.get("statusCode")): r for r in result["integrationResponses"]}
+    return result

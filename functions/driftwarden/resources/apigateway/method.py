@@ -6,12 +6,16 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.apigateway.integration import as_answered, integration, method_responses
-from driftwarden.resources.apigateway.shared import GONE, REST_API, patched
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.apigateway.integration import (
+    read_integration,
+    read_method_responses,
+    to_api_format,
+)
+from driftwarden.resources.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Call, Prop, ResourceType, as_is
 
 _WITH_AUTHORIZER: Final = frozenset({"CUSTOM", "COGNITO_USER_POOLS"})
@@ -19,30 +23,34 @@ _WITH_AUTHORIZER: Final = frozenset({"CUSTOM", "COGNITO_USER_POOLS"})
 RESOURCE = ResourceType(
     name="AWS::ApiGateway::Resource",
     service="apigateway",
-    lowercase=True,
-    gone=GONE,
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetResource", {"restApiId": REST_API, "resourceId": "{id}"}),),
-    properties={"ParentId": Prop(empty=""), "PathPart": Prop(), "RestApiId": Prop(at="props.RestApiId")},
+    properties={
+        "ParentId": Prop(empty=""),
+        "PathPart": Prop(),
+        "RestApiId": Prop(response_path="props.RestApiId"),
+    },
 )
 
 DEPLOYMENT = ResourceType(
     name="AWS::ApiGateway::Deployment",
     service="apigateway",
-    lowercase=True,
-    gone=GONE,
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetDeployment", {"restApiId": REST_API, "deploymentId": "{id}"}),),
-    properties={"Description": Prop(empty=""), "RestApiId": Prop(at="props.RestApiId")},
+    properties={"Description": Prop(empty=""), "RestApiId": Prop(response_path="props.RestApiId")},
 )
 
 
-def _authorizer(reading: Reading) -> Any:
+def _read_authorizer_id(reading: ResourceRead) -> Any:
     """Ignore the stale authorizer id that AWS may return for a method that no longer uses one."""
     if reading.get("main.authorizationType") not in _WITH_AUTHORIZER:
         return ABSENT
     return reading.get("main.authorizerId", "")
 
 
-_INTEGRATION_TEXTS: Final = frozenset(
+_INTEGRATION_SCALARS: Final = frozenset(
     {
         "cacheNamespace",
         "connectionId",
@@ -58,33 +66,37 @@ _INTEGRATION_TEXTS: Final = frozenset(
 _INTEGRATION_LISTS: Final = frozenset({"cacheKeyParameters", "requestParameters", "requestTemplates"})
 
 
-def _in_place(update: Update) -> None:
+def _check_integration_patchable(update: ResourceUpdate) -> None:
     """Refuse changes that a patch cannot make. PutIntegration would drop the integration responses."""
-    desired, live = (as_answered(bag.get("Integration") or {}) for bag in (update.desired, update.live))
+    desired, live = (
+        to_api_format(properties.get("Integration") or {}) for properties in (update.desired, update.live)
+    )
     differing = {name for name in {*desired, *live} if desired.get(name) != live.get(name)}
-    lost = {name for name in differing & _INTEGRATION_TEXTS if live.get(name) and not desired.get(name)}
-    fixed = sorted(lost | differing - _INTEGRATION_TEXTS - _INTEGRATION_LISTS)
-    if fixed:
-        raise UpdateFailed(f"{', '.join(fixed)} cannot be updated in place")
+    removed = {name for name in differing & _INTEGRATION_SCALARS if live.get(name) and not desired.get(name)}
+    immutable = sorted(removed | differing - _INTEGRATION_SCALARS - _INTEGRATION_LISTS)
+    if immutable:
+        raise UpdateFailed(f"{', '.join(immutable)} cannot be updated in place")
 
 
-_PARTS: Final = {"restApiId": "{id.0}", "resourceId": "{id.1}", "httpMethod": "{id.2}"}
-_AUTHORIZE = patched("UpdateMethod", _PARTS)
-_METHOD = patched("UpdateMethod", _PARTS)
-_INTEGRATION = patched("UpdateIntegration", _PARTS, check=_in_place)
+_ID_PARAMS: Final = {"restApiId": "{id.0}", "resourceId": "{id.1}", "httpMethod": "{id.2}"}
+_AUTHORIZE = build_patch_write("UpdateMethod", _ID_PARAMS)
+_METHOD = build_patch_write("UpdateMethod", _ID_PARAMS)
+_INTEGRATION = build_patch_write("UpdateIntegration", _ID_PARAMS, check=_check_integration_patchable)
 
 METHOD = ResourceType(
     name="AWS::ApiGateway::Method",
     service="apigateway",
-    lowercase=True,
+    camel_case_api=True,
     id_parts=3,
-    gone=GONE,
-    calls=(Call("GetMethod", _PARTS),),
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetMethod", _ID_PARAMS),),
     properties={
         "ApiKeyRequired": Prop(
             write=_METHOD,
             default=False,
-            warn=Caution("the method can be called without an API key once it is deployed", becomes(False)),
+            warn=RevertWarning(
+                "the method can be called without an API key once it is deployed", becomes(False)
+            ),
             evidence="PutMethod reference",
         ),
         "AuthorizationScopes": Prop(
@@ -92,31 +104,31 @@ METHOD = ResourceType(
         ),
         "AuthorizationType": Prop(
             write=_AUTHORIZE,
-            warn=Caution("anyone can call the method after the next deployment", becomes("NONE")),
+            warn=RevertWarning("anyone can call the method after the next deployment", becomes("NONE")),
         ),
-        "AuthorizerId": Prop(read=_authorizer, write=_AUTHORIZE, send=as_is),
-        "HttpMethod": Prop(kind=Kind.CASELESS, evidence=EXPERIENCE),
+        "AuthorizerId": Prop(read=_read_authorizer_id, write=_AUTHORIZE, serialize=as_is),
+        "HttpMethod": Prop(kind=ComparisonKind.CASELESS, evidence=UNDOCUMENTED),
         "Integration": Prop(
-            read=integration,
+            read=read_integration,
             write=_INTEGRATION,
-            to="/",
-            send=as_answered,
+            request_path="/",
+            serialize=to_api_format,
             warn="the change takes effect with the next deployment of the stage",
         ),
         "Integration.IntegrationResponses": Prop(
-            kind=Kind.SET, evidence="Integration reference: a map by status code"
+            kind=ComparisonKind.SET, evidence="Integration reference: a map by status code"
         ),
         "MethodResponses": Prop(
-            read=method_responses,
-            kind=Keyed(("StatusCode",)),
+            read=read_method_responses,
+            kind=KeyedList(("StatusCode",)),
             evidence="Method reference: a map by status code",
         ),
         "OperationName": Prop(write=_METHOD, unset=""),
         "RequestModels": Prop(write=_METHOD, unset={}),
         "RequestParameters": Prop(write=_METHOD, unset={}),
         "RequestValidatorId": Prop(write=_METHOD, unset=""),
-        "ResourceId": Prop(at="id.1"),
-        "RestApiId": Prop(at="id.0"),
+        "ResourceId": Prop(response_path="id.1"),
+        "RestApiId": Prop(response_path="id.0"),
     },
     writes=(_AUTHORIZE, _METHOD, _INTEGRATION),
 )

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 API_KEY = ResourceType(
     name="AWS::ApiGateway::ApiKey",
     properties={
-        "StageKeys": Prop(kind=Kind.SET, evidence="ApiKey reference: the stages that it is associated with"),
+        "StageKeys": Prop(
+            kind=ComparisonKind.SET, evidence="ApiKey reference: the stages that it is associated with"
+        ),
     },
 )
 
@@ -17,7 +19,7 @@ API_KEY = ResourceType(
 USAGE_PLAN = ResourceType(
     name="AWS::ApiGateway::UsagePlan",
     properties={
-        "ApiStages": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "ApiStages": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

@@ -7,27 +7,27 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.apigatewayv2.shared import API_ID, GONE, emptied, only_if
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.sources import DEPLOY_TOOL
-from driftwarden.resources.spec import By, Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.apigatewayv2.shared import API_ID, NOT_FOUND_CODES, clear_extra_keys, read_only_if
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.sources import CDKD_READER
+from driftwarden.resources.spec import Call, CustomWrite, Prop, ResourceType, Write, as_is
 
 
-def _if_authorized(member: str, default: Any) -> Callable[[Reading], Any]:
+def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
     """Build a reader that ignores the stale authorizer fields of a route without authorization."""
 
-    def read(reading: Reading) -> Any:
+    def read(reading: ResourceRead) -> Any:
         kind = reading.get("main.AuthorizationType", "NONE")
-        return ABSENT if kind == "NONE" else reading.get(f"main.{member}", default)
+        return ABSENT if kind == "NONE" else reading.get(f"main.{field}", default)
 
     return read
 
 
-def _authorized(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Send the authorization fields together. Never open a route because its baseline has no type."""
-    kind = update.wanted("AuthorizationType")
-    if update.unset("AuthorizationType"):
+    kind = update.get_desired("AuthorizationType")
+    if update.is_unset("AuthorizationType"):
         raise UpdateFailed("the baseline has no authorization type for the route")
     request["AuthorizationType"] = kind
     if kind in _WITH_AUTHORIZER:
@@ -37,53 +37,55 @@ def _authorized(update: Update, request: dict[str, Any]) -> dict[str, Any]:
     return request
 
 
-def _forget_parameters(update: Update) -> None:
+def _delete_extra_parameters(update: ResourceUpdate) -> None:
     """Delete extra parameters explicitly, because UpdateRoute keeps omitted ones."""
-    desired, live = (bag.get("RequestParameters") or {} for bag in (update.desired, update.live))
+    desired, live = (
+        properties.get("RequestParameters") or {} for properties in (update.desired, update.live)
+    )
     for key in sorted(live.keys() - desired.keys()):
-        parameter = {**update.fill(_NAMED), "RequestParameterKey": key}
-        update.call("DeleteRouteRequestParameter", parameter, done=GONE)
+        parameter = {**update.fill(_ID_PARAMS), "RequestParameterKey": key}
+        update.call("DeleteRouteRequestParameter", parameter, already_applied_codes=NOT_FOUND_CODES)
 
 
 _WITH_AUTHORIZER: Final = frozenset({"JWT", "CUSTOM"})
 
-_NAMED: Final = {"ApiId": API_ID, "RouteId": "{id}"}
-_AUTHORIZE = Write("UpdateRoute", _NAMED, style="bare", complete=_authorized)
-_ROUTE = Write("UpdateRoute", _NAMED)
-_MAPS = Write("UpdateRoute", _NAMED, complete=emptied("RequestModels"))
-_NO_PARAMETERS = By(_forget_parameters, ("DeleteRouteRequestParameter",))
+_ID_PARAMS: Final = {"ApiId": API_ID, "RouteId": "{id}"}
+_AUTHORIZE = Write("UpdateRoute", _ID_PARAMS, style="bare", finalize_request=_add_authorization)
+_ROUTE = Write("UpdateRoute", _ID_PARAMS)
+_MAPS = Write("UpdateRoute", _ID_PARAMS, finalize_request=clear_extra_keys("RequestModels"))
+_DELETE_PARAMETERS = CustomWrite(_delete_extra_parameters, ("DeleteRouteRequestParameter",))
 
 ROUTE = ResourceType(
     name="AWS::ApiGatewayV2::Route",
     service="apigatewayv2",
-    gone=GONE,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetRoute", {"ApiId": API_ID, "RouteId": "{id}"}),),
     properties={
-        "ApiId": Prop(at="props.ApiId"),
+        "ApiId": Prop(response_path="props.ApiId"),
         "ApiKeyRequired": Prop(
             empty=False,
             write=_ROUTE,
-            warn=Caution("the route can be called without an API key", becomes(False)),
+            warn=RevertWarning("the route can be called without an API key", becomes(False)),
         ),
-        "AuthorizationScopes": Prop(read=_if_authorized("AuthorizationScopes", []), write=_AUTHORIZE),
+        "AuthorizationScopes": Prop(read=_read_if_authorized("AuthorizationScopes", []), write=_AUTHORIZE),
         "AuthorizationType": Prop(
             empty="NONE",
             write=_AUTHORIZE,
-            warn=Caution("anyone can call the route", becomes("NONE")),
-            refuse=Caution(
+            warn=RevertWarning("anyone can call the route", becomes("NONE")),
+            refuse=RevertWarning(
                 "the baseline has no authorization type for the route", lambda desired, _: not desired
             ),
         ),
-        "AuthorizerId": Prop(read=_if_authorized("AuthorizerId", ""), write=_AUTHORIZE),
+        "AuthorizerId": Prop(read=_read_if_authorized("AuthorizerId", ""), write=_AUTHORIZE),
         "ModelSelectionExpression": Prop(write=_ROUTE),
         "OperationName": Prop(write=_ROUTE, unset=""),
         "RequestModels": Prop(write=_MAPS, unset={}),
-        "RequestParameters": Prop(write=(_MAPS, _NO_PARAMETERS)),
+        "RequestParameters": Prop(write=(_MAPS, _DELETE_PARAMETERS)),
         "RouteKey": Prop(write=_ROUTE),
         "RouteResponseSelectionExpression": Prop(write=_ROUTE),
         "Target": Prop(empty="", write=_ROUTE),
     },
-    writes=(_AUTHORIZE, _ROUTE, _MAPS, _NO_PARAMETERS),
+    writes=(_AUTHORIZE, _ROUTE, _MAPS, _DELETE_PARAMETERS),
 )
 
 
@@ -92,49 +94,49 @@ _AUTHORIZER = Write("UpdateAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"
 AUTHORIZER = ResourceType(
     name="AWS::ApiGatewayV2::Authorizer",
     service="apigatewayv2",
-    gone=GONE,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"}),),
     properties={
-        "ApiId": Prop(at="props.ApiId"),
+        "ApiId": Prop(response_path="props.ApiId"),
         "AuthorizerCredentialsArn": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "AuthorizerCredentialsArn"),
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerCredentialsArn"),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
         ),
         "AuthorizerPayloadFormatVersion": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "AuthorizerPayloadFormatVersion", ""),
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerPayloadFormatVersion", ""),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
         ),
         "AuthorizerResultTtlInSeconds": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "AuthorizerResultTtlInSeconds"),
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerResultTtlInSeconds"),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
         ),
         "AuthorizerType": Prop(write=_AUTHORIZER),
         "AuthorizerUri": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "AuthorizerUri", ""),
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerUri", ""),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
             warn="a different function authorizes calls to the routes",
         ),
         "EnableSimpleResponses": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "EnableSimpleResponses"),
+            read=read_only_if("AuthorizerType", "REQUEST", "EnableSimpleResponses"),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
             unset=False,
         ),
-        "IdentitySource": Prop(empty=[], write=_AUTHORIZER, unset=ABSENT, evidence=DEPLOY_TOOL),
+        "IdentitySource": Prop(empty=[], write=_AUTHORIZER, unset=ABSENT, evidence=CDKD_READER),
         "IdentityValidationExpression": Prop(
-            read=only_if("AuthorizerType", "REQUEST", "IdentityValidationExpression"),
+            read=read_only_if("AuthorizerType", "REQUEST", "IdentityValidationExpression"),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
             unset="",
         ),
         "JwtConfiguration": Prop(
-            read=only_if("AuthorizerType", "JWT", "JwtConfiguration", {}),
+            read=read_only_if("AuthorizerType", "JWT", "JwtConfiguration", {}),
             write=_AUTHORIZER,
-            send=as_is,
+            serialize=as_is,
             warn="the accepted token issuer or audiences change",
         ),
         "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),

@@ -6,109 +6,109 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import EmptyAnswer
-from driftwarden.resources.caution import Caution, becomes, emptied
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import Converter, each, non_empty, pick
-from driftwarden.resources.sources import DEPLOY_TOOL, DOMAIN_NAMES, RECORDED, TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
+from driftwarden.resources.answers import EmptyResponseError
+from driftwarden.resources.caution import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import Converter, map_items, non_empty, pick
+from driftwarden.resources.sources import CDKD_READER, DOMAIN_NAMES, RECORDED, TERRAFORM
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
 
-_GONE = ("NoSuchDistribution",)
+_NOT_FOUND_CODES = ("NoSuchDistribution",)
 
-_Members = Mapping[str, tuple[str, Converter]]
+_FieldMap = Mapping[str, tuple[str, Converter]]
 
-_SAME: Final = Converter(read=as_is, write=as_is)
+_UNCHANGED: Final = Converter(read=as_is, write=as_is)
 
 
-def _items(item: Converter = _SAME, *, enabled: bool = False) -> Converter:
+def _unwrap_items(item: Converter = _UNCHANGED, *, enabled: bool = False) -> Converter:
     """Build a converter for `{Quantity, Items}` wrappers. One without `Items` is left unchanged.
 
     With `enabled`, requests also set the wrapper's `Enabled` flag.
     """
 
     def read(wrapper: Any) -> Any:
-        listed = isinstance(wrapper, Mapping) and wrapper.get("Items") is not None
-        return each(item)(wrapper["Items"]) if listed else wrapper
+        has_items = isinstance(wrapper, Mapping) and wrapper.get("Items") is not None
+        return map_items(item)(wrapper["Items"]) if has_items else wrapper
 
     def write(values: Any) -> Any:
         if not isinstance(values, list):
             return values
-        said = {"Enabled": bool(values)} if enabled else {}
-        return {**said, "Quantity": len(values), "Items": each(item.write)(values)}
+        enabled_field = {"Enabled": bool(values)} if enabled else {}
+        return {**enabled_field, "Quantity": len(values), "Items": map_items(item.write)(values)}
 
     return Converter(read=read, write=write)
 
 
-def _structure(members: _Members) -> Converter:
+def _map_fields(fields: _FieldMap) -> Converter:
     """Build a converter that renames and converts the given fields and copies the rest."""
-    back = {ours: (theirs, convert) for theirs, (ours, convert) in members.items()}
+    reverse = {property_name: (api_name, convert) for api_name, (property_name, convert) in fields.items()}
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
-        made = {}
-        for name, member in value.items():
-            ours, convert = members.get(name, (name, _SAME))
-            made[ours] = convert.read(member)
-        return made
+        result = {}
+        for name, field in value.items():
+            property_name, convert = fields.get(name, (name, _UNCHANGED))
+            result[property_name] = convert.read(field)
+        return result
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
-        made = {}
-        for name, member in value.items():
-            theirs, convert = back.get(name, (name, _SAME))
-            made[theirs] = convert.write(member)
-        return made
+        result = {}
+        for name, field in value.items():
+            api_name, convert = reverse.get(name, (name, _UNCHANGED))
+            result[api_name] = convert.write(field)
+        return result
 
     return Converter(read=read, write=write)
 
 
-def _same(**members: Converter) -> _Members:
-    return {name: (name, convert) for name, convert in members.items()}
+def _keep_names(**fields: Converter) -> _FieldMap:
+    return {name: (name, convert) for name, convert in fields.items()}
 
 
 def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    made: dict[str, Any] = _BEHAVIOR(behavior)
+    result: dict[str, Any] = _BEHAVIOR(behavior)
     methods = behavior.get("AllowedMethods")
     if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
         # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
-        made["AllowedMethods"] = _items()({k: v for k, v in methods.items() if k != "CachedMethods"})
-        made["CachedMethods"] = _items()(methods["CachedMethods"])
-    return made
+        result["AllowedMethods"] = _unwrap_items()({k: v for k, v in methods.items() if k != "CachedMethods"})
+        result["CachedMethods"] = _unwrap_items()(methods["CachedMethods"])
+    return result
 
 
 def _write_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    made: dict[str, Any] = _BEHAVIOR.write(behavior)
-    cached = made.pop("CachedMethods", None)
-    if cached is not None and isinstance(made.get("AllowedMethods"), Mapping):
-        made["AllowedMethods"] = made["AllowedMethods"] | {"CachedMethods": cached}
-    return made
+    result: dict[str, Any] = _BEHAVIOR.write(behavior)
+    cached = result.pop("CachedMethods", None)
+    if cached is not None and isinstance(result.get("AllowedMethods"), Mapping):
+        result["AllowedMethods"] = result["AllowedMethods"] | {"CachedMethods": cached}
+    return result
 
 
 _BEHAVIORS: Final = Converter(read=_read_behavior, write=_write_behavior)
 
-_BEHAVIOR: Final = _structure(
-    _same(
-        AllowedMethods=_items(),
-        CachedMethods=_items(),
-        LambdaFunctionAssociations=_items(),
-        FunctionAssociations=_items(),
-        TrustedSigners=_items(enabled=True),
-        TrustedKeyGroups=_items(enabled=True),
-        ForwardedValues=_structure(
-            _same(
-                Headers=_items(),
-                QueryStringCacheKeys=_items(),
-                Cookies=_structure(_same(WhitelistedNames=_items())),
+_BEHAVIOR: Final = _map_fields(
+    _keep_names(
+        AllowedMethods=_unwrap_items(),
+        CachedMethods=_unwrap_items(),
+        LambdaFunctionAssociations=_unwrap_items(),
+        FunctionAssociations=_unwrap_items(),
+        TrustedSigners=_unwrap_items(enabled=True),
+        TrustedKeyGroups=_unwrap_items(enabled=True),
+        ForwardedValues=_map_fields(
+            _keep_names(
+                Headers=_unwrap_items(),
+                QueryStringCacheKeys=_unwrap_items(),
+                Cookies=_map_fields(_keep_names(WhitelistedNames=_unwrap_items())),
             )
         ),
     )
 )
 
-_ORIGIN: Final = _structure(
+_ORIGIN: Final = _map_fields(
     {
-        "CustomHeaders": ("OriginCustomHeaders", _items()),
+        "CustomHeaders": ("OriginCustomHeaders", _unwrap_items()),
         "CustomOriginConfig": (
             "CustomOriginConfig",
-            _structure({"OriginSslProtocols": ("OriginSSLProtocols", _items())}),
+            _map_fields({"OriginSslProtocols": ("OriginSSLProtocols", _unwrap_items())}),
         ),
     }
 )
@@ -121,174 +121,198 @@ def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
 
 def _write_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
     locations = restriction.get("Locations") or []
-    listed = {"Quantity": len(locations)} | ({"Items": locations} if locations else {})
-    return {k: v for k, v in restriction.items() if k != "Locations"} | listed
+    wrapper = {"Quantity": len(locations)} | ({"Items": locations} if locations else {})
+    return {k: v for k, v in restriction.items() if k != "Locations"} | wrapper
 
 
 _RESTRICTION: Final = Converter(read=_read_restriction, write=_write_restriction)
 
-_CONFIG: Final = _structure(
+_CONFIG: Final = _map_fields(
     {
-        "IsIPV6Enabled": ("IPV6Enabled", _SAME),
+        "IsIPV6Enabled": ("IPV6Enabled", _UNCHANGED),
         "ViewerCertificate": (
             "ViewerCertificate",
-            _structure(
+            _map_fields(
                 {
-                    "ACMCertificateArn": ("AcmCertificateArn", _SAME),
-                    "IAMCertificateId": ("IamCertificateId", _SAME),
-                    "SSLSupportMethod": ("SslSupportMethod", _SAME),
+                    "ACMCertificateArn": ("AcmCertificateArn", _UNCHANGED),
+                    "IAMCertificateId": ("IamCertificateId", _UNCHANGED),
+                    "SSLSupportMethod": ("SslSupportMethod", _UNCHANGED),
                 }
             ),
         ),
-        **_same(
-            Aliases=_items(),
-            CacheBehaviors=_items(_BEHAVIORS),
-            CustomErrorResponses=_items(),
+        **_keep_names(
+            Aliases=_unwrap_items(),
+            CacheBehaviors=_unwrap_items(_BEHAVIORS),
+            CustomErrorResponses=_unwrap_items(),
             DefaultCacheBehavior=_BEHAVIORS,
-            Origins=_items(_ORIGIN),
-            Restrictions=_structure(_same(GeoRestriction=_RESTRICTION)),
+            Origins=_unwrap_items(_ORIGIN),
+            Restrictions=_map_fields(_keep_names(GeoRestriction=_RESTRICTION)),
         ),
     }
 )
 
 
-def _found(answer: Any, _: Reading) -> Any:
-    if answer.get("DistributionConfig") is None:
-        raise EmptyAnswer("cloudfront:GetDistributionConfig", "DistributionConfig")
-    return answer["DistributionConfig"]
+def _extract_config(response: Any, _: ResourceRead) -> Any:
+    if response.get("DistributionConfig") is None:
+        raise EmptyResponseError("cloudfront:GetDistributionConfig", "DistributionConfig")
+    return response["DistributionConfig"]
 
 
-def _config(config: Mapping[str, Any]) -> Any:
+def _convert_config(config: Mapping[str, Any]) -> Any:
     return _CONFIG({k: v for k, v in config.items() if k != "CallerReference"})
 
 
-def _over_fresh_one(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Merge the changes into the current configuration, because the update replaces all of it.
 
     The ETag makes the update fail after a concurrent change.
     """
-    answer = update.ask("GetDistributionConfig", {"Id": update.id})
-    fresh = answer["DistributionConfig"]
-    wanted, live = (bag["DistributionConfig"] for bag in (update.desired, update.live))
-    config = {k: v for k, v in fresh.items() if not _goes(k, wanted, live)}
-    changed = {name: value for name, value in wanted.items() if value != live.get(name, ABSENT)}
-    for member, value in _CONFIG.write(changed).items():
+    response = update.call_read("GetDistributionConfig", {"Id": update.id})
+    current = response["DistributionConfig"]
+    desired, live = (properties["DistributionConfig"] for properties in (update.desired, update.live))
+    config = {k: v for k, v in current.items() if not _is_extra_field(k, desired, live)}
+    changed = {name: value for name, value in desired.items() if value != live.get(name, ABSENT)}
+    for field, value in _CONFIG.write(changed).items():
         observed = update.record.observed is not None
-        config[member] = value if observed else _filled_in(value, fresh.get(member))
-    return {**request, "IfMatch": answer["ETag"], "DistributionConfig": config}
+        config[field] = value if observed else _fill_from_current(value, current.get(field))
+    return {**request, "IfMatch": response["ETag"], "DistributionConfig": config}
 
 
-def _goes(member: str, wanted: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
-    (ours,) = _CONFIG.read({member: {}})
-    return ours in live and ours not in wanted
+def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    (property_name,) = _CONFIG.read({field: {}})
+    return property_name in live and property_name not in desired
 
 
-def _filled_in(value: Any, fresh: Any) -> Any:
+def _fill_from_current(value: Any, current: Any) -> Any:
     """Fill fields that the template omits with current values, because the API requires all of them."""
-    if isinstance(value, Mapping) and isinstance(fresh, Mapping):
-        stays = {k: v for k, v in fresh.items() if k != "Items" or "Quantity" not in value}
-        return {**stays, **{k: _filled_in(v, fresh.get(k)) for k, v in value.items()}}
-    if isinstance(value, list) and isinstance(fresh, list):
-        known = {_named(item): item for item in fresh}
-        return [_filled_in(item, known.get(_named(item))) for item in value]
+    if isinstance(value, Mapping) and isinstance(current, Mapping):
+        preserved = {k: v for k, v in current.items() if k != "Items" or "Quantity" not in value}
+        return {**preserved, **{k: _fill_from_current(v, current.get(k)) for k, v in value.items()}}
+    if isinstance(value, list) and isinstance(current, list):
+        known = {_get_item_key(item): item for item in current}
+        return [_fill_from_current(item, known.get(_get_item_key(item))) for item in value]
     return value
 
 
-def _named(item: Any) -> Any:
+def _get_item_key(item: Any) -> Any:
     return (item.get("Id") or item.get("PathPattern")) if isinstance(item, Mapping) else ABSENT
 
 
-def _tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _convert_tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Convert tags as cdkd captures them: in API order, without `aws:cdk:` keys."""
     kept = [t for t in tags if t.get("Key") and not t["Key"].startswith("aws:cdk:")]
     return [{"Key": t["Key"], "Value": t.get("Value", "")} for t in kept]
 
 
-_DISTRIBUTION = Write("UpdateDistribution", {"Id": "{id}"}, style="bare", complete=_over_fresh_one)
-_TAGS = Tags(
-    "TagResource", "UntagResource", {"Resource": "{arn}"}, pairs_at="Tags.Items", keys_at="TagKeys.Items"
+_DISTRIBUTION = Write(
+    "UpdateDistribution", {"Id": "{id}"}, style="bare", finalize_request=_merge_into_current_config
+)
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"
 )
 
 DISTRIBUTION = ResourceType(
     name="AWS::CloudFront::Distribution",
     service="cloudfront",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("GetDistributionConfig", {"Id": "{id}"}, at=_found),
-        Call("GetDistribution", {"Id": "{id}"}, at="Distribution.ARN", into="arn", absent=_GONE),
+        Call("GetDistributionConfig", {"Id": "{id}"}, result_path=_extract_config),
+        Call(
+            "GetDistribution",
+            {"Id": "{id}"},
+            result_path="Distribution.ARN",
+            result_key="arn",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
         Call(
             "ListTagsForResource",
             {"Resource": "{arn}"},
-            at="Tags.Items",
-            into="tags",
-            absent=(*_GONE, "NoSuchResource"),
+            result_path="Tags.Items",
+            result_key="tags",
+            not_configured_codes=(*_NOT_FOUND_CODES, "NoSuchResource"),
         ),
     ),
     properties={
-        "DistributionConfig": Prop(_config, at="main", write=_DISTRIBUTION),
+        "DistributionConfig": Prop(_convert_config, response_path="main", write=_DISTRIBUTION),
         "DistributionConfig.Aliases": Prop(warn="removed aliases are no longer served"),
-        "DistributionConfig.Aliases.*": Prop(kind=Kind.DNS_NAME, evidence=DOMAIN_NAMES),
-        "DistributionConfig.CacheBehaviors": Prop(kind=Kind.ORDERED, evidence="CacheBehavior reference"),
-        "DistributionConfig.CacheBehaviors.*.FunctionAssociations": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "DistributionConfig.Aliases.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+        "DistributionConfig.CacheBehaviors": Prop(
+            kind=ComparisonKind.ORDERED, evidence="CacheBehavior reference"
+        ),
+        "DistributionConfig.CacheBehaviors.*.FunctionAssociations": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
         "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": Prop(
-            kind=Kind.SET, evidence=TERRAFORM
+            kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
             refuse="a continuous deployment policy links it to another distribution"
         ),
-        "DistributionConfig.CustomErrorResponses": Prop(kind=Keyed(("ErrorCode",)), evidence=TERRAFORM),
+        "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
         "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": Prop(
-            kind=Kind.SET, evidence=TERRAFORM
+            kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": Prop(
-            kind=Kind.SET, evidence=TERRAFORM
+            kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
-        "DistributionConfig.Enabled": Prop(warn=Caution("viewers are no longer served", becomes(False))),
-        "DistributionConfig.OriginGroups.Items": Prop(kind=Keyed(("Id",)), evidence=TERRAFORM),
+        "DistributionConfig.Enabled": Prop(
+            warn=RevertWarning("viewers are no longer served", becomes(False))
+        ),
+        "DistributionConfig.OriginGroups.Items": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
         "DistributionConfig.OriginGroups.Items.*.Members.Items": Prop(
-            kind=Kind.ORDERED,
+            kind=ComparisonKind.ORDERED,
             evidence="CloudFront Developer Guide: the first member of a group is its primary origin",
         ),
-        "DistributionConfig.Origins": Prop(kind=Keyed(("Id",)), evidence=TERRAFORM),
-        "DistributionConfig.Origins.*.OriginCustomHeaders": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "DistributionConfig.Origins": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
+        "DistributionConfig.Origins.*.OriginCustomHeaders": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(
-            users_own=True,
+            never_defaulted=True,
             warn="a different web ACL filters requests",
-            refuse=Caution("it would lose its web ACL, which a firewall policy may manage", emptied),
+            refuse=RevertWarning(
+                "it would lose its web ACL, which a firewall policy may manage", becomes_empty
+            ),
             evidence=RECORDED,
         ),
-        "Tags": Prop(lambda tags: non_empty()(_tags(tags)), at="tags", write=_TAGS),
+        "Tags": Prop(lambda tags: non_empty()(_convert_tags(tags)), response_path="tags", write=_TAGS),
     },
     writes=(_DISTRIBUTION, _TAGS),
 )
 
 
-def _over_fresh(operation: str, kind: str) -> Callable[[Update, dict[str, Any]], dict[str, Any]]:
+def _build_merge_finalizer(
+    operation: str, kind: str
+) -> Callable[[ResourceUpdate, dict[str, Any]], dict[str, Any]]:
     """Build a finalizer that merges the request into the current configuration and adds its ETag."""
     name = f"{kind}Config"
 
-    def complete(update: Update, request: dict[str, Any]) -> dict[str, Any]:
-        answer = update.ask(operation, {"Id": update.id})
-        return request | {"IfMatch": answer["ETag"], name: {**answer[kind][name], **request[name]}}
+    def finalize(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+        response = update.call_read(operation, {"Id": update.id})
+        return request | {"IfMatch": response["ETag"], name: {**response[kind][name], **request[name]}}
 
-    return complete
+    return finalize
 
 
 _IDENTITY = Write(
     "UpdateCloudFrontOriginAccessIdentity",
     {"Id": "{id}"},
-    complete=_over_fresh("GetCloudFrontOriginAccessIdentity", "CloudFrontOriginAccessIdentity"),
+    finalize_request=_build_merge_finalizer(
+        "GetCloudFrontOriginAccessIdentity", "CloudFrontOriginAccessIdentity"
+    ),
 )
 
 ORIGIN_ACCESS_IDENTITY = ResourceType(
     name="AWS::CloudFront::CloudFrontOriginAccessIdentity",
     service="cloudfront",
-    gone=("NoSuchCloudFrontOriginAccessIdentity",),
-    calls=(Call("GetCloudFrontOriginAccessIdentity", {"Id": "{id}"}, at="CloudFrontOriginAccessIdentity"),),
+    not_found_codes=("NoSuchCloudFrontOriginAccessIdentity",),
+    calls=(
+        Call(
+            "GetCloudFrontOriginAccessIdentity", {"Id": "{id}"}, result_path="CloudFrontOriginAccessIdentity"
+        ),
+    ),
     properties={
         "CloudFrontOriginAccessIdentityConfig": Prop(
-            pick("Comment"), empty={}, write=_IDENTITY, unset={"Comment": ""}, evidence=DEPLOY_TOOL
+            pick("Comment"), empty={}, write=_IDENTITY, unset={"Comment": ""}, evidence=CDKD_READER
         )
     },
     writes=(_IDENTITY,),
@@ -305,24 +329,24 @@ _ACCESS_CONTROL: Final = (
 _CONTROL = Write(
     "UpdateOriginAccessControl",
     {"Id": "{id}"},
-    complete=_over_fresh("GetOriginAccessControl", "OriginAccessControl"),
+    finalize_request=_build_merge_finalizer("GetOriginAccessControl", "OriginAccessControl"),
 )
 
 ORIGIN_ACCESS_CONTROL = ResourceType(
     name="AWS::CloudFront::OriginAccessControl",
     service="cloudfront",
-    gone=("NoSuchOriginAccessControl",),
-    calls=(Call("GetOriginAccessControl", {"Id": "{id}"}, at="OriginAccessControl"),),
+    not_found_codes=("NoSuchOriginAccessControl",),
+    calls=(Call("GetOriginAccessControl", {"Id": "{id}"}, result_path="OriginAccessControl"),),
     properties={
         "OriginAccessControlConfig": Prop(
             read=lambda reading: {
                 name: reading.get(f"main.OriginAccessControlConfig.{name}", "") for name in _ACCESS_CONTROL
             },
             write=_CONTROL,
-            send=as_is,
+            serialize=as_is,
         ),
         "OriginAccessControlConfig.SigningBehavior": Prop(
-            warn=Caution("requests to the origin are no longer signed", becomes("never", "no-override"))
+            warn=RevertWarning("requests to the origin are no longer signed", becomes("never", "no-override"))
         ),
     },
     writes=(_CONTROL,),

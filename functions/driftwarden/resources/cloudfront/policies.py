@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 REALTIME_LOG_CONFIG = ResourceType(
     name="AWS::CloudFront::RealtimeLogConfig",
-    properties={"Fields": Prop(kind=Kind.SET, evidence=TERRAFORM)},
+    properties={"Fields": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )
 
 

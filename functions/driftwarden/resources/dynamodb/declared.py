@@ -6,12 +6,12 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import NotFoundBeside, dig
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import each, pick, tag_list
+from driftwarden.resources.answers import InconsistentNotFoundError, get_path
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import map_items, pick, tag_list
 from driftwarden.resources.dynamodb.settings import (
-    GONE,
-    resource_policy,
+    NOT_FOUND_CODES,
+    convert_resource_policy,
     vector_index,
     warm_throughput,
 )
@@ -21,161 +21,197 @@ INSIGHTS: Final = "ContributorInsightsSpecification"
 Table = Mapping[str, Any]
 
 
-def _part(path: str, convert: Callable[[Any], Any] = lambda value: value) -> Callable[[Table], Any]:
+def _build_path_reader(
+    path: str, convert: Callable[[Any], Any] = lambda value: value
+) -> Callable[[Table], Any]:
     """Build a reader for a DescribeTable path that returns None if it is missing."""
 
     def read(table: Table) -> Any:
-        found = dig(table, path)
-        return None if found is ABSENT else convert(found)
+        result = get_path(table, path)
+        return None if result is ABSENT else convert(result)
 
     return read
 
 
-_READS: Final = {
-    "ReadOnDemandThroughputSettings": _part("OnDemandThroughput", pick("MaxReadRequestUnits")),
-    "ReadProvisionedThroughputSettings": _part("ProvisionedThroughput", pick("ReadCapacityUnits")),
+_READ_CAPACITY_READERS: Final = {
+    "ReadOnDemandThroughputSettings": _build_path_reader("OnDemandThroughput", pick("MaxReadRequestUnits")),
+    "ReadProvisionedThroughputSettings": _build_path_reader(
+        "ProvisionedThroughput", pick("ReadCapacityUnits")
+    ),
 }
-_SAY_NOTHING: Final = {
+_UNUSED_CAPACITY_BY_MODE: Final = {
     "PROVISIONED": "ReadOnDemandThroughputSettings",
     "PAY_PER_REQUEST": "ReadProvisionedThroughputSettings",
 }
 """By billing mode, the capacity setting that may be left over from the other mode."""
 
-_OF_TABLE: Final[Mapping[str, Callable[[Table], Any]]] = {
-    "GlobalTableWitnesses": _part("GlobalTableWitnesses", each(pick(Region="RegionName"))),
+_TABLE_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
+    "GlobalTableWitnesses": _build_path_reader("GlobalTableWitnesses", map_items(pick(Region="RegionName"))),
     "MultiRegionConsistency": lambda table: table.get("MultiRegionConsistency", "EVENTUAL"),
-    "VectorIndexes": _part("VectorIndexes", each(vector_index)),
-    "WarmThroughput": _part("WarmThroughput", warm_throughput),
+    "VectorIndexes": _build_path_reader("VectorIndexes", map_items(vector_index)),
+    "WarmThroughput": _build_path_reader("WarmThroughput", warm_throughput),
 }
-_OF_REPLICA: Final[Mapping[str, Callable[[Table], Any]]] = {
-    "DeletionProtectionEnabled": _part("DeletionProtectionEnabled"),
-    "DisassociationProtectionEnabled": _part("DisassociationProtectionEnabled"),
-    "GlobalTableSettingsReplicationMode": _part("GlobalTableSettingsReplicationMode"),
-    "SSESpecification": _part("SSEDescription", pick(KMSMasterKeyId="KMSMasterKeyArn")),
+_REPLICA_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
+    "DeletionProtectionEnabled": _build_path_reader("DeletionProtectionEnabled"),
+    "DisassociationProtectionEnabled": _build_path_reader("DisassociationProtectionEnabled"),
+    "GlobalTableSettingsReplicationMode": _build_path_reader("GlobalTableSettingsReplicationMode"),
+    "SSESpecification": _build_path_reader("SSEDescription", pick(KMSMasterKeyId="KMSMasterKeyArn")),
     "TableClass": lambda table: table.get("TableClassSummary", {}).get("TableClass", "STANDARD"),
 }
-_INNER: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
+_UNCAPTURED_FIELDS: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
 """Fields of replica settings that cdkd does not capture."""
 
 
-def insights(answer: Mapping[str, Any]) -> Any:
+def convert_insights(response: Mapping[str, Any]) -> Any:
     """Convert a DescribeContributorInsights response for a replica or index."""
-    if "ContributorInsightsStatus" not in answer:
+    if "ContributorInsightsStatus" not in response:
         return ABSENT
-    enabled = answer["ContributorInsightsStatus"] == "ENABLED"
-    return {"Enabled": enabled, **(pick(Mode="ContributorInsightsMode")(answer) if enabled else {})}
+    enabled = response["ContributorInsightsStatus"] == "ENABLED"
+    return {"Enabled": enabled, **(pick(Mode="ContributorInsightsMode")(response) if enabled else {})}
 
 
-def settings_of_table(table: Table, declared: Collection[str]) -> dict[str, Any]:
+def extract_table_settings(table: Table, declared: Collection[str]) -> dict[str, Any]:
     """Extract the declared table-level settings from a table description."""
-    found = {name: read(table) for name, read in _OF_TABLE.items() if name in declared}
-    return found | reads(table, table, declared)
+    result = {name: read(table) for name, read in _TABLE_READERS.items() if name in declared}
+    return result | extract_read_capacity(table, table, declared)
 
 
-def reads(table: Table, holder: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
+def extract_read_capacity(
+    table: Table, table_or_index: Mapping[str, Any], declared: Collection[str]
+) -> dict[str, Any]:
     """Extract the declared read capacity settings of a table or index."""
-    idle = _SAY_NOTHING.get(dig(table, "BillingModeSummary.BillingMode"))
-    return {name: read(holder) for name, read in _READS.items() if name in declared and name != idle}
+    unused = _UNUSED_CAPACITY_BY_MODE.get(get_path(table, "BillingModeSummary.BillingMode"))
+    return {
+        name: read(table_or_index)
+        for name, read in _READ_CAPACITY_READERS.items()
+        if name in declared and name != unused
+    }
 
 
-def by(member: str, elements: Any) -> dict[str, Mapping[str, Any]]:
+def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
     """Index a list of objects by `field`, skipping elements that lack it."""
-    listed = elements if isinstance(elements, list) else []
-    return {one[member]: one for one in listed if isinstance(one, Mapping) and member in one}
+    items = elements if isinstance(elements, list) else []
+    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}
 
 
-def complete_replica(reading: Reading, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
+def complete_replica(reading: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
     """Add a replica's other declared settings, reading them from the replica's region."""
     region = replica["Region"]
-    declared = by("Region", reading.properties.get("Replicas")).get(region, {})
-    replica = _less_undeclared(replica, declared)
-    wanted = declared.keys() - replica.keys()
-    indexes = by("IndexName", declared.get("GlobalSecondaryIndexes"))
-    if not (indexes or wanted & {*_OF_REPLICA, *_READS, "ReplicaStreamSpecification", "ResourcePolicy"}):
+    declared = index_by("Region", reading.properties.get("Replicas")).get(region, {})
+    replica = _drop_undeclared_fields(replica, declared)
+    missing = declared.keys() - replica.keys()
+    indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
+    if not (
+        indexes
+        or missing
+        & {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
+    ):
         return dict(replica)
-    own = table if region == reading.region else _described(reading, region)
-    found = {name: read(own) for name, read in _OF_REPLICA.items() if name in wanted}
-    found |= reads(own, own, wanted)
-    if "ResourcePolicy" in wanted:
-        found["ResourcePolicy"] = policy_of(reading, own.get("TableArn", ""), region)
-    if "ReplicaStreamSpecification" in wanted:
+    regional_table = table if region == reading.region else _describe_table(reading, region)
+    result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in missing}
+    result |= extract_read_capacity(regional_table, regional_table, missing)
+    if "ResourcePolicy" in missing:
+        result["ResourcePolicy"] = read_resource_policy(reading, regional_table.get("TableArn", ""), region)
+    if "ReplicaStreamSpecification" in missing:
         stream = declared["ReplicaStreamSpecification"]
-        found["ReplicaStreamSpecification"] = of_stream(reading, own, stream, region)
+        result["ReplicaStreamSpecification"] = read_stream_settings(reading, regional_table, stream, region)
     if indexes:
-        held = by("IndexName", replica.get("GlobalSecondaryIndexes"))
-        found["GlobalSecondaryIndexes"] = _indexes(reading, own, region, indexes, held) or ABSENT
-    return {name: value for name, value in {**replica, **found}.items() if value is not ABSENT}
+        already_read = index_by("IndexName", replica.get("GlobalSecondaryIndexes"))
+        result["GlobalSecondaryIndexes"] = (
+            _read_replica_indexes(reading, regional_table, region, indexes, already_read) or ABSENT
+        )
+    return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
 
 
-def _less_undeclared(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
     settings = {
         name: {key: value for key, value in replica[name].items() if key != inner}
-        for name, inner in _INNER.items()
+        for name, inner in _UNCAPTURED_FIELDS.items()
         if name in replica and inner not in declared.get(name, {})
     }
     return {**replica, **settings}
 
 
-def _described(reading: Reading, region: str) -> Table:
-    answer = reading.call("DescribeTable", {"TableName": reading.id}, absent=GONE, region=region)
-    if answer is ABSENT:
-        raise NotFoundBeside("dynamodb:DescribeTable", GONE[0])
-    found: Table = answer.get("Table", {})
-    return found
+def _describe_table(reading: ResourceRead, region: str) -> Table:
+    response = reading.call(
+        "DescribeTable", {"TableName": reading.id}, not_configured_codes=NOT_FOUND_CODES, region=region
+    )
+    if response is ABSENT:
+        raise InconsistentNotFoundError("dynamodb:DescribeTable", NOT_FOUND_CODES[0])
+    result: Table = response.get("Table", {})
+    return result
 
 
-def of_stream(reading: Reading, table: Table, declared: Collection[str], region: str) -> dict[str, Any]:
+def read_stream_settings(
+    reading: ResourceRead, table: Table, declared: Collection[str], region: str
+) -> dict[str, Any]:
     """Read the resource policy and tags of a table's stream, if declared."""
     arn = table.get("LatestStreamArn", "")
-    return {name: read(reading, arn, region) for name, read in _OF_STREAM.items() if name in declared}
+    return {name: read(reading, arn, region) for name, read in _STREAM_READERS.items() if name in declared}
 
 
-def policy_of(reading: Reading, arn: str, region: str) -> Any:
+def read_resource_policy(reading: ResourceRead, arn: str, region: str) -> Any:
     """Read a table's or stream's policy with GetResourcePolicy. Return None if it has none."""
     if not arn:
         return None
-    absent = (*GONE, "PolicyNotFoundException")
-    answer = reading.call("GetResourcePolicy", {"ResourceArn": arn}, absent=absent, region=region)
-    text = dig(answer, "Policy")
-    return None if text is ABSENT else resource_policy(text)
+    absent = (*NOT_FOUND_CODES, "PolicyNotFoundException")
+    response = reading.call(
+        "GetResourcePolicy", {"ResourceArn": arn}, not_configured_codes=absent, region=region
+    )
+    text = get_path(response, "Policy")
+    return None if text is ABSENT else convert_resource_policy(text)
 
 
-def _tags_of(reading: Reading, arn: str, region: str) -> Any:
+def _read_stream_tags(reading: ResourceRead, arn: str, region: str) -> Any:
     if not arn:
         return None
     request = {"ResourceArn": arn}
-    tags = reading.call("ListTagsOfResource", request, absent=GONE, pages_of="Tags", region=region)
+    tags = reading.call(
+        "ListTagsOfResource",
+        request,
+        not_configured_codes=NOT_FOUND_CODES,
+        paginate_path="Tags",
+        region=region,
+    )
     return None if tags is ABSENT else tag_list(tags)
 
 
-_OF_STREAM: Final = {"ResourcePolicy": policy_of, "Tags": _tags_of}
+_STREAM_READERS: Final = {"ResourcePolicy": read_resource_policy, "Tags": _read_stream_tags}
 
 
-def insights_of_index(reading: Reading, index: str, region: str) -> dict[str, Any]:
+def read_index_insights(reading: ResourceRead, index: str, region: str) -> dict[str, Any]:
     """Read an index's ContributorInsightsSpecification with DescribeContributorInsights."""
     request = {"TableName": reading.id, "IndexName": index}
-    answer = reading.call("DescribeContributorInsights", request, absent=GONE, region=region)
-    found = ABSENT if answer is ABSENT else insights(answer)
-    return {INSIGHTS: None if found is ABSENT else found}
+    response = reading.call(
+        "DescribeContributorInsights", request, not_configured_codes=NOT_FOUND_CODES, region=region
+    )
+    result = ABSENT if response is ABSENT else convert_insights(response)
+    return {INSIGHTS: None if result is ABSENT else result}
 
 
-def _indexes(
-    reading: Reading,
-    own: Table,
+def _read_replica_indexes(
+    reading: ResourceRead,
+    regional_table: Table,
     region: str,
     declared: Mapping[str, Mapping[str, Any]],
-    held: Mapping[str, Mapping[str, Any]],
+    already_read: Mapping[str, Mapping[str, Any]],
 ) -> list[dict[str, Any]]:
     """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
     captured = reading.record.observed is not None
-    there = by("IndexName", own.get("GlobalSecondaryIndexes"))
+    live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
     completed = []
-    for name in held if captured and held else [name for name in declared if name in there]:
-        wanted = declared.get(name, {}).keys() - held.get(name, {}).keys()
+    for name in (
+        already_read if captured and already_read else [name for name in declared if name in live_indexes]
+    ):
+        missing = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
         # Read capacity in the stack's region has already been read.
-        more = reads(own, there.get(name, {}), wanted) if region != reading.region else {}
-        if INSIGHTS in wanted:
-            more |= insights_of_index(reading, name, region)
-        if more or name in held or not captured:
-            completed.append({"IndexName": name, **held.get(name, {}), **more})
+        extra = (
+            extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
+            if region != reading.region
+            else {}
+        )
+        if INSIGHTS in missing:
+            extra |= read_index_insights(reading, name, region)
+        if extra or name in already_read or not captured:
+            completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
     return completed

@@ -8,7 +8,7 @@ from typing import Any
 from driftwarden.model import ABSENT
 from driftwarden.resources.convert import json_document, pick
 
-GONE = ("ResourceNotFoundException",)
+NOT_FOUND_CODES = ("ResourceNotFoundException",)
 NOT_CONFIGURED = ("ResourceNotFoundException", "TableNotFoundException")
 
 warm_throughput = pick("ReadUnitsPerSecond", "WriteUnitsPerSecond")
@@ -18,51 +18,51 @@ vector_index = pick(
 )
 
 
-def resource_policy(text: str) -> dict[str, Any]:
+def convert_resource_policy(text: str) -> dict[str, Any]:
     """Convert GetResourcePolicy's JSON string to the ResourcePolicy property."""
     return {"PolicyDocument": json_document(text)}
 
 
-def contributor_insights(answer: Mapping[str, Any]) -> Any:
+def convert_contributor_insights(response: Mapping[str, Any]) -> Any:
     """Convert a DescribeContributorInsights response; ABSENT unless ENABLED or DISABLED."""
-    status = answer.get("ContributorInsightsStatus")
+    status = response.get("ContributorInsightsStatus")
     if status == "ENABLED":
-        return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(answer)}
+        return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(response)}
     return {"Enabled": False} if status == "DISABLED" else ABSENT
 
 
-def stream(answer: Mapping[str, Any]) -> Any:
+def convert_stream(response: Mapping[str, Any]) -> Any:
     """Convert DescribeTable's `StreamSpecification`; ABSENT if the stream is disabled."""
-    if not (answer.get("StreamEnabled") and answer.get("StreamViewType")):
+    if not (response.get("StreamEnabled") and response.get("StreamViewType")):
         return ABSENT
-    return pick("StreamEnabled", "StreamViewType")(answer)
+    return pick("StreamEnabled", "StreamViewType")(response)
 
 
-def encryption(answer: Mapping[str, Any]) -> Any:
+def convert_encryption(response: Mapping[str, Any]) -> Any:
     """Convert DescribeTable's `SSEDescription`; ABSENT with the AWS owned key or during a key change."""
-    if answer.get("Status") != "ENABLED":
+    if response.get("Status") != "ENABLED":
         return ABSENT
-    return {"SSEEnabled": True, **pick("SSEType", KMSMasterKeyId="KMSMasterKeyArn")(answer)}
+    return {"SSEEnabled": True, **pick("SSEType", KMSMasterKeyId="KMSMasterKeyArn")(response)}
 
 
-def recovery(answer: Mapping[str, Any]) -> Any:
+def convert_recovery(response: Mapping[str, Any]) -> Any:
     """Convert `PointInTimeRecoveryDescription`, including the period only if recovery is enabled."""
-    status = answer.get("PointInTimeRecoveryStatus")
+    status = response.get("PointInTimeRecoveryStatus")
     if status is None:
         return ABSENT
     if status != "ENABLED":
         return {"PointInTimeRecoveryEnabled": False}
-    return {"PointInTimeRecoveryEnabled": True, **pick("RecoveryPeriodInDays")(answer)}
+    return {"PointInTimeRecoveryEnabled": True, **pick("RecoveryPeriodInDays")(response)}
 
 
-def time_to_live(answer: Mapping[str, Any]) -> Any:
+def convert_ttl(response: Mapping[str, Any]) -> Any:
     """Convert `TimeToLiveDescription`; ABSENT unless its status is ENABLED."""
-    if answer.get("TimeToLiveStatus") != "ENABLED" or not answer.get("AttributeName"):
+    if response.get("TimeToLiveStatus") != "ENABLED" or not response.get("AttributeName"):
         return ABSENT
-    return {"Enabled": True, "AttributeName": answer["AttributeName"]}
+    return {"Enabled": True, "AttributeName": response["AttributeName"]}
 
 
-def kinesis_stream(destinations: list[Mapping[str, Any]]) -> Any:
+def convert_kinesis_destinations(destinations: list[Mapping[str, Any]]) -> Any:
     """Convert the first active or enabling Kinesis streaming destination; ABSENT if there is none."""
     active = (d for d in destinations if d.get("DestinationStatus") in {"ACTIVE", "ENABLING"})
     first = next(active, {})

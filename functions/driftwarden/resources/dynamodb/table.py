@@ -5,32 +5,32 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.model import ABSENT, Record
+from driftwarden.model import ABSENT, ResourceState
 from driftwarden.resources.applicationautoscaling import scaled_by
-from driftwarden.resources.caution import Caution, becomes, lower
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import each, json_document, non_empty, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes, decreases
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.dynamodb import capacity, changes
-from driftwarden.resources.dynamodb.declared import INSIGHTS, insights_of_index, of_stream
+from driftwarden.resources.dynamodb.declared import INSIGHTS, read_index_insights, read_stream_settings
 from driftwarden.resources.dynamodb.settings import (
-    GONE,
     NOT_CONFIGURED,
-    contributor_insights,
-    encryption,
+    NOT_FOUND_CODES,
+    convert_contributor_insights,
+    convert_encryption,
+    convert_kinesis_destinations,
+    convert_recovery,
+    convert_resource_policy,
+    convert_stream,
+    convert_ttl,
     key_and_projection,
-    kinesis_stream,
-    recovery,
-    resource_policy,
-    stream,
-    time_to_live,
     vector_index,
     warm_throughput,
 )
-from driftwarden.resources.siblings import names_of
-from driftwarden.resources.sources import DESCRIBED, EXPERIENCE, RECORDED, TERRAFORM
-from driftwarden.resources.spec import By, Call, Prop, ResourceType, Tags, Write, as_is
-from driftwarden.resources.tagged import arn_of, tags_by
+from driftwarden.resources.siblings import collect_identifiers
+from driftwarden.resources.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
 
 _provisioned = pick("ReadCapacityUnits", "WriteCapacityUnits")
 _on_demand = pick("MaxReadRequestUnits", "MaxWriteRequestUnits")
@@ -42,7 +42,7 @@ _THROUGHPUTS: Final = {
 }
 
 
-def _asks_for(declared: Mapping[str, Any], throughput: str) -> bool:
+def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
     """Return whether a throughput is declared. AWS sets undeclared ones itself, so they are not read."""
     value = declared.get(throughput)
     if throughput == "WarmThroughput":
@@ -51,252 +51,283 @@ def _asks_for(declared: Mapping[str, Any], throughput: str) -> bool:
     return value is not None
 
 
-def _global_indexes(reading: Reading) -> Any:
+def _read_global_indexes(reading: ResourceRead) -> Any:
     declared = {
         index.get("IndexName"): index for index in reading.properties.get("GlobalSecondaryIndexes") or ()
     }
     indexes = [
-        _global_index(reading, index, declared.get(index.get("IndexName"), {}))
+        _read_global_index(reading, index, declared.get(index.get("IndexName"), {}))
         for index in reading.get("main.GlobalSecondaryIndexes", [])
     ]
     return indexes or ABSENT
 
 
-def _global_index(reading: Reading, answer: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
-    index: dict[str, Any] = key_and_projection(answer)
+def _read_global_index(
+    reading: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    index: dict[str, Any] = key_and_projection(response)
     for name, units in _THROUGHPUTS.items():
-        if answer.get(name) and (not reading.properties or _asks_for(declared, name)):
-            index[name] = units(answer[name])
-    asked = INSIGHTS in declared
-    return index | (insights_of_index(reading, answer["IndexName"], reading.region) if asked else {})
+        if response.get(name) and (not reading.properties or _declares_throughput(declared, name)):
+            index[name] = units(response[name])
+    requested = INSIGHTS in declared
+    return index | (read_index_insights(reading, response["IndexName"], reading.region) if requested else {})
 
 
-def _stream(reading: Reading) -> Any:
+def _read_stream(reading: ResourceRead) -> Any:
     """Read the stream, including the policy and tags that cdkd does not capture."""
-    found = stream(reading.get("main.StreamSpecification", {}))
-    if found is ABSENT:
-        return found
+    live = convert_stream(reading.get("main.StreamSpecification", {}))
+    if live is ABSENT:
+        return live
     declared = reading.get("props.StreamSpecification", {})
-    return {**found, **of_stream(reading, reading.get("main"), declared, reading.region)}
+    return {**live, **read_stream_settings(reading, reading.get("main"), declared, reading.region)}
 
 
-def _warm_throughput(reading: Reading) -> Any:
-    if reading.properties and not _asks_for(reading.properties, "WarmThroughput"):
+def _read_warm_throughput(reading: ResourceRead) -> Any:
+    if reading.properties and not _declares_throughput(reading.properties, "WarmThroughput"):
         return ABSENT
-    answer = reading.get("main.WarmThroughput")
-    return ABSENT if answer is ABSENT else warm_throughput(answer)
+    response = reading.get("main.WarmThroughput")
+    return ABSENT if response is ABSENT else warm_throughput(response)
 
 
-def _send_to_kinesis(update: Update) -> None:
-    wanted, found = (bag.get("KinesisStreamSpecification") or {} for bag in (update.desired, update.live))
-    changes.send_to_kinesis(update, wanted, found)
+def _update_kinesis_destination(update: ResourceUpdate) -> None:
+    desired, live = (
+        properties.get("KinesisStreamSpecification") or {} for properties in (update.desired, update.live)
+    )
+    changes.update_kinesis_destination(update, desired, live)
 
 
-def _give_insights(update: Update) -> None:
-    changes.give_insights(update, update.desired.get("ContributorInsightsSpecification") or {})
+def _update_contributor_insights(update: ResourceUpdate) -> None:
+    changes.update_contributor_insights(update, update.desired.get("ContributorInsightsSpecification") or {})
 
 
-_TAGS = Tags("TagResource", "UntagResource", {"ResourceArn": "{main.TableArn}"})
-_BILL = By(capacity.bill, ("UpdateTable",), unsets=False)
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.TableArn}"})
+_BILLING_MODE = CustomWrite(capacity.update_billing_mode, ("UpdateTable",), can_unset=False)
 _RECOVERY = Write("UpdateContinuousBackups", {"TableName": "{id}"})
 _RESOURCE_POLICY = Write("PutResourcePolicy", {"ResourceArn": "{main.TableArn}"})
 _DELETE_RESOURCE_POLICY = Write("DeleteResourcePolicy", {"ResourceArn": "{main.TableArn}"})
-_SEND_TO_KINESIS = By(
-    _send_to_kinesis,
+_KINESIS_DESTINATION = CustomWrite(
+    _update_kinesis_destination,
     (
         "EnableKinesisStreamingDestination",
         "UpdateKinesisStreamingDestination",
         "DisableKinesisStreamingDestination",
     ),
 )
-_GIVE_INSIGHTS = By(_give_insights, ("UpdateContributorInsights",))
-_INDEX = By(capacity.index, ("UpdateTable", "UpdateContributorInsights"))
-_PROVISION = By(capacity.provision, ("UpdateTable",), unsets=False)
+_CONTRIBUTOR_INSIGHTS = CustomWrite(_update_contributor_insights, ("UpdateContributorInsights",))
+_INDEX = CustomWrite(capacity.update_indexes, ("UpdateTable", "UpdateContributorInsights"))
+_PROVISION = CustomWrite(capacity.update_throughput, ("UpdateTable",), can_unset=False)
 
 
-def _is_table(record: Record, resource: str) -> bool:
+def _is_table(record: ResourceState, resource: str) -> bool:
     """Match `table/{name}` and `table/{name}/index/{index}`."""
     kind, _, rest = resource.partition("/")
-    return kind == "table" and rest.split("/")[0] in names_of(record, "TableName")
+    return kind == "table" and rest.split("/")[0] in collect_identifiers(record, "TableName")
 
 
-def _scaled(level: str, kind: str) -> Prop:
-    return Prop(moved_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
+def _build_autoscaled_prop(level: str, kind: str) -> Prop:
+    return Prop(autoscaled_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
 
 
 TABLE = ResourceType(
     name="AWS::DynamoDB::Table",
     service="dynamodb",
-    gone=GONE,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(
-        Call("DescribeTable", {"TableName": "{id}"}, at="Table"),
-        Call("ListTagsOfResource", {"ResourceArn": "{main.TableArn}"}, at="Tags", into="tags", pages=True),
+        Call("DescribeTable", {"TableName": "{id}"}, result_path="Table"),
+        Call(
+            "ListTagsOfResource",
+            {"ResourceArn": "{main.TableArn}"},
+            result_path="Tags",
+            result_key="tags",
+            paginate=True,
+        ),
         Call(
             "DescribeContinuousBackups",
             {"TableName": "{id}"},
-            at="ContinuousBackupsDescription.PointInTimeRecoveryDescription",
-            into="recovery",
-            absent=NOT_CONFIGURED,
+            result_path="ContinuousBackupsDescription.PointInTimeRecoveryDescription",
+            result_key="recovery",
+            not_configured_codes=NOT_CONFIGURED,
         ),
         Call(
             "DescribeTimeToLive",
             {"TableName": "{id}"},
-            at="TimeToLiveDescription",
-            into="expiry",
-            absent=NOT_CONFIGURED,
+            result_path="TimeToLiveDescription",
+            result_key="expiry",
+            not_configured_codes=NOT_CONFIGURED,
         ),
         Call(
             "GetResourcePolicy",
             {"ResourceArn": "{main.TableArn}"},
-            at="Policy",
-            into="policy",
-            absent=(*NOT_CONFIGURED, "PolicyNotFoundException"),
+            result_path="Policy",
+            result_key="policy",
+            not_configured_codes=(*NOT_CONFIGURED, "PolicyNotFoundException"),
         ),
         Call(
             "DescribeKinesisStreamingDestination",
             {"TableName": "{id}"},
-            at="KinesisDataStreamDestinations",
-            into="streams",
-            absent=NOT_CONFIGURED,
+            result_path="KinesisDataStreamDestinations",
+            result_key="streams",
+            not_configured_codes=NOT_CONFIGURED,
         ),
-        Call("DescribeContributorInsights", {"TableName": "{id}"}, into="insights", absent=NOT_CONFIGURED),
+        Call(
+            "DescribeContributorInsights",
+            {"TableName": "{id}"},
+            result_key="insights",
+            not_configured_codes=NOT_CONFIGURED,
+        ),
     ),
-    asks=(Call("DescribeScalableTargets", service="application-autoscaling"),),
-    batches=(tags_by("ListTagsOfResource", arn_of("dynamodb", "table/{id}")),),
-    busy=("LimitExceededException",),
+    update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
+    batches=(build_tag_batch("ListTagsOfResource", build_arn_template("dynamodb", "table/{id}")),),
+    retryable_codes=("LimitExceededException",),
     properties={
-        "AttributeDefinitions": Prop(kind=Keyed(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
+        "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
         "BillingMode": Prop(
-            at="BillingModeSummary.BillingMode",
+            response_path="BillingModeSummary.BillingMode",
             default="PROVISIONED",
-            write=_BILL,
+            write=_BILLING_MODE,
             warn="the billing mode can be switched only once a day",
-            evidence=DESCRIBED,
+            evidence=SCHEMA_DESCRIPTION,
         ),
-        "ContributorInsightsSpecification": Prop(contributor_insights, at="insights", write=_GIVE_INSIGHTS),
+        "ContributorInsightsSpecification": Prop(
+            convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
+        ),
         "DeletionProtectionEnabled": Prop(
             write=changes.PROTECTION,
             unset=False,
-            warn=Caution("deletion protection is disabled", becomes(False)),
+            warn=RevertWarning("deletion protection is disabled", becomes(False)),
         ),
         "GlobalSecondaryIndexes": Prop(
-            read=_global_indexes,
-            kind=Keyed(("IndexName",)),
+            read=_read_global_indexes,
+            kind=KeyedList(("IndexName",)),
             write=_INDEX,
-            warn=Caution(
+            warn=RevertWarning(
                 "indexes not in the baseline are deleted; queries on them fail",
-                capacity.loses_index,
-                loses=True,
+                capacity.deletes_index,
+                loses_data=True,
             ),
-            refuse=Caution(
-                "the keys and projection of an index can only be set at creation", capacity.other_keys
+            refuse=RevertWarning(
+                "the keys and projection of an index can only be set at creation", capacity.changes_index_keys
             ),
             evidence=TERRAFORM,
         ),
-        "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _scaled("index", "Read"),
-        "GlobalSecondaryIndexes.*.ProvisionedThroughput.WriteCapacityUnits": _scaled("index", "Write"),
+        "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
+            "index", "Read"
+        ),
+        "GlobalSecondaryIndexes.*.ProvisionedThroughput.WriteCapacityUnits": _build_autoscaled_prop(
+            "index", "Write"
+        ),
         "KeySchema": Prop(),
         "KinesisStreamSpecification": Prop(
-            kinesis_stream,
-            at="streams",
-            write=_SEND_TO_KINESIS,
+            convert_kinesis_destinations,
+            response_path="streams",
+            write=_KINESIS_DESTINATION,
             warn="the Kinesis streaming destination is replaced or removed",
         ),
         "LocalSecondaryIndexes": Prop(
-            non_empty(each(key_and_projection)), kind=Keyed(("IndexName",)), evidence=TERRAFORM
+            non_empty(map_items(key_and_projection)), kind=KeyedList(("IndexName",)), evidence=TERRAFORM
         ),
         "OnDemandThroughput": Prop(
             non_empty(_on_demand),
             write=changes.SETTINGS,
-            send=changes.limits("MaxReadRequestUnits", "MaxWriteRequestUnits"),
+            serialize=changes.build_limits_serializer("MaxReadRequestUnits", "MaxWriteRequestUnits"),
             unset={},
         ),
         "PointInTimeRecoverySpecification": Prop(
-            recovery, at="recovery", write=_RECOVERY, send=changes.recoverable, unset={}
+            convert_recovery,
+            response_path="recovery",
+            write=_RECOVERY,
+            serialize=changes.serialize_recovery,
+            unset={},
         ),
         "PointInTimeRecoverySpecification.PointInTimeRecoveryEnabled": Prop(
-            warn=Caution(
+            warn=RevertWarning(
                 "point-in-time recovery is disabled",
                 becomes(False, ABSENT),
-                loses=True,
+                loses_data=True,
             )
         ),
         "PointInTimeRecoverySpecification.RecoveryPeriodInDays": Prop(
-            warn=Caution("older restore points are lost", lower, loses=True)
+            warn=RevertWarning("older restore points are lost", decreases, loses_data=True)
         ),
-        "ProvisionedThroughput": Prop(_provisioned, write=(_BILL, _PROVISION)),
-        "ProvisionedThroughput.ReadCapacityUnits": _scaled("table", "Read"),
-        "ProvisionedThroughput.WriteCapacityUnits": _scaled("table", "Write"),
+        "ProvisionedThroughput": Prop(_provisioned, write=(_BILLING_MODE, _PROVISION)),
+        "ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop("table", "Read"),
+        "ProvisionedThroughput.WriteCapacityUnits": _build_autoscaled_prop("table", "Write"),
         "ResourcePolicy": Prop(
-            non_empty(resource_policy),
-            at="policy",
-            users_own=True,
+            non_empty(convert_resource_policy),
+            response_path="policy",
+            never_defaulted=True,
             write=_RESOURCE_POLICY,
             remove=_DELETE_RESOURCE_POLICY,
-            to="Policy",
-            send=lambda value: json_document.write(value["PolicyDocument"]),
+            request_path="Policy",
+            serialize=lambda value: json_document.write(value["PolicyDocument"]),
             evidence=RECORDED,
         ),
         "SSESpecification": Prop(
-            encryption,
-            at="SSEDescription",
+            convert_encryption,
+            response_path="SSEDescription",
             write=changes.SETTINGS,
-            send=changes.encrypted,
+            serialize=changes.serialize_encryption,
             unset={},
             warn="readers and writers need access to a different key",
         ),
         "StreamSpecification": Prop(
-            read=_stream,
-            users_own=True,
+            read=_read_stream,
+            never_defaulted=True,
             write=changes.STREAM,
             warn="the stream is closed; consumers must switch to the new stream ARN",
             evidence=RECORDED,
         ),
         "StreamSpecification.ResourcePolicy": Prop(refuse="changing a stream's policy requires a deploy"),
         "StreamSpecification.Tags": Prop(refuse="changing a stream's tags requires a deploy"),
-        "TableClass": Prop(at="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"),
+        "TableClass": Prop(
+            response_path="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"
+        ),
         "TableName": Prop(),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
         "TimeToLiveSpecification": Prop(
-            time_to_live,
-            at="expiry",
+            convert_ttl,
+            response_path="expiry",
             default={"Enabled": False},
-            write=changes.EXPIRY,
-            warn=Caution(
+            write=changes.TTL,
+            warn=RevertWarning(
                 "expired items are deleted",
-                changes.expires_items,
+                changes.enables_ttl,
             ),
             evidence="Terraform's aws_dynamodb_table: ttl",
         ),
         "TimeToLiveSpecification.AttributeName": Prop(
-            refuse=Caution(
+            refuse=RevertWarning(
                 "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
-                changes.switches_attribute,
+                changes.changes_ttl_attribute,
             )
         ),
-        "VectorIndexes": Prop(non_empty(each(vector_index))),
+        "VectorIndexes": Prop(non_empty(map_items(vector_index))),
         "WarmThroughput": Prop(
-            read=_warm_throughput,
+            read=_read_warm_throughput,
             write=changes.SETTINGS,
-            send=as_is,
-            rewritten="DynamoDB raises it as traffic grows",
-            evidence=EXPERIENCE,
+            serialize=as_is,
+            rewritten_reason="DynamoDB raises it as traffic grows",
+            evidence=UNDOCUMENTED,
         ),
-        "WarmThroughput.ReadUnitsPerSecond": Prop(refuse=Caution("warm throughput can only rise", lower)),
-        "WarmThroughput.WriteUnitsPerSecond": Prop(refuse=Caution("warm throughput can only rise", lower)),
+        "WarmThroughput.ReadUnitsPerSecond": Prop(
+            refuse=RevertWarning("warm throughput can only rise", decreases)
+        ),
+        "WarmThroughput.WriteUnitsPerSecond": Prop(
+            refuse=RevertWarning("warm throughput can only rise", decreases)
+        ),
     },
     writes=(
         _TAGS,
         changes.PROTECTION,
-        _BILL,
+        _BILLING_MODE,
         changes.SETTINGS,
         changes.STREAM,
         _RECOVERY,
-        changes.EXPIRY,
+        changes.TTL,
         _RESOURCE_POLICY,
         _DELETE_RESOURCE_POLICY,
-        _SEND_TO_KINESIS,
-        _GIVE_INSIGHTS,
+        _KINESIS_DESTINATION,
+        _CONTRIBUTOR_INSIGHTS,
         _INDEX,
         _PROVISION,
     ),

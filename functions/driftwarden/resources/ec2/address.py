@@ -6,15 +6,15 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.model import Record
+from driftwarden.model import ResourceState
 from driftwarden.resources.convert import tag_list
-from driftwarden.resources.ec2.by_id import by_id
+from driftwarden.resources.ec2.by_id import build_id_batch
 from driftwarden.resources.ec2.tags import TAGS
-from driftwarden.resources.siblings import Stack
+from driftwarden.resources.siblings import SiblingLookup
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
 
-def _instances(record: Record, stack: Stack) -> Iterator[Any]:
+def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     """Yield the instances that the stack's EIPAssociations attach the address to."""
     names = {record.physical_id, *record.physical_id.split("|"), record.attributes.get("AllocationId")}
     for other in stack.of_type("AWS::EC2::EIPAssociation"):
@@ -23,30 +23,30 @@ def _instances(record: Record, stack: Stack) -> Iterator[Any]:
 
 
 _TAGS: Final = replace(TAGS, params={"Resources": ["{id.1}"]})
-_BIND: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"})
-_FREE: Final = Write("DisassociateAddress", {"AssociationId": "{main.AssociationId}"})
+_ASSOCIATE: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"})
+_DISASSOCIATE: Final = Write("DisassociateAddress", {"AssociationId": "{main.AssociationId}"})
 
 ADDRESS = ResourceType(
     name="AWS::EC2::EIP",
     service="ec2",
     # `{public ip}|{allocation id}`, as cdkd records it.
     id_parts=2,
-    gone=("InvalidAllocationID.NotFound",),
-    calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, at="Addresses.0"),),
-    batches=(by_id("DescribeAddresses", "Addresses", "AllocationId", "allocation-id", "{id.1}"),),
+    not_found_codes=("InvalidAllocationID.NotFound",),
+    calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, result_path="Addresses.0"),),
+    batches=(build_id_batch("DescribeAddresses", "Addresses", "AllocationId", "allocation-id", "{id.1}"),),
     properties={
         "Domain": Prop(),
         "InstanceId": Prop(
-            write=_BIND,
-            remove=_FREE,
-            owned_by=_instances,
+            write=_ASSOCIATE,
+            remove=_DISASSOCIATE,
+            owned_by=_find_associated_instances,
             warn="traffic to the address is redirected or dropped",
         ),
         "NetworkBorderGroup": Prop(),
         "PublicIpv4Pool": Prop(),
         "Tags": Prop(tag_list, write=_TAGS),
     },
-    writes=(_FREE, _BIND, _TAGS),
+    writes=(_DISASSOCIATE, _ASSOCIATE, _TAGS),
 )
 
 TYPES = (ADDRESS,)

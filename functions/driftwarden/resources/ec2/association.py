@@ -6,18 +6,20 @@ from collections.abc import Callable
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import EmptyAnswer
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.answers import EmptyResponseError
+from driftwarden.resources.contexts import ResourceRead
 
 
-def own_association(operation: str, owners: str, id_member: str) -> Callable[[Any, Reading], Any]:
+def build_association_finder(
+    operation: str, parents_field: str, id_field: str
+) -> Callable[[Any, ResourceRead], Any]:
     """Build a `result_path` function that finds the association whose `id_field` is the physical id."""
 
-    def read(answer: Any, reading: Reading) -> Any:
-        listed = answer.get(owners)
-        if listed is None:
-            raise EmptyAnswer(f"ec2:{operation}", owners)
-        associations = (a for owner in listed for a in owner.get("Associations") or ())
-        return next((a for a in associations if a.get(id_member) == reading.id), ABSENT)
+    def read(response: Any, reading: ResourceRead) -> Any:
+        parents = response.get(parents_field)
+        if parents is None:
+            raise EmptyResponseError(f"ec2:{operation}", parents_field)
+        associations = (a for parent in parents for a in parent.get("Associations") or ())
+        return next((a for a in associations if a.get(id_field) == reading.id), ABSENT)
 
     return read

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
-_MOST: Final = 200
+_MAX_FILTER_VALUES: Final = 200
 """Maximum values per filter (EC2 API reference, "Filtering")."""
 
 
-def by_id(operation: str, at: str, named: str, filter_by: str, name: Any = "{id}") -> Batch:
+def build_id_batch(
+    operation: str, items_path: str, item_name: str, filter_name: str, name: Any = "{id}"
+) -> BatchRead:
     """Declare a batch that filters by id. With an id list, one deleted resource would fail the request."""
-    asked = {"Filters": [{"Name": filter_by, "Values": NAMES}]}
-    return Batch(operation, asked, at, named, name=name, most=_MOST)
+    params = {"Filters": [{"Name": filter_name, "Values": RESOURCE_NAMES}]}
+    return BatchRead(operation, params, items_path, item_name, name=name, max_names=_MAX_FILTER_VALUES)

@@ -6,18 +6,19 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.model import ABSENT, UNKNOWN
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import EXPERIENCE, RECORDED, TERRAFORM
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import RECORDED, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 EC2_FLEET = ResourceType(
     name="AWS::EC2::EC2Fleet",
     properties={
         "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.Ipv6Addresses": Prop(
-            kind=Kind.SET, evidence=EXPERIENCE
+            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
         ),
         "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.PrivateIpAddresses": Prop(
-            kind=Kind.SET, evidence="PrivateIpAddressSpecification reference: the primary one is marked"
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
         ),
     },
 )
@@ -26,29 +27,38 @@ EC2_FLEET = ResourceType(
 LAUNCH_TEMPLATE = ResourceType(
     name="AWS::EC2::LaunchTemplate",
     properties={
-        "LaunchTemplateData.LicenseSpecifications": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": Prop(
-            kind=Kind.SET, evidence="PrivateIpAddressSpecification reference: the primary one is marked"
+        "LaunchTemplateData.LicenseSpecifications": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
-        "LaunchTemplateData.UserData": Prop(users_own=True, evidence="RequestLaunchTemplateData reference"),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": Prop(
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
+        ),
+        "LaunchTemplateData.UserData": Prop(
+            never_defaulted=True, evidence="RequestLaunchTemplateData reference"
+        ),
     },
 )
 
 
-def _of_gp3(usual: int) -> Callable[[Mapping[str, Any]], Any]:
+def _build_gp3_default(default: int) -> Callable[[Mapping[str, Any]], Any]:
     """Build a default that applies only to gp3 volumes. Other types derive or require the value."""
-    return lambda volume: usual if volume.get("VolumeType") == "gp3" else ABSENT
+    return lambda volume: default if volume.get("VolumeType") == "gp3" else ABSENT
 
 
 VOLUME = ResourceType(
     name="AWS::EC2::Volume",
     properties={
-        "Iops": Prop(default=_of_gp3(3000), evidence="CreateVolumeRequest reference"),
+        "Iops": Prop(default=_build_gp3_default(3000), evidence="CreateVolumeRequest reference"),
         "Throughput": Prop(
-            default=_of_gp3(125), evidence="Amazon EBS User Guide, General Purpose SSD volumes"
+            default=_build_gp3_default(125), evidence="Amazon EBS User Guide, General Purpose SSD volumes"
         ),
     },
 )
@@ -57,7 +67,9 @@ VOLUME = ResourceType(
 VPN_CONNECTION = ResourceType(
     name="AWS::EC2::VPNConnection",
     properties={
-        "VpnTunnelOptionsSpecifications": Prop(kind=Kind.AT_LEAST, filled=UNKNOWN, evidence=RECORDED)
+        "VpnTunnelOptionsSpecifications": Prop(
+            kind=ComparisonKind.AT_LEAST, initial_value=UNKNOWN, evidence=RECORDED
+        )
     },
 )
 
@@ -66,7 +78,9 @@ VPC_ENDPOINT = ResourceType(
     name="AWS::EC2::VPCEndpoint",
     properties={
         "PolicyDocument": Prop(
-            filled={"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]},
+            initial_value={
+                "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]
+            },
             evidence="Gateway endpoints, default endpoint policy",
         )
     },

@@ -6,24 +6,26 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import tag_list
-from driftwarden.resources.ec2.by_id import by_id
+from driftwarden.resources.ec2.by_id import build_id_batch
 from driftwarden.resources.ec2.tags import TAGS
-from driftwarden.resources.sources import DEPLOY_TOOL, TERRAFORM
+from driftwarden.resources.sources import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_INTERNET_GATEWAY_GONE = ("InvalidInternetGatewayID.NotFound",)
-_INTERNET_GATEWAYS = by_id(
+_INTERNET_GATEWAY_NOT_FOUND_CODES = ("InvalidInternetGatewayID.NotFound",)
+_INTERNET_GATEWAYS = build_id_batch(
     "DescribeInternetGateways", "InternetGateways", "InternetGatewayId", "internet-gateway-id", "{id.0}"
 )
 
 INTERNET_GATEWAY = ResourceType(
     name="AWS::EC2::InternetGateway",
     service="ec2",
-    gone=_INTERNET_GATEWAY_GONE,
-    calls=(Call("DescribeInternetGateways", {"InternetGatewayIds": ["{id}"]}, at="InternetGateways.0"),),
+    not_found_codes=_INTERNET_GATEWAY_NOT_FOUND_CODES,
+    calls=(
+        Call("DescribeInternetGateways", {"InternetGatewayIds": ["{id}"]}, result_path="InternetGateways.0"),
+    ),
     batches=(_INTERNET_GATEWAYS,),
     properties={"Tags": Prop(tag_list, write=TAGS)},
     writes=(TAGS,),
@@ -33,44 +35,44 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
     name="AWS::EC2::VPCGatewayAttachment",
     service="ec2",
     id_parts=2,
-    gone=_INTERNET_GATEWAY_GONE,
+    not_found_codes=_INTERNET_GATEWAY_NOT_FOUND_CODES,
     calls=(
         Call(
             "DescribeInternetGateways",
             {"InternetGatewayIds": ["{id.0}"]},
-            at="InternetGateways.0.Attachments",
-            one=lambda attachment, reading: attachment.get("VpcId") == reading.parts[1],
+            result_path="InternetGateways.0.Attachments",
+            match=lambda attachment, reading: attachment.get("VpcId") == reading.parts[1],
         ),
     ),
     batches=(_INTERNET_GATEWAYS,),
     properties={
-        "InternetGatewayId": Prop(at="id.0"),
-        "VpcId": Prop(at="id.1"),
+        "InternetGatewayId": Prop(response_path="id.0"),
+        "VpcId": Prop(response_path="id.1"),
         "VpnGatewayId": Prop(
-            unread="the physical id can only be used to look up an internet gateway attachment",
-            evidence=DEPLOY_TOOL,
+            unreadable_reason="the physical id can only be used to look up an internet gateway attachment",
+            evidence=CDKD_READER,
         ),
     },
 )
 
 
-def _secondary(member: str) -> Callable[[Reading], Any]:
+def _build_secondary_reader(field: str) -> Callable[[ResourceRead], Any]:
 
-    def read(reading: Reading) -> Any:
-        beside = _beside(reading)
-        return [address[member] for address in beside if address.get(member)] or ABSENT
+    def read(reading: ResourceRead) -> Any:
+        addresses = _list_secondary_addresses(reading)
+        return [address[field] for address in addresses if address.get(field)] or ABSENT
 
     return read
 
 
-def _beside(reading: Reading) -> list[Mapping[str, Any]]:
+def _list_secondary_addresses(reading: ResourceRead) -> list[Mapping[str, Any]]:
     if reading.get("main.AvailabilityMode", "zonal") == "regional":
         return []
     addresses = reading.get("main.NatGatewayAddresses", [])
     return [a for number, a in enumerate(addresses) if not a.get("IsPrimary", number == 0)]
 
 
-def _zones(reading: Reading) -> Any:
+def _read_zone_addresses(reading: ResourceRead) -> Any:
     """Group the addresses of a regional NAT gateway by Availability Zone."""
     if reading.get("main.AvailabilityMode", "zonal") != "regional":
         return ABSENT
@@ -91,25 +93,29 @@ def _zones(reading: Reading) -> Any:
 NAT_GATEWAY = ResourceType(
     name="AWS::EC2::NatGateway",
     service="ec2",
-    gone=("NatGatewayNotFound",),
+    not_found_codes=("NatGatewayNotFound",),
     calls=(
         Call(
             "DescribeNatGateways",
             {"NatGatewayIds": ["{id}"]},
-            at="NatGateways",
+            result_path="NatGateways",
             # Deleted gateways stay visible for about an hour (VPC User Guide, "Delete a NAT gateway").
-            one=lambda gateway, _: gateway.get("State") not in {"deleting", "deleted"},
+            match=lambda gateway, _: gateway.get("State") not in {"deleting", "deleted"},
         ),
     ),
     properties={
-        "AllocationId": Prop(at="NatGatewayAddresses.0.AllocationId"),
+        "AllocationId": Prop(response_path="NatGatewayAddresses.0.AllocationId"),
         "AvailabilityMode": Prop(default="zonal", evidence="CreateNatGateway reference"),
-        "AvailabilityZoneAddresses": Prop(read=_zones),
+        "AvailabilityZoneAddresses": Prop(read=_read_zone_addresses),
         "ConnectivityType": Prop(),
-        "PrivateIpAddress": Prop(at="NatGatewayAddresses.0.PrivateIp"),
-        "SecondaryAllocationIds": Prop(read=_secondary("AllocationId")),
-        "SecondaryPrivateIpAddressCount": Prop(read=lambda reading: len(_beside(reading)) or ABSENT),
-        "SecondaryPrivateIpAddresses": Prop(read=_secondary("PrivateIp"), kind=Kind.SET, evidence=TERRAFORM),
+        "PrivateIpAddress": Prop(response_path="NatGatewayAddresses.0.PrivateIp"),
+        "SecondaryAllocationIds": Prop(read=_build_secondary_reader("AllocationId")),
+        "SecondaryPrivateIpAddressCount": Prop(
+            read=lambda reading: len(_list_secondary_addresses(reading)) or ABSENT
+        ),
+        "SecondaryPrivateIpAddresses": Prop(
+            read=_build_secondary_reader("PrivateIp"), kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
         "SubnetId": Prop(),
         "Tags": Prop(tag_list, write=TAGS),
         "VpcId": Prop(),

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.model import ABSENT, Record
-from driftwarden.resources.answers import dig
-from driftwarden.resources.applicationautoscaling import is_named, scaled_by
-from driftwarden.resources.caution import Caution, becomes, emptied
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import every, holding, if_any, non_empty, pick, tag_list
+from driftwarden.model import ABSENT, ResourceState
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.caution import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.ec2 import instance_parts as parts
 from driftwarden.resources.ec2.tags import TAGS
-from driftwarden.resources.siblings import Stack, With
-from driftwarden.resources.sources import DESCRIBED, EXPERIENCE, RECORDED, TERRAFORM
+from driftwarden.resources.siblings import MatchByField, SiblingLookup
+from driftwarden.resources.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write, as_is
 
-_GONE = ("InvalidInstanceID.NotFound",)
+_NOT_FOUND_CODES = ("InvalidInstanceID.NotFound",)
 
 _NOT_BURSTABLE = ("InvalidInstanceID", "InvalidParameterCombination", "UnsupportedOperation")
 """Only burstable instances have credits (API Reference, DescribeInstanceCreditSpecifications)."""
@@ -32,7 +32,7 @@ _METADATA: Final = (
 )
 
 
-def _watched(update: Update) -> bool:
+def _wants_monitoring(update: ResourceUpdate) -> bool:
     return bool(update.desired.get("Monitoring"))
 
 
@@ -43,172 +43,189 @@ _CREDITS = Write(
     {"InstanceCreditSpecifications": [{"InstanceId": "{id}", "CpuCredits": "{value}"}]},
     style="each",
 )
-_MONITOR = Write("MonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=_watched)
+_MONITOR = Write("MonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=_wants_monitoring)
 _UNMONITOR = Write(
-    "UnmonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=lambda u: not _watched(u)
+    "UnmonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=lambda u: not _wants_monitoring(u)
 )
 
 
-def _volumes(record: Record, stack: Stack) -> Iterator[Any]:
+def _find_sibling_volumes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     for other in stack.of_type("AWS::EC2::VolumeAttachment"):
         if other.properties.get("InstanceId") == record.physical_id:
-            yield With("VolumeId", other.properties.get("VolumeId"))
+            yield MatchByField("VolumeId", other.properties.get("VolumeId"))
 
 
 INSTANCE = ResourceType(
     name="AWS::EC2::Instance",
     service="ec2",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND_CODES,
     calls=(
         Call(
             "DescribeInstances",
             {"InstanceIds": ["{id}"]},
-            at="Reservations.0.Instances",
+            result_path="Reservations.0.Instances",
             # Terminated instances stay visible for about an hour (EC2 User Guide, "Instance lifecycle").
-            one=lambda instance, _: dig(instance, "State.Name") not in {"shutting-down", "terminated"},
+            match=lambda instance, _: get_path(instance, "State.Name") not in {"shutting-down", "terminated"},
         ),
         Call(
             "DescribeVolumes",
-            {"VolumeIds": parts.volume_ids},
-            at="Volumes",
-            into="volumes",
-            absent=("InvalidVolume.NotFound", *_GONE),
+            {"VolumeIds": parts.list_volume_ids},
+            result_path="Volumes",
+            result_key="volumes",
+            not_configured_codes=("InvalidVolume.NotFound", *_NOT_FOUND_CODES),
         ),
         Call(
             "DescribeInstanceAttribute",
             {"InstanceId": "{id}", "Attribute": "disableApiTermination"},
-            at="DisableApiTermination.Value",
-            into="protection",
-            absent=_GONE,
+            result_path="DisableApiTermination.Value",
+            result_key="protection",
+            not_configured_codes=_NOT_FOUND_CODES,
         ),
         Call(
             "DescribeInstanceCreditSpecifications",
             {"InstanceIds": ["{id}"]},
-            at="InstanceCreditSpecifications.0.CpuCredits",
-            into="credits",
-            absent=(*_NOT_BURSTABLE, *_GONE),
+            result_path="InstanceCreditSpecifications.0.CpuCredits",
+            result_key="credits",
+            not_configured_codes=(*_NOT_BURSTABLE, *_NOT_FOUND_CODES),
         ),
-        parts.attribute("UserData", "script"),
-        parts.attribute("InstanceInitiatedShutdownBehavior", "shutdown"),
+        parts.build_attribute_call("UserData", "script"),
+        parts.build_attribute_call("InstanceInitiatedShutdownBehavior", "shutdown"),
         parts.ASSOCIATIONS,
     ),
-    more=(parts.ASSOCIATION,),
+    extra_read_calls=(parts.ASSOCIATION,),
     properties={
-        "Affinity": Prop(at="Placement.Affinity"),
-        "AvailabilityZone": Prop(at="Placement.AvailabilityZone"),
-        "BlockDeviceMappings": Prop(read=parts.block_devices, kind=Kind.AT_LEAST, evidence=EXPERIENCE),
-        "CpuOptions": Prop(if_any(pick("CoreCount", "ThreadsPerCore"))),
-        "CreditSpecification": Prop(holding("CPUCredits"), at="credits", write=_CREDITS),
+        "Affinity": Prop(response_path="Placement.Affinity"),
+        "AvailabilityZone": Prop(response_path="Placement.AvailabilityZone"),
+        "BlockDeviceMappings": Prop(
+            read=parts.read_block_devices, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
+        ),
+        "CpuOptions": Prop(drop_empty_result(pick("CoreCount", "ThreadsPerCore"))),
+        "CreditSpecification": Prop(wrap_in("CPUCredits"), response_path="credits", write=_CREDITS),
         "DisableApiTermination": Prop(
-            at="protection",
+            response_path="protection",
             write=_INSTANCE_ATTRIBUTE,
-            to="DisableApiTermination.Value",
+            request_path="DisableApiTermination.Value",
             unset=False,
-            warn=Caution("termination protection is disabled", becomes(False)),
+            warn=RevertWarning("termination protection is disabled", becomes(False)),
         ),
         "EbsOptimized": Prop(),
         "ElasticGpuSpecifications": Prop(
-            unread="EC2 returns the accelerator's id, not its type",
-            held=True,
+            unreadable_reason="EC2 returns the accelerator's id, not its type",
+            partly_compared=True,
             evidence="ElasticGpuAssociation reference",
         ),
         "ElasticInferenceAccelerators": Prop(
-            unread="EC2 returns the accelerator's id, not its type",
-            held=True,
+            unreadable_reason="EC2 returns the accelerator's id, not its type",
+            partly_compared=True,
             evidence="ElasticInferenceAcceleratorAssociation reference",
         ),
         "EnclaveOptions": Prop(pick("Enabled")),
         "EnclaveOptions.Enabled": Prop(default=False, evidence="Terraform's aws_instance: enclave_options"),
         "HibernationOptions": Prop(pick("Configured")),
         "HibernationOptions.Configured": Prop(default=False, evidence="HibernationOptionsRequest reference"),
-        "HostId": Prop(at="Placement.HostId"),
-        "HostResourceGroupArn": Prop(at="Placement.HostResourceGroupArn"),
-        "IamInstanceProfile": Prop(at="IamInstanceProfile.Arn", users_own=True, evidence=RECORDED),
+        "HostId": Prop(response_path="Placement.HostId"),
+        "HostResourceGroupArn": Prop(response_path="Placement.HostResourceGroupArn"),
+        "IamInstanceProfile": Prop(
+            response_path="IamInstanceProfile.Arn", never_defaulted=True, evidence=RECORDED
+        ),
         "ImageId": Prop(),
         "InstanceInitiatedShutdownBehavior": Prop(
-            at="shutdown",
+            response_path="shutdown",
             default="stop",
             write=_INSTANCE_ATTRIBUTE,
-            to="InstanceInitiatedShutdownBehavior.Value",
-            warn=Caution("an operating system shutdown terminates the instance", becomes("terminate")),
+            request_path="InstanceInitiatedShutdownBehavior.Value",
+            warn=RevertWarning("an operating system shutdown terminates the instance", becomes("terminate")),
             evidence="RunInstances reference",
         ),
         "InstanceType": Prop(),
         "KernelId": Prop(),
         "KeyName": Prop(),
         "LaunchTemplate": Prop(
-            unread="EC2 does not return the launch template of an instance",
-            held=True,
+            unreadable_reason="EC2 does not return the launch template of an instance",
+            partly_compared=True,
             evidence="Instance reference",
         ),
         "MetadataOptions": Prop(lambda options: non_empty()(pick(*_METADATA)(options))),
-        "MetadataOptions.HttpEndpoint": Prop(write=_INSTANCE_METADATA_OPTIONS, to="HttpEndpoint"),
-        "MetadataOptions.HttpProtocolIpv6": Prop(write=_INSTANCE_METADATA_OPTIONS, to="HttpProtocolIpv6"),
+        "MetadataOptions.HttpEndpoint": Prop(write=_INSTANCE_METADATA_OPTIONS, request_path="HttpEndpoint"),
+        "MetadataOptions.HttpProtocolIpv6": Prop(
+            write=_INSTANCE_METADATA_OPTIONS, request_path="HttpProtocolIpv6"
+        ),
         "MetadataOptions.HttpPutResponseHopLimit": Prop(
-            write=_INSTANCE_METADATA_OPTIONS, to="HttpPutResponseHopLimit"
+            write=_INSTANCE_METADATA_OPTIONS, request_path="HttpPutResponseHopLimit"
         ),
         "MetadataOptions.HttpTokens": Prop(
             write=_INSTANCE_METADATA_OPTIONS,
-            to="HttpTokens",
-            warn=Caution("IMDSv1 is enabled, so credentials need no session token", becomes("optional")),
+            request_path="HttpTokens",
+            warn=RevertWarning(
+                "IMDSv1 is enabled, so credentials need no session token", becomes("optional")
+            ),
         ),
         "MetadataOptions.InstanceMetadataTags": Prop(
-            write=_INSTANCE_METADATA_OPTIONS, to="InstanceMetadataTags"
+            write=_INSTANCE_METADATA_OPTIONS, request_path="InstanceMetadataTags"
         ),
         "Monitoring": Prop(
             lambda state: state in {"enabled", "pending"},
-            at="Monitoring.State",
+            response_path="Monitoring.State",
             empty=False,
             write=(_MONITOR, _UNMONITOR),
         ),
         "NetworkInterfaces": Prop(
-            read=parts.network_interfaces, kind=Keyed(("DeviceIndex",)), evidence=TERRAFORM
+            read=parts.read_network_interfaces, kind=KeyedList(("DeviceIndex",)), evidence=TERRAFORM
         ),
-        "PlacementGroupName": Prop(non_empty(), at="Placement.GroupName"),
+        "PlacementGroupName": Prop(non_empty(), response_path="Placement.GroupName"),
         "PrivateDnsNameOptions": Prop(
-            if_any(pick("EnableResourceNameDnsAAAARecord", "EnableResourceNameDnsARecord", "HostnameType"))
+            drop_empty_result(
+                pick("EnableResourceNameDnsAAAARecord", "EnableResourceNameDnsARecord", "HostnameType")
+            )
         ),
         "PrivateIpAddress": Prop(),
         "RamdiskId": Prop(),
         "SecurityGroupIds": Prop(
-            lambda groups: sorted(every("GroupId")(groups)),
-            at="SecurityGroups",
+            lambda groups: sorted(pluck("GroupId")(groups)),
+            response_path="SecurityGroups",
             empty=[],
             write=_INSTANCE_ATTRIBUTE,
-            to="Groups",
-            send=as_is,
+            request_path="Groups",
+            serialize=as_is,
             unset=ABSENT,
             warn="the clients that can connect change",
-            refuse=Caution("it would be left without any security group", emptied),
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
         ),
-        "SecurityGroups": Prop(if_any(every("GroupName"))),
-        "SourceDestCheck": Prop(write=_INSTANCE_ATTRIBUTE, to="SourceDestCheck.Value", unset=True),
-        "SsmAssociations": Prop(read=parts.associations, kind=Kind.AT_LEAST, evidence=EXPERIENCE),
+        "SecurityGroups": Prop(drop_empty_result(pluck("GroupName"))),
+        "SourceDestCheck": Prop(write=_INSTANCE_ATTRIBUTE, request_path="SourceDestCheck.Value", unset=True),
+        "SsmAssociations": Prop(
+            read=parts.read_ssm_associations, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
+        ),
         "SubnetId": Prop(),
         "Tags": Prop(tag_list, empty=[], write=TAGS),
-        "Tenancy": Prop(at="Placement.Tenancy"),
-        "UserData": Prop(at="script"),
+        "Tenancy": Prop(response_path="Placement.Tenancy"),
+        "UserData": Prop(response_path="script"),
         "Volumes": Prop(
-            parts.volumes, at="BlockDeviceMappings", kind=Kind.AT_LEAST, owned_by=_volumes, evidence=RECORDED
+            parts.convert_volumes,
+            response_path="BlockDeviceMappings",
+            kind=ComparisonKind.AT_LEAST,
+            owned_by=_find_sibling_volumes,
+            evidence=RECORDED,
         ),
     },
     writes=(_INSTANCE_ATTRIBUTE, _INSTANCE_METADATA_OPTIONS, _CREDITS, _MONITOR, _UNMONITOR, TAGS),
 )
 
 
-def _named_key(pair: Mapping[str, Any]) -> Any:
+def _normalize_public_key(pair: Mapping[str, Any]) -> Any:
     """Replace the key's comment with the key pair name, as EC2 does."""
     return " ".join([*str(pair.get("PublicKeyMaterial", "")).split()[:2], str(pair.get("KeyName", ""))])
 
 
 KEY_PAIR = ResourceType(
-    name="AWS::EC2::KeyPair", properties={"PublicKeyMaterial": Prop(stores=_named_key, evidence=RECORDED)}
+    name="AWS::EC2::KeyPair",
+    properties={"PublicKeyMaterial": Prop(normalize=_normalize_public_key, evidence=RECORDED)},
 )
 
 
 NETWORK_INTERFACE = ResourceType(
     name="AWS::EC2::NetworkInterface",
-    properties={"PrivateIpAddresses": Prop(kind=Kind.AT_LEAST, evidence=DESCRIBED)},
+    properties={"PrivateIpAddresses": Prop(kind=ComparisonKind.AT_LEAST, evidence=SCHEMA_DESCRIPTION)},
 )
 
 
@@ -216,11 +233,14 @@ SPOT_FLEET = ResourceType(
     name="AWS::EC2::SpotFleet",
     properties={
         "SpotFleetRequestConfigData.LaunchSpecifications.*.NetworkInterfaces.*.PrivateIpAddresses": Prop(
-            kind=Kind.SET, evidence="PrivateIpAddressSpecification reference: the primary one is marked"
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
         ),
-        "SpotFleetRequestConfigData.LaunchTemplateConfigs": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "SpotFleetRequestConfigData.LaunchTemplateConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "SpotFleetRequestConfigData.TargetCapacity": Prop(
-            moved_by=scaled_by("ec2:spot-fleet-request:TargetCapacity", is_named("spot-fleet-request", "Id"))
+            autoscaled_by=scaled_by(
+                "ec2:spot-fleet-request:TargetCapacity", match_resource_id("spot-fleet-request", "Id")
+            )
         ),
     },
 )

@@ -5,29 +5,31 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import number, tag_list
-from driftwarden.resources.ec2.association import own_association
-from driftwarden.resources.ec2.by_id import by_id
+from driftwarden.resources.ec2.association import build_association_finder
+from driftwarden.resources.ec2.by_id import build_id_batch
 from driftwarden.resources.ec2.tags import TAGS
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
-_GONE = ("InvalidNetworkAclID.NotFound",)
+_NOT_FOUND_CODES = ("InvalidNetworkAclID.NotFound",)
 
-_NETWORK_ACLS = by_id("DescribeNetworkAcls", "NetworkAcls", "NetworkAclId", "network-acl-id", "{id.0}")
+_NETWORK_ACLS = build_id_batch(
+    "DescribeNetworkAcls", "NetworkAcls", "NetworkAclId", "network-acl-id", "{id.0}"
+)
 
 NETWORK_ACL = ResourceType(
     name="AWS::EC2::NetworkAcl",
     service="ec2",
-    gone=_GONE,
-    calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, at="NetworkAcls.0"),),
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, result_path="NetworkAcls.0"),),
     batches=(_NETWORK_ACLS,),
     properties={"Tags": Prop(tag_list, write=TAGS), "VpcId": Prop()},
     writes=(TAGS,),
 )
 
 
-def _is_entry(entry: Mapping[str, Any], reading: Reading) -> bool:
+def _is_entry(entry: Mapping[str, Any], reading: ResourceRead) -> bool:
     """Match an entry against the physical id `acl|number|egress`."""
     egress = "true" if entry.get("Egress") else "false"
     return [str(entry.get("RuleNumber")), egress] == [reading.parts[1], reading.parts[2].lower()]
@@ -37,18 +39,23 @@ NETWORK_ACL_ENTRY = ResourceType(
     name="AWS::EC2::NetworkAclEntry",
     service="ec2",
     id_parts=3,
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND_CODES,
     calls=(
-        Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id.0}"]}, at="NetworkAcls.0.Entries", one=_is_entry),
+        Call(
+            "DescribeNetworkAcls",
+            {"NetworkAclIds": ["{id.0}"]},
+            result_path="NetworkAcls.0.Entries",
+            match=_is_entry,
+        ),
     ),
     batches=(_NETWORK_ACLS,),
     properties={
         "CidrBlock": Prop(),
         "Egress": Prop(),
-        "Icmp": Prop(at="IcmpTypeCode"),
+        "Icmp": Prop(response_path="IcmpTypeCode"),
         "IcmpTypeCode": Prop(),
         "Ipv6CidrBlock": Prop(),
-        "NetworkAclId": Prop(at="id.0"),
+        "NetworkAclId": Prop(response_path="id.0"),
         "PortRange": Prop(),
         "Protocol": Prop(number),
         "RuleAction": Prop(),
@@ -59,12 +66,14 @@ NETWORK_ACL_ENTRY = ResourceType(
 SUBNET_NETWORK_ACL_ASSOCIATION = ResourceType(
     name="AWS::EC2::SubnetNetworkAclAssociation",
     service="ec2",
-    gone=("InvalidAssociationID.NotFound",),
+    not_found_codes=("InvalidAssociationID.NotFound",),
     calls=(
         Call(
             "DescribeNetworkAcls",
             {"Filters": [{"Name": "association.association-id", "Values": ["{id}"]}]},
-            at=own_association("DescribeNetworkAcls", "NetworkAcls", "NetworkAclAssociationId"),
+            result_path=build_association_finder(
+                "DescribeNetworkAcls", "NetworkAcls", "NetworkAclAssociationId"
+            ),
         ),
     ),
     properties={"NetworkAclId": Prop(), "SubnetId": Prop()},

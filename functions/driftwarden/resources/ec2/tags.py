@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.resources.spec import Tags
+from driftwarden.resources.spec import TagWrite
 
-TAGS: Final = Tags(
+TAGS: Final = TagWrite(
     "CreateTags",
     "DeleteTags",
     {"Resources": ["{id}"]},
-    keys_at="Tags",
-    keys=lambda keys: [{"Key": key} for key in keys],
+    keys_path="Tags",
+    serialize_keys=lambda keys: [{"Key": key} for key in keys],
 )
 """DeleteTags removes a key regardless of its value if no value is sent (EC2 API Reference)."""

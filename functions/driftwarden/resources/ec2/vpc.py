@@ -6,32 +6,32 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import dig
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import if_any, non_empty, pick, tag_list
-from driftwarden.resources.ec2.by_id import by_id
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import drop_empty_result, non_empty, pick, tag_list
+from driftwarden.resources.ec2.by_id import build_id_batch
 from driftwarden.resources.ec2.tags import TAGS
-from driftwarden.resources.sources import DESCRIBED, TERRAFORM
+from driftwarden.resources.sources import SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
-_VPC_GONE = ("InvalidVpcID.NotFound",)
+_VPC_NOT_FOUND_CODES = ("InvalidVpcID.NotFound",)
 
 
-def _attribute(name: str, into: str) -> Call:
+def _build_attribute_call(name: str, result_key: str) -> Call:
     return Call(
         "DescribeVpcAttribute",
         {"VpcId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
-        at=f"{name}.Value",
-        into=into,
-        absent=_VPC_GONE,
+        result_path=f"{name}.Value",
+        result_key=result_key,
+        not_configured_codes=_VPC_NOT_FOUND_CODES,
     )
 
 
-def _resolves(update: Update) -> bool:
+def _wants_dns_support(update: ResourceUpdate) -> bool:
     """Return whether DNS support should be enabled, which is the default."""
-    return update.unset("EnableDnsSupport") or update.wanted("EnableDnsSupport") is True
+    return update.is_unset("EnableDnsSupport") or update.get_desired("EnableDnsSupport") is True
 
 
 _EXCLUSIONS: Final = (
@@ -46,7 +46,7 @@ _EXCLUSIONS: Final = (
 )
 
 
-def _encryption(control: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_encryption_control(control: Mapping[str, Any]) -> dict[str, Any]:
     """Convert each exclusion's state to CloudFormation's `enable` or `disable`."""
     states = control.get("ResourceExclusions") or {}
     excluded = {
@@ -57,59 +57,61 @@ def _encryption(control: Mapping[str, Any]) -> dict[str, Any]:
     return {**pick("Mode")(control), **excluded}
 
 
-_NAMED: Final = {"VpcId": "{id}"}
+_ID_PARAMS: Final = {"VpcId": "{id}"}
 # Hostnames require DNS support, so it is enabled before them and disabled after them.
-_DNS = Write("ModifyVpcAttribute", _NAMED, when=_resolves)
-_HOST_NAMES = Write("ModifyVpcAttribute", _NAMED)
-_NO_DNS = Write("ModifyVpcAttribute", _NAMED, when=lambda update: not _resolves(update))
-_VPC_TENANCY = Write("ModifyVpcTenancy", _NAMED)
+_ENABLE_DNS = Write("ModifyVpcAttribute", _ID_PARAMS, when=_wants_dns_support)
+_HOST_NAMES = Write("ModifyVpcAttribute", _ID_PARAMS)
+_DISABLE_DNS = Write("ModifyVpcAttribute", _ID_PARAMS, when=lambda update: not _wants_dns_support(update))
+_VPC_TENANCY = Write("ModifyVpcTenancy", _ID_PARAMS)
 
 VPC = ResourceType(
     name="AWS::EC2::VPC",
     service="ec2",
-    gone=_VPC_GONE,
+    not_found_codes=_VPC_NOT_FOUND_CODES,
     calls=(
-        Call("DescribeVpcs", {"VpcIds": ["{id}"]}, at="Vpcs.0"),
-        _attribute("EnableDnsHostnames", "hostnames"),
-        _attribute("EnableDnsSupport", "support"),
+        Call("DescribeVpcs", {"VpcIds": ["{id}"]}, result_path="Vpcs.0"),
+        _build_attribute_call("EnableDnsHostnames", "hostnames"),
+        _build_attribute_call("EnableDnsSupport", "support"),
     ),
-    batches=(by_id("DescribeVpcs", "Vpcs", "VpcId", "vpc-id"),),
+    batches=(build_id_batch("DescribeVpcs", "Vpcs", "VpcId", "vpc-id"),),
     properties={
         "CidrBlock": Prop(),
         "EnableDnsHostnames": Prop(
-            at="hostnames",
+            response_path="hostnames",
             write=_HOST_NAMES,
-            to="EnableDnsHostnames.Value",
+            request_path="EnableDnsHostnames.Value",
             unset=False,
-            warn=Caution("instances lose their public DNS names", becomes(False)),
+            warn=RevertWarning("instances lose their public DNS names", becomes(False)),
         ),
         "EnableDnsSupport": Prop(
-            at="support",
-            write=(_DNS, _NO_DNS),
-            to="EnableDnsSupport.Value",
+            response_path="support",
+            write=(_ENABLE_DNS, _DISABLE_DNS),
+            request_path="EnableDnsSupport.Value",
             unset=True,
-            warn=Caution("instances can no longer resolve names", becomes(False)),
+            warn=RevertWarning("instances can no longer resolve names", becomes(False)),
         ),
         "InstanceTenancy": Prop(
             write=_VPC_TENANCY,
             unset="default",
-            refuse=Caution(
+            refuse=RevertWarning(
                 "a VPC can only be made dedicated when it is created", becomes("dedicated", "host")
             ),
         ),
         "Tags": Prop(tag_list, write=TAGS),
-        "VpcEncryptionControl": Prop(if_any(_encryption), at="EncryptionControl"),
+        "VpcEncryptionControl": Prop(
+            drop_empty_result(_convert_encryption_control), response_path="EncryptionControl"
+        ),
     },
-    writes=(_DNS, _HOST_NAMES, _NO_DNS, _VPC_TENANCY, TAGS),
+    writes=(_ENABLE_DNS, _HOST_NAMES, _DISABLE_DNS, _VPC_TENANCY, TAGS),
 )
 
 # The operation changes one attribute at a time.
 _SUBNET_ATTRIBUTE = Write("ModifySubnetAttribute", {"SubnetId": "{id}"}, style="each")
 
 
-def _ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:
+def _find_active_ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:
     """Skip disassociated blocks, which stay listed for a while."""
-    used = (b for b in blocks if dig(b, "Ipv6CidrBlockState.State") in ("associated", "associating"))
+    used = (b for b in blocks if get_path(b, "Ipv6CidrBlockState.State") in ("associated", "associating"))
     return next((block.get("Ipv6CidrBlock", ABSENT) for block in used), ABSENT)
 
 
@@ -118,16 +120,16 @@ _RECORDS_ON_LAUNCH: Final = ("EnableResourceNameDnsAAAARecord", "EnableResourceN
 SUBNET = ResourceType(
     name="AWS::EC2::Subnet",
     service="ec2",
-    gone=("InvalidSubnetID.NotFound",),
-    calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, at="Subnets.0"),),
-    batches=(by_id("DescribeSubnets", "Subnets", "SubnetId", "subnet-id"),),
+    not_found_codes=("InvalidSubnetID.NotFound",),
+    calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, result_path="Subnets.0"),),
+    batches=(build_id_batch("DescribeSubnets", "Subnets", "SubnetId", "subnet-id"),),
     properties={
         "AssignIpv6AddressOnCreation": Prop(
             default=False,
             write=_SUBNET_ATTRIBUTE,
-            to="AssignIpv6AddressOnCreation.Value",
-            warn=Caution("new instances get a public address", becomes(True)),
-            evidence=DESCRIBED,
+            request_path="AssignIpv6AddressOnCreation.Value",
+            warn=RevertWarning("new instances get a public address", becomes(True)),
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "AvailabilityZone": Prop(),
         "AvailabilityZoneId": Prop(),
@@ -135,31 +137,31 @@ SUBNET = ResourceType(
         "EnableDns64": Prop(
             default=False,
             write=_SUBNET_ATTRIBUTE,
-            to="EnableDns64.Value",
-            warn=Caution("IPv6-only hosts can no longer reach IPv4-only destinations", becomes(False)),
+            request_path="EnableDns64.Value",
+            warn=RevertWarning("IPv6-only hosts can no longer reach IPv4-only destinations", becomes(False)),
             evidence="Terraform's aws_subnet: enable_dns64",
         ),
-        "Ipv6CidrBlock": Prop(_ipv6_block, at="Ipv6CidrBlockAssociationSet"),
+        "Ipv6CidrBlock": Prop(_find_active_ipv6_block, response_path="Ipv6CidrBlockAssociationSet"),
         "Ipv6Native": Prop(),
         "MapPublicIpOnLaunch": Prop(
             write=_SUBNET_ATTRIBUTE,
-            to="MapPublicIpOnLaunch.Value",
+            request_path="MapPublicIpOnLaunch.Value",
             unset=False,
-            warn=Caution("new instances get a public address", becomes(True)),
+            warn=RevertWarning("new instances get a public address", becomes(True)),
         ),
         "OutpostArn": Prop(non_empty()),
-        "PrivateDnsNameOptionsOnLaunch": Prop(if_any(pick(*_RECORDS_ON_LAUNCH, "HostnameType"))),
+        "PrivateDnsNameOptionsOnLaunch": Prop(drop_empty_result(pick(*_RECORDS_ON_LAUNCH, "HostnameType"))),
         **{
             f"PrivateDnsNameOptionsOnLaunch.{name}": Prop(
                 default=False,
                 write=_SUBNET_ATTRIBUTE,
-                to=f"{name}OnLaunch.Value",
+                request_path=f"{name}OnLaunch.Value",
                 evidence="Terraform's aws_subnet: enable_resource_name_dns_..._on_launch",
             )
             for name in _RECORDS_ON_LAUNCH
         },
         "PrivateDnsNameOptionsOnLaunch.HostnameType": Prop(
-            write=_SUBNET_ATTRIBUTE, to="PrivateDnsHostnameTypeOnLaunch"
+            write=_SUBNET_ATTRIBUTE, request_path="PrivateDnsHostnameTypeOnLaunch"
         ),
         "Tags": Prop(tag_list, write=TAGS),
         "VpcId": Prop(),
@@ -168,7 +170,7 @@ SUBNET = ResourceType(
 )
 
 PREFIX_LIST = ResourceType(
-    name="AWS::EC2::PrefixList", properties={"Entries": Prop(kind=Keyed(("Cidr",)), evidence=TERRAFORM)}
+    name="AWS::EC2::PrefixList", properties={"Entries": Prop(kind=KeyedList(("Cidr",)), evidence=TERRAFORM)}
 )
 
 

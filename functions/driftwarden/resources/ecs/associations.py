@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.sources import EXPERIENCE, RECORDED, TERRAFORM
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.sources import RECORDED, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType
 
 CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(
     name="AWS::ECS::ClusterCapacityProviderAssociations",
     properties={
-        "DefaultCapacityProviderStrategy": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "DefaultCapacityProviderStrategy": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 
@@ -17,7 +17,7 @@ CLUSTER_CAPACITY_PROVIDER_ASSOCIATIONS = ResourceType(
 DAEMON_TASK_DEFINITION = ResourceType(
     name="AWS::ECS::DaemonTaskDefinition",
     properties={
-        "ContainerDefinitions.*.MountPoints": Prop(kind=Kind.SET, evidence=EXPERIENCE),
+        "ContainerDefinitions.*.MountPoints": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
     },
 )
 
@@ -25,8 +25,8 @@ DAEMON_TASK_DEFINITION = ResourceType(
 TASK_SET = ResourceType(
     name="AWS::ECS::TaskSet",
     properties={
-        "LoadBalancers": Prop(kind=Kind.SET, evidence=TERRAFORM),
-        "PlatformVersion": Prop(kind=Kind.CHOSEN, evidence=RECORDED),
+        "LoadBalancers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "PlatformVersion": Prop(kind=ComparisonKind.CHOSEN, evidence=RECORDED),
     },
 )
 

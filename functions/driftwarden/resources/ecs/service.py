@@ -6,94 +6,100 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.errors import ReadError, UpdateFailed
-from driftwarden.model import ABSENT, Record
-from driftwarden.resources.answers import EmptyAnswer
+from driftwarden.model import ABSENT, ResourceState
+from driftwarden.resources.answers import EmptyResponseError
 from driftwarden.resources.applicationautoscaling import scaled_by
-from driftwarden.resources.caution import Caution, lower
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import capitalised, holding, tag_list
-from driftwarden.resources.siblings import Owner, Stack, listed, names_of, refers
-from driftwarden.resources.sources import DESCRIBED, TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.caution import RevertWarning, decreases
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import capitalize_keys, tag_list, wrap_in
+from driftwarden.resources.siblings import (
+    OwnedElementsFinder,
+    SiblingLookup,
+    collect_identifiers,
+    list_or_empty,
+    refers_to,
+)
+from driftwarden.resources.sources import SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
 
-def _last(reading: Reading) -> str:
+def _get_resource_name(reading: ResourceRead) -> str:
     return reading.parts[-1].rpartition("/")[2]
 
 
-def _described(operation: str, member: str, name: str) -> Callable[[Any, Reading], Any]:
+def _build_extractor(operation: str, field: str, name: str) -> Callable[[Any, ResourceRead], Any]:
     """Build a `result_path` function for a Describe response, which reports errors under `failures`.
 
     A deleted cluster or service stays visible for a while with status INACTIVE (Amazon ECS API Reference,
     DescribeClusters and DescribeServices).
     """
 
-    def read(answer: Any, _: Reading) -> Any:
-        found = answer.get(member)
-        if found and found[0].get(name):
-            return ABSENT if found[0].get("status") == "INACTIVE" else found[0]
-        reasons = [str(f.get("reason", "")) for f in answer.get("failures") or ()]
-        refused = next((r for r in reasons if r != "MISSING"), None)
-        if refused is not None:
+    def read(response: Any, _: ResourceRead) -> Any:
+        items = response.get(field)
+        if items and items[0].get(name):
+            return ABSENT if items[0].get("status") == "INACTIVE" else items[0]
+        reasons = [str(f.get("reason", "")) for f in response.get("failures") or ()]
+        failure = next((r for r in reasons if r != "MISSING"), None)
+        if failure is not None:
             raise ReadError(
-                f"ecs:{operation} failed with {refused or 'no reason'}. Run the scan again.",
+                f"ecs:{operation} failed with {failure or 'no reason'}. Run the scan again.",
                 operation=f"ecs:{operation}",
-                code=refused,
+                code=failure,
             )
-        if found or (found is None and not reasons):
-            raise EmptyAnswer(f"ecs:{operation}", member)
+        if items or (items is None and not reasons):
+            raise EmptyResponseError(f"ecs:{operation}", field)
         return ABSENT
 
     return read
 
 
-def _tags(arn: str) -> Tags:
-    return Tags(
+def _build_tag_write(arn: str) -> TagWrite:
+    return TagWrite(
         "TagResource",
         "UntagResource",
         {"resourceArn": arn},
-        pairs_at="tags",
-        keys_at="tagKeys",
-        pairs=capitalised(),
+        tags_path="tags",
+        keys_path="tagKeys",
+        serialize_tags=capitalize_keys(),
     )
 
 
 _CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
-_CLUSTER_TAGS = _tags("{clusterArn}")
+_CLUSTER_TAGS = _build_tag_write("{clusterArn}")
 
 
-def _associated(member: str) -> Owner:
-    def owner(record: Record, stack: Stack) -> Iterator[Any]:
+def _build_association_finder(field: str) -> OwnedElementsFinder:
+    def find_elements(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         for other in stack.of_type("AWS::ECS::ClusterCapacityProviderAssociations"):
-            if refers(other.properties.get("Cluster"), record, "ClusterName"):
-                yield from listed(other.properties.get(member))
+            if refers_to(other.properties.get("Cluster"), record, "ClusterName"):
+                yield from list_or_empty(other.properties.get(field))
 
-    return owner
+    return find_elements
 
 
 CLUSTER = ResourceType(
     name="AWS::ECS::Cluster",
     service="ecs",
-    lowercase=True,
-    gone=("ClusterNotFoundException",),
+    camel_case_api=True,
+    not_found_codes=("ClusterNotFoundException",),
     calls=(
         Call(
             "DescribeClusters",
             {"clusters": ["{id}"], "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
-            at=_described("DescribeClusters", "clusters", "clusterName"),
+            result_path=_build_extractor("DescribeClusters", "clusters", "clusterName"),
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "DescribeClusters",
-            {"clusters": NAMES, "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
+            {"clusters": RESOURCE_NAMES, "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
             "clusters",
             "clusterName",
-            name=_last,
-            most=100,
+            name=_get_resource_name,
+            max_names=100,
         ),
     ),
     properties={
@@ -101,34 +107,34 @@ CLUSTER = ResourceType(
             empty=[],
             write=_CLUSTER_CAPACITY_PROVIDERS,
             warn="capacity providers not in the baseline are removed from the cluster",
-            owned_by=_associated("CapacityProviders"),
+            owned_by=_build_association_finder("CapacityProviders"),
         ),
         "ClusterName": Prop(),
         "ClusterSettings": Prop(
-            capitalised(),
-            at="settings",
+            capitalize_keys(),
+            response_path="settings",
             empty=[],
             write=_CLUSTER,
-            to="settings",
+            request_path="settings",
             unset=[{"Name": "containerInsights", "Value": "disabled"}],
-            kind=Kind.SET,
+            kind=ComparisonKind.SET,
             evidence=TERRAFORM,
         ),
-        "Configuration": Prop(capitalised(), write=_CLUSTER),
+        "Configuration": Prop(capitalize_keys(), write=_CLUSTER),
         "DefaultCapacityProviderStrategy": Prop(
-            capitalised(),
+            capitalize_keys(),
             empty=[],
             write=_CLUSTER_CAPACITY_PROVIDERS,
-            owned_by=_associated("DefaultCapacityProviderStrategy"),
-            kind=Kind.SET,
+            owned_by=_build_association_finder("DefaultCapacityProviderStrategy"),
+            kind=ComparisonKind.SET,
             evidence=TERRAFORM,
         ),
         "ServiceConnectDefaults": Prop(
             lambda namespace: {"Namespace": namespace},
-            at="serviceConnectDefaults.namespace",
+            response_path="serviceConnectDefaults.namespace",
             write=_CLUSTER,
-            to="serviceConnectDefaults.namespace",
-            send=lambda defaults: defaults.get("Namespace", ""),
+            request_path="serviceConnectDefaults.namespace",
+            serialize=lambda defaults: defaults.get("Namespace", ""),
             unset={"Namespace": ""},
         ),
         "Tags": Prop(tag_list, empty=[], write=_CLUSTER_TAGS),
@@ -137,7 +143,7 @@ CLUSTER = ResourceType(
 )
 
 
-def _cluster(reading: Reading) -> str:
+def _get_cluster(reading: ResourceRead) -> str:
     """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
     if len(reading.parts) > 1:
         return reading.parts[0]
@@ -148,26 +154,26 @@ def _cluster(reading: Reading) -> str:
     return declared if isinstance(declared, str) else "default"
 
 
-def _placement(reading: Reading) -> Any:
+def _read_placement(reading: ResourceRead) -> Any:
     """Read the placement strategy, which applies only to the EC2 and EXTERNAL launch types."""
     strategy = reading.get("main.placementStrategy", [])
-    own_machines = reading.get("main.launchType") in {"EC2", "EXTERNAL"}
-    return capitalised()(strategy) if strategy or own_machines else ABSENT
+    supports_placement = reading.get("main.launchType") in {"EC2", "EXTERNAL"}
+    return capitalize_keys()(strategy) if strategy or supports_placement else ABSENT
 
 
-def _capacity_providers(reading: Reading) -> Any:
+def _read_capacity_providers(reading: ResourceRead) -> Any:
     strategy = reading.get("main.capacityProviderStrategy", [])
-    return capitalised()(strategy) if strategy or not reading.get("main.launchType", "") else ABSENT
+    return capitalize_keys()(strategy) if strategy or not reading.get("main.launchType", "") else ABSENT
 
 
-def _lattice(reading: Reading) -> Any:
+def _read_lattice_configurations(reading: ResourceRead) -> Any:
     """Read from the PRIMARY deployment, because the service description lacks this field."""
     deployments = reading.get("main.deployments", [])
     current: Mapping[str, Any] = next((d for d in deployments if d.get("status") == "PRIMARY"), {})
-    return capitalised()(current.get("vpcLatticeConfigurations") or []) or ABSENT
+    return capitalize_keys()(current.get("vpcLatticeConfigurations") or []) or ABSENT
 
 
-_DEPLOYED: Final = frozenset(
+_DEPLOYMENT_PROPERTIES: Final = frozenset(
     {
         "CapacityProviderStrategy",
         "LoadBalancers",
@@ -181,21 +187,21 @@ _DEPLOYED: Final = frozenset(
 """Properties that start a deployment. They can be updated only with the ECS deployment controller."""
 
 
-def _check_service(update: Update) -> None:
+def _check_service(update: ResourceUpdate) -> None:
     controller = update.get("main.deploymentController.type", "ECS")
-    elsewhere = sorted(_DEPLOYED & update.drifted) if controller != "ECS" else []
-    if elsewhere:
-        raise UpdateFailed(f"{', '.join(elsewhere)} is set by its {controller} deployments")
+    externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted) if controller != "ECS" else []
+    if externally_managed:
+        raise UpdateFailed(f"{', '.join(externally_managed)} is set by its {controller} deployments")
     if "DesiredCount" in update.drifted and _is_scaled(update):
         raise UpdateFailed("Application Auto Scaling sets its DesiredCount, which a revert would undo")
 
 
-def _deploy(update: Update, request: dict[str, Any]) -> Mapping[str, Any]:
+def _force_deployment_if_needed(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Force a deployment when the capacity provider strategy changes, as ECS requires."""
     return request | ({"forceNewDeployment": True} if "capacityProviderStrategy" in request else {})
 
 
-def _is_scaled(update: Update) -> bool:
+def _is_scaled(update: ResourceUpdate) -> bool:
     resource = update.get("main.serviceArn").rpartition(":")[2]
     if resource.count("/") == 1:
         resource = f"service/{update.get('main.clusterArn').rpartition('/')[2]}/{resource.partition('/')[2]}"
@@ -204,7 +210,7 @@ def _is_scaled(update: Update) -> bool:
         "ResourceIds": [resource],
         "ScalableDimension": "ecs:service:DesiredCount",
     }
-    return bool(update.ask("DescribeScalableTargets", request).get("ScalableTargets"))
+    return bool(update.call_read("DescribeScalableTargets", request).get("ScalableTargets"))
 
 
 # Send one request, because each can start a deployment. Send only drifted fields, because resending the count
@@ -213,92 +219,119 @@ _SERVICE = Write(
     "UpdateService",
     {"cluster": "{main.clusterArn}", "service": "{main.serviceArn}"},
     check=_check_service,
-    complete=_deploy,
+    finalize_request=_force_deployment_if_needed,
 )
-_ROLLING: Final = "DeploymentConfiguration reference, and services that predate this setting"
-_REDEPLOYED: Final = "a new deployment starts"
-_SERVICE_TAGS = _tags("{serviceArn}")
+_ROLLING_EVIDENCE: Final = "DeploymentConfiguration reference, and services that predate this setting"
+_REDEPLOY_WARNING: Final = "a new deployment starts"
+_SERVICE_TAGS = _build_tag_write("{serviceArn}")
 
 
-def _is_service(record: Record, resource: str) -> bool:
+def _is_service(record: ResourceState, resource: str) -> bool:
     """Match `service/{cluster}/{name}`."""
     _, _, rest = resource.partition("service/")
     cluster, _, name = rest.rpartition("/")
     declared = str(record.properties.get("Cluster", cluster)).rsplit("/", 1)[-1]
-    return name in names_of(record, "ServiceName") and cluster == declared
+    return name in collect_identifiers(record, "ServiceName") and cluster == declared
 
 
 SERVICE = ResourceType(
     name="AWS::ECS::Service",
     service="ecs",
-    lowercase=True,
-    gone=("ClusterNotFoundException", "ServiceNotFoundException"),
+    camel_case_api=True,
+    not_found_codes=("ClusterNotFoundException", "ServiceNotFoundException"),
     calls=(
         Call(
             "DescribeServices",
-            {"cluster": _cluster, "services": [lambda reading: reading.parts[-1]], "include": ["TAGS"]},
-            at=_described("DescribeServices", "services", "serviceName"),
+            {"cluster": _get_cluster, "services": [lambda reading: reading.parts[-1]], "include": ["TAGS"]},
+            result_path=_build_extractor("DescribeServices", "services", "serviceName"),
         ),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "DescribeServices",
-            {"cluster": _cluster, "services": NAMES, "include": ["TAGS"]},
+            {"cluster": _get_cluster, "services": RESOURCE_NAMES, "include": ["TAGS"]},
             "services",
             "serviceName",
-            name=_last,
-            most=10,
+            name=_get_resource_name,
+            max_names=10,
         ),
     ),
-    asks=(Call("DescribeScalableTargets", service="application-autoscaling"),),
+    update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
     evidence="UpdateService reference",
     properties={
         "AvailabilityZoneRebalancing": Prop(write=_SERVICE),
         "CapacityProviderStrategy": Prop(
-            read=_capacity_providers, write=_SERVICE, send=capitalised(), unset=[], warn=_REDEPLOYED
+            read=_read_capacity_providers,
+            write=_SERVICE,
+            serialize=capitalize_keys(),
+            unset=[],
+            warn=_REDEPLOY_WARNING,
         ),
-        "Cluster": Prop(at="clusterArn"),
-        "DeploymentConfiguration": Prop(capitalised("hookDetails"), write=_SERVICE),
-        "DeploymentConfiguration.BakeTimeInMinutes": Prop(default=0, evidence=_ROLLING),
-        "DeploymentConfiguration.LifecycleHooks": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Cluster": Prop(response_path="clusterArn"),
+        "DeploymentConfiguration": Prop(capitalize_keys("hookDetails"), write=_SERVICE),
+        "DeploymentConfiguration.BakeTimeInMinutes": Prop(default=0, evidence=_ROLLING_EVIDENCE),
+        "DeploymentConfiguration.LifecycleHooks": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "DeploymentConfiguration.LifecycleHooks.*.LifecycleStages": Prop(
-            kind=Kind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
+            kind=ComparisonKind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
         ),
-        "DeploymentConfiguration.Strategy": Prop(default="ROLLING", evidence=_ROLLING),
-        "DeploymentController": Prop(holding("Type"), at="deploymentController.type", empty={"Type": "ECS"}),
+        "DeploymentConfiguration.Strategy": Prop(default="ROLLING", evidence=_ROLLING_EVIDENCE),
+        "DeploymentController": Prop(
+            wrap_in("Type"), response_path="deploymentController.type", empty={"Type": "ECS"}
+        ),
         "DesiredCount": Prop(
             write=_SERVICE,
-            warn=Caution("tasks are stopped", lower),
-            moved_by=scaled_by("ecs:service:DesiredCount", _is_service),
+            warn=RevertWarning("tasks are stopped", decreases),
+            autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service),
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
         "EnableExecuteCommand": Prop(write=_SERVICE, default=False),
         "HealthCheckGracePeriodSeconds": Prop(write=_SERVICE, unset=0),
         "LaunchType": Prop(),
         "LoadBalancers": Prop(
-            capitalised(), empty=[], write=_SERVICE, warn=_REDEPLOYED, kind=Kind.SET, evidence=TERRAFORM
+            capitalize_keys(),
+            empty=[],
+            write=_SERVICE,
+            warn=_REDEPLOY_WARNING,
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
         ),
-        "NetworkConfiguration": Prop(capitalised(), write=_SERVICE, warn=_REDEPLOYED),
+        "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
         "PlacementConstraints": Prop(
-            capitalised(), empty=[], write=_SERVICE, kind=Kind.SET, evidence=TERRAFORM
+            capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "PlacementStrategies": Prop(
-            read=_placement, write=_SERVICE, to="placementStrategy", send=capitalised(), unset=[]
+            read=_read_placement,
+            write=_SERVICE,
+            request_path="placementStrategy",
+            serialize=capitalize_keys(),
+            unset=[],
         ),
-        "PlacementStrategy": Prop(read=_placement, write=_SERVICE, send=capitalised(), unset=[]),
+        "PlacementStrategy": Prop(
+            read=_read_placement, write=_SERVICE, serialize=capitalize_keys(), unset=[]
+        ),
         "PlatformVersion": Prop(
-            write=_SERVICE, unset="LATEST", warn=_REDEPLOYED, kind=Kind.CHOSEN, evidence=DESCRIBED
+            write=_SERVICE,
+            unset="LATEST",
+            warn=_REDEPLOY_WARNING,
+            kind=ComparisonKind.CHOSEN,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
-        "Role": Prop(at="roleArn", kind=Kind.RESOURCE, evidence=DESCRIBED),
+        "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),
         "SchedulingStrategy": Prop(),
         "ServiceName": Prop(),
-        "ServiceRegistries": Prop(capitalised(), empty=[], write=_SERVICE, kind=Kind.SET, evidence=DESCRIBED),
+        "ServiceRegistries": Prop(
+            capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=SCHEMA_DESCRIPTION
+        ),
         "Tags": Prop(tag_list, empty=[], write=_SERVICE_TAGS),
         "TaskDefinition": Prop(write=_SERVICE, warn="later deployments by other pipelines are rolled back"),
-        "VolumeConfigurations": Prop(at=None),
+        "VolumeConfigurations": Prop(response_path=None),
         "VpcLatticeConfigurations": Prop(
-            read=_lattice, write=_SERVICE, send=capitalised(), unset=[], warn=_REDEPLOYED
+            read=_read_lattice_configurations,
+            write=_SERVICE,
+            serialize=capitalize_keys(),
+            unset=[],
+            warn=_REDEPLOY_WARNING,
         ),
     },
     writes=(_SERVICE, _SERVICE_TAGS),

@@ -5,48 +5,48 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.resources.convert import pick, sorted_by
-from driftwarden.resources.spec import Call, Items, Tags
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.convert import pick, sort_by
+from driftwarden.resources.spec import Call, ListWrite, TagWrite
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
-_MOST: Final = 20
+_MAX_ARNS: Final = 20
 """Maximum ARNs per request (DescribeTags and DescribeLoadBalancers references)."""
 
 
-def tags_of(gone: tuple[str, ...]) -> Call:
+def build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
     """Build the DescribeTags call for a resource whose physical id is its ARN."""
     return Call(
         "DescribeTags",
         {"ResourceArns": ["{id}"]},
-        at="TagDescriptions.0.Tags",
-        into="tags",
-        lacking=[],
-        absent=gone,
+        result_path="TagDescriptions.0.Tags",
+        result_key="tags",
+        default=[],
+        not_configured_codes=not_found_codes,
     )
 
 
-def by_arn(operation: str, member: str, at: str, named: str) -> Batch:
+def build_arn_batch(operation: str, arn_field: str, result_path: str, name_path: str) -> BatchRead:
     """Build a batch read by ARN. One deleted resource fails the whole request."""
-    return Batch(operation, {member: NAMES}, at, named, most=_MOST)
+    return BatchRead(operation, {arn_field: RESOURCE_NAMES}, result_path, name_path, max_names=_MAX_ARNS)
 
 
-MANY_TAGS: Final = by_arn("DescribeTags", "ResourceArns", "TagDescriptions", "ResourceArn")
+TAGS_BATCH: Final = build_arn_batch("DescribeTags", "ResourceArns", "TagDescriptions", "ResourceArn")
 
 
-def attributes_of(operation: str, member: str) -> Call:
+def build_attributes_call(operation: str, arn_field: str) -> Call:
     """Build the call that reads `[{Key, Value}]` attributes, passing the ARN in `arn_field`."""
-    return Call(operation, {member: "{id}"}, at="Attributes", into="attributes", lacking=[])
+    return Call(operation, {arn_field: "{id}"}, result_path="Attributes", result_key="attributes", default=[])
 
 
-def complete(attributes: list[Mapping[str, Any]]) -> Any:
+def normalize_attributes(attributes: list[Mapping[str, Any]]) -> Any:
     """Sort attributes by key and drop those without a key or value."""
-    stated = [a for a in attributes if a.get("Key") is not None and a.get("Value") is not None]
-    return sorted_by("Key")([pick("Key", "Value")(a) for a in stated])
+    valid = [a for a in attributes if a.get("Key") is not None and a.get("Value") is not None]
+    return sort_by("Key")([pick("Key", "Value")(a) for a in valid])
 
 
-TAGS: Final = Tags("AddTags", "RemoveTags", {"ResourceArns": ["{id}"]})
+TAGS: Final = TagWrite("AddTags", "RemoveTags", {"ResourceArns": ["{id}"]})
 
 
-def keyed(operation: str, member: str) -> Items:
+def build_attributes_write(operation: str, arn_field: str) -> ListWrite:
     """Build the write that sends the baseline attributes whose live values differ."""
-    return Items(operation, "", {member: "{id}"}, key="Key", at="Attributes", many=True)
+    return ListWrite(operation, "", {arn_field: "{id}"}, key="Key", add_path="Attributes", batched=True)

@@ -7,31 +7,31 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, emptied, loses
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import every, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes_empty, removes_elements
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import pick, pluck, tag_list
 from driftwarden.resources.elbv2.common import (
-    MANY_TAGS,
     TAGS,
-    attributes_of,
-    by_arn,
-    complete,
-    keyed,
-    tags_of,
+    TAGS_BATCH,
+    build_arn_batch,
+    build_attributes_call,
+    build_attributes_write,
+    build_tags_call,
+    normalize_attributes,
 )
-from driftwarden.resources.sources import RECORDED, REPORTED
+from driftwarden.resources.sources import BUG_REPORT, RECORDED
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write, as_is
 
-_GONE: Final = ("LoadBalancerNotFound",)
+_NOT_FOUND: Final = ("LoadBalancerNotFound",)
 
 
-def _unprotects(desired: Any, live: Any) -> bool:
+def _disables_deletion_protection(desired: Any, live: Any) -> bool:
     off = {"Key": "deletion_protection.enabled", "Value": "false"}
     return isinstance(desired, list) and off in desired
 
 
-def _keep_addresses(update: Update) -> None:
+def _check_no_static_addresses(update: ResourceUpdate) -> None:
     """Fail if a Network Load Balancer has static addresses, which SetSubnets would drop."""
     zones = update.get("main.AvailabilityZones", [])
     addresses = [address for zone in zones for address in zone.get("LoadBalancerAddresses") or ()]
@@ -39,108 +39,113 @@ def _keep_addresses(update: Update) -> None:
         raise UpdateFailed("changing subnets would replace the load balancer's static IP addresses")
 
 
-def _mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    return [_mapping(zone) for zone in zones if zone.get("SubnetId")]
+def _convert_subnet_mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    return [_convert_subnet_mapping(zone) for zone in zones if zone.get("SubnetId")]
 
 
-def _mapping(zone: Mapping[str, Any]) -> dict[str, Any]:
-    chosen = pick("AllocationId", "PrivateIPv4Address", "IPv6Address")
+def _convert_subnet_mapping(zone: Mapping[str, Any]) -> dict[str, Any]:
+    pick_addresses = pick("AllocationId", "PrivateIPv4Address", "IPv6Address")
     addresses = zone.get("LoadBalancerAddresses") or ()
-    made = {name: value for address in addresses for name, value in chosen(address).items()}
+    result = {name: value for address in addresses for name, value in pick_addresses(address).items()}
     prefixes = zone.get("SourceNatIpv6Prefixes") or ()
     prefix = {"SourceNatIpv6Prefix": prefixes[0]} if prefixes else {}
-    return {"SubnetId": zone["SubnetId"], **made, **prefix}
+    return {"SubnetId": zone["SubnetId"], **result, **prefix}
 
 
-def _all_of(name: str) -> Callable[[Update, dict[str, Any]], Mapping[str, Any]]:
+def _include_full_list(name: str) -> Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]]:
     """Build a hook that adds the list `name`, which the API requires even if it did not drift."""
     return lambda update, request: {name: update.desired[name], **request}
 
 
 _SUBNETS = Write(
-    "SetSubnets", {"LoadBalancerArn": "{id}"}, check=_keep_addresses, complete=_all_of("Subnets")
+    "SetSubnets",
+    {"LoadBalancerArn": "{id}"},
+    check=_check_no_static_addresses,
+    finalize_request=_include_full_list("Subnets"),
 )
-_GROUPS = Write("SetSecurityGroups", {"LoadBalancerArn": "{id}"}, complete=_all_of("SecurityGroups"))
+_GROUPS = Write(
+    "SetSecurityGroups", {"LoadBalancerArn": "{id}"}, finalize_request=_include_full_list("SecurityGroups")
+)
 _IP_ADDRESS_TYPE = Write("SetIpAddressType", {"LoadBalancerArn": "{id}"})
 _IP_POOLS = Write("ModifyIpPools", {"LoadBalancerArn": "{id}"})
-_MODIFY_IP_POOLS = Write("ModifyIpPools", {"LoadBalancerArn": "{id}", "RemoveIpamPools": ["ipv4"]})
+_REMOVE_IP_POOLS = Write("ModifyIpPools", {"LoadBalancerArn": "{id}", "RemoveIpamPools": ["ipv4"]})
 _CAPACITY_RESERVATION = Write("ModifyCapacityReservation", {"LoadBalancerArn": "{id}"})
-_MODIFY_CAPACITY_RESERVATION = Write(
+_RESET_CAPACITY_RESERVATION = Write(
     "ModifyCapacityReservation", {"LoadBalancerArn": "{id}", "ResetCapacityReservation": True}
 )
-_KEYED = keyed("ModifyLoadBalancerAttributes", "LoadBalancerArn")
+_ATTRIBUTES = build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalancerArn")
 
 LOAD_BALANCER = ResourceType(
     name="AWS::ElasticLoadBalancingV2::LoadBalancer",
     service="elbv2",
-    gone=_GONE,
+    not_found_codes=_NOT_FOUND,
     calls=(
-        Call("DescribeLoadBalancers", {"LoadBalancerArns": ["{id}"]}, at="LoadBalancers.0"),
+        Call("DescribeLoadBalancers", {"LoadBalancerArns": ["{id}"]}, result_path="LoadBalancers.0"),
         Call(
             "DescribeCapacityReservation",
             {"LoadBalancerArn": "{id}"},
-            at="MinimumLoadBalancerCapacity",
-            into="capacity",
+            result_path="MinimumLoadBalancerCapacity",
+            result_key="capacity",
             # Partitions and emulators without capacity reservations do not know the operation.
-            absent=("InvalidAction",),
+            not_configured_codes=("InvalidAction",),
         ),
-        attributes_of("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
-        tags_of(_GONE),
+        build_attributes_call("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
+        build_tags_call(_NOT_FOUND),
     ),
     batches=(
-        by_arn("DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"),
-        MANY_TAGS,
+        build_arn_batch("DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"),
+        TAGS_BATCH,
     ),
     properties={
         "EnablePrefixForIpv6SourceNat": Prop(write=_SUBNETS, unset="off"),
         "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic": Prop(write=_GROUPS, unset="on"),
         "IpAddressType": Prop(write=_IP_ADDRESS_TYPE, unset="ipv4"),
         "Ipv4IpamPoolId": Prop(
-            at="IpamPools.Ipv4IpamPoolId",
+            response_path="IpamPools.Ipv4IpamPoolId",
             write=_IP_POOLS,
-            remove=_MODIFY_IP_POOLS,
-            to="IpamPools.Ipv4IpamPoolId",
+            remove=_REMOVE_IP_POOLS,
+            request_path="IpamPools.Ipv4IpamPoolId",
         ),
         "LoadBalancerAttributes": Prop(
-            complete,
-            at="attributes",
-            kind=Kind.ATTRIBUTES,
-            write=_KEYED,
-            warn=Caution("deletion protection is disabled", _unprotects),
+            normalize_attributes,
+            response_path="attributes",
+            kind=ComparisonKind.ATTRIBUTES,
+            write=_ATTRIBUTES,
+            warn=RevertWarning("deletion protection is disabled", _disables_deletion_protection),
             evidence=RECORDED,
         ),
         "MinimumLoadBalancerCapacity": Prop(
             lambda capacity: capacity if capacity.get("CapacityUnits", 0) > 0 else ABSENT,
-            at="capacity",
+            response_path="capacity",
             write=_CAPACITY_RESERVATION,
-            remove=_MODIFY_CAPACITY_RESERVATION,
-            send=as_is,
+            remove=_RESET_CAPACITY_RESERVATION,
+            serialize=as_is,
         ),
-        "Name": Prop(at="LoadBalancerName"),
+        "Name": Prop(response_path="LoadBalancerName"),
         "Scheme": Prop(),
         "SecurityGroups": Prop(
             empty=[],
             write=_GROUPS,
             warn="the set of clients that can connect changes",
-            refuse=Caution("it would be left without any security group", emptied),
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
         ),
         "SubnetMappings": Prop(
-            _mappings,
-            at="AvailabilityZones",
-            kind=Keyed(("SubnetId",)),
+            _convert_subnet_mappings,
+            response_path="AvailabilityZones",
+            kind=KeyedList(("SubnetId",)),
             alternate="Subnets",
-            evidence=REPORTED,
+            evidence=BUG_REPORT,
         ),
         "Subnets": Prop(
-            every("SubnetId"),
-            at="AvailabilityZones",
+            pluck("SubnetId"),
+            response_path="AvailabilityZones",
             empty=[],
             write=_SUBNETS,
-            send=as_is,
-            warn=Caution("connections through the removed subnets are dropped", loses),
-            refuse=Caution("it would be left without any subnet", emptied),
+            serialize=as_is,
+            warn=RevertWarning("connections through the removed subnets are dropped", removes_elements),
+            refuse=RevertWarning("it would be left without any subnet", becomes_empty),
         ),
-        "Tags": Prop(tag_list, at="tags", write=TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
         "Type": Prop(),
     },
     writes=(
@@ -148,10 +153,10 @@ LOAD_BALANCER = ResourceType(
         _GROUPS,
         _IP_ADDRESS_TYPE,
         _IP_POOLS,
-        _MODIFY_IP_POOLS,
+        _REMOVE_IP_POOLS,
         _CAPACITY_RESERVATION,
-        _MODIFY_CAPACITY_RESERVATION,
-        _KEYED,
+        _RESET_CAPACITY_RESERVATION,
+        _ATTRIBUTES,
         TAGS,
     ),
 )

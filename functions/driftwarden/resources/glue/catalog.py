@@ -6,37 +6,41 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, declares
-from driftwarden.resources.convert import completed, tag_map
-from driftwarden.resources.glue.tags import GONE, tagged
-from driftwarden.resources.sources import DESCRIBED, RECORDED, TERRAFORM
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, template_declares
+from driftwarden.resources.convert import pick_with_defaults, tag_map
+from driftwarden.resources.glue.tags import NOT_FOUND, build_tag_calls
+from driftwarden.resources.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write, as_is
 
 
-def _in_catalog(**members: str) -> Callable[[Reading], Any]:
+def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
     """Build request parameters, adding CatalogId if the template declares one."""
 
-    def params(reading: Reading) -> Any:
-        catalog = reading.get("props.CatalogId", "")
-        named = isinstance(catalog, str | int | float) and not isinstance(catalog, bool) and catalog != ""
-        return reading.fill(members | {"CatalogId": str(catalog)} if named else members)
+    def params(context: ResourceRead) -> Any:
+        catalog = context.get("props.CatalogId", "")
+        has_catalog = (
+            isinstance(catalog, str | int | float) and not isinstance(catalog, bool) and catalog != ""
+        )
+        return context.fill(fields | {"CatalogId": str(catalog)} if has_catalog else fields)
 
     return params
 
 
-_DATABASE = Write("UpdateDatabase", _in_catalog(Name="{id}"), style="whole")
+_DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), style="whole")
 
 DATABASE = ResourceType(
     name="AWS::Glue::Database",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetDatabase", _in_catalog(Name="{id}"), at="Database"),),
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetDatabase", _build_catalog_params(Name="{id}"), result_path="Database"),),
     properties={
-        "CatalogId": Prop(unread="only identifies the catalog to query", evidence=DESCRIBED),
+        "CatalogId": Prop(
+            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
+        ),
         "DatabaseInput": Prop(
-            completed(
+            pick_with_defaults(
                 {"Description": "", "Parameters": {}},
                 "Name",
                 "LocationUri",
@@ -44,24 +48,24 @@ DATABASE = ResourceType(
                 "FederatedDatabase",
                 "CreateTableDefaultPermissions",
             ),
-            at="main",
+            response_path="main",
             write=_DATABASE,
-            send=as_is,
+            serialize=as_is,
         ),
         "DatabaseInput.CreateTableDefaultPermissions": Prop(
-            unread="the returned value depends on the account's Lake Formation settings",
-            held=True,
-            filled=UNKNOWN,
-            evidence=DESCRIBED,
+            unreadable_reason="the returned value depends on the account's Lake Formation settings",
+            partly_compared=True,
+            initial_value=UNKNOWN,
+            evidence=SCHEMA_DESCRIPTION,
         ),
-        "DatabaseInput.Name": Prop(kind=Kind.CASELESS, evidence=DESCRIBED),
-        "DatabaseName": Prop(at="Name"),
+        "DatabaseInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "DatabaseName": Prop(response_path="Name"),
     },
     writes=(_DATABASE,),
 )
 
 _TABLE: Final = {"Description": "", "PartitionKeys": [], "Parameters": {}}
-_TABLE_MEMBERS: Final = (
+_TABLE_FIELDS: Final = (
     "Name",
     "Owner",
     "Retention",
@@ -72,8 +76,8 @@ _TABLE_MEMBERS: Final = (
     "TargetTable",
 )
 
-_COUNTED: Final = Prop(
-    rewritten="updated by every crawler run",
+_CRAWLER_STATISTIC: Final = Prop(
+    rewritten_reason="updated by every crawler run",
     evidence="Parameters set on Data Catalog tables by crawler",
 )
 
@@ -81,50 +85,54 @@ TABLE = ResourceType(
     name="AWS::Glue::Table",
     service="glue",
     id_parts=2,
-    gone=GONE,
-    calls=(Call("GetTable", _in_catalog(DatabaseName="{id.0}", Name="{id.1}"), at="Table"),),
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetTable", _build_catalog_params(DatabaseName="{id.0}", Name="{id.1}"), result_path="Table"),
+    ),
     properties={
-        "CatalogId": Prop(unread="only identifies the catalog to query", evidence=DESCRIBED),
-        "DatabaseName": Prop(at="id.0", kind=Kind.CASELESS, evidence=DESCRIBED),
-        "Name": Prop(at="id.1"),
-        "TableInput": Prop(
-            completed(_TABLE, *_TABLE_MEMBERS),
-            uncaptured=completed(_TABLE, *_TABLE_MEMBERS, "ViewDefinition"),
-            at="main",
+        "CatalogId": Prop(
+            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
         ),
-        "TableInput.Name": Prop(kind=Kind.CASELESS, evidence=DESCRIBED),
-        "TableInput.Parameters": Prop(filled=UNKNOWN, evidence=RECORDED),
-        "TableInput.Parameters.UPDATED_BY_CRAWLER": _COUNTED,
-        "TableInput.Parameters.averageRecordSize": _COUNTED,
+        "DatabaseName": Prop(response_path="id.0", kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "Name": Prop(response_path="id.1"),
+        "TableInput": Prop(
+            pick_with_defaults(_TABLE, *_TABLE_FIELDS),
+            convert_uncaptured=pick_with_defaults(_TABLE, *_TABLE_FIELDS, "ViewDefinition"),
+            response_path="main",
+        ),
+        "TableInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "TableInput.Parameters": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "TableInput.Parameters.UPDATED_BY_CRAWLER": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.averageRecordSize": _CRAWLER_STATISTIC,
         "TableInput.Parameters.metadata_location": Prop(
-            rewritten="updated by every Iceberg commit",
+            rewritten_reason="updated by every Iceberg commit",
             refuse="the table would lose every commit since the deploy",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
         ),
-        "TableInput.Parameters.objectCount": _COUNTED,
+        "TableInput.Parameters.objectCount": _CRAWLER_STATISTIC,
         "TableInput.Parameters.previous_metadata_location": Prop(
-            rewritten="updated by every Iceberg commit",
+            rewritten_reason="updated by every Iceberg commit",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
         ),
-        "TableInput.Parameters.recordCount": _COUNTED,
-        "TableInput.Parameters.sizeKey": _COUNTED,
+        "TableInput.Parameters.recordCount": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.sizeKey": _CRAWLER_STATISTIC,
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 CONNECTION = ResourceType(
     name="AWS::Glue::Connection",
     service="glue",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetConnection", _in_catalog(Name="{id}"), at="Connection"),
-        *tagged("connection", when=declares("Tags")),
+        Call("GetConnection", _build_catalog_params(Name="{id}"), result_path="Connection"),
+        *build_tag_calls("connection", when=template_declares("Tags")),
     ),
     properties={
-        "CatalogId": Prop(unread="only identifies the catalog to query"),
+        "CatalogId": Prop(unreadable_reason="only identifies the catalog to query"),
         "ConnectionInput": Prop(
-            completed(
+            pick_with_defaults(
                 {
                     "Name": "",
                     "Description": "",
@@ -137,15 +145,15 @@ CONNECTION = ResourceType(
                     "PhysicalConnectionRequirements": {},
                 }
             ),
-            at="main",
+            response_path="main",
         ),
-        "Tags": Prop(tag_map, at="tags"),
+        "Tags": Prop(tag_map, response_path="tags"),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 USER_DEFINED_FUNCTION = ResourceType(
     name="AWS::Glue::UserDefinedFunction",
-    properties={"ResourceUris": Prop(kind=Kind.SET, evidence=TERRAFORM)},
+    properties={"ResourceUris": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
 )

@@ -6,51 +6,62 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.model import UNKNOWN
-from driftwarden.resources.cloud_control import PATCH_READS, PATCHED
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import Converter, completed, each, inside, pick, renamed, tag_list
-from driftwarden.resources.glue.tags import GONE, name_of, tagged
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import (
+    Converter,
+    convert_fields,
+    map_items,
+    pick,
+    pick_with_defaults,
+    rename_fields,
+    tag_list,
+)
+from driftwarden.resources.glue.tags import NOT_FOUND, build_tag_calls, get_name
 from driftwarden.resources.sources import RECORDED
 from driftwarden.resources.spec import Call, Prop, ResourceType
 
 WORKFLOW = ResourceType(
     name="AWS::Glue::Workflow",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetWorkflow", {"Name": "{id}", "IncludeGraph": False}, at="Workflow"), *tagged("workflow")),
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetWorkflow", {"Name": "{id}", "IncludeGraph": False}, result_path="Workflow"),
+        *build_tag_calls("workflow"),
+    ),
     properties={
         "DefaultRunProperties": Prop(empty={}),
         "Description": Prop(empty=""),
         "MaxConcurrentRuns": Prop(),
-        "Name": Prop(read=name_of),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
+        "Name": Prop(read=get_name),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 
-def _encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    members = pick("CloudWatchEncryption", "JobBookmarksEncryption", S3Encryptions="S3Encryption")
-    stated: dict[str, Any] = members(configuration.get("EncryptionConfiguration", {}))
-    return {"CloudWatchEncryption": {}, "JobBookmarksEncryption": {}, "S3Encryptions": []} | stated
+def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    pick_fields = pick("CloudWatchEncryption", "JobBookmarksEncryption", S3Encryptions="S3Encryption")
+    configured: dict[str, Any] = pick_fields(configuration.get("EncryptionConfiguration", {}))
+    return {"CloudWatchEncryption": {}, "JobBookmarksEncryption": {}, "S3Encryptions": []} | configured
 
 
 SECURITY_CONFIGURATION = ResourceType(
     name="AWS::Glue::SecurityConfiguration",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetSecurityConfiguration", {"Name": "{id}"}, at="SecurityConfiguration"),),
-    properties={"EncryptionConfiguration": Prop(_encryption, at="main"), "Name": Prop()},
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetSecurityConfiguration", {"Name": "{id}"}, result_path="SecurityConfiguration"),),
+    properties={"EncryptionConfiguration": Prop(_convert_encryption, response_path="main"), "Name": Prop()},
 )
 
 
-def _with(member: str, value: Any) -> Callable[[Reading], Any]:
+def _build_defaulted_reader(path: str, value: Any) -> Callable[[ResourceRead], Any]:
     """Build a reader for the object in `path` (`Parent.Field`) that defaults the field to `value`."""
-    holder, name = member.split(".")
+    parent, name = path.split(".")
 
-    def read(reading: Reading) -> Any:
-        return completed({name: value})(reading.get(f"main.{holder}", {}))
+    def read(context: ResourceRead) -> Any:
+        return pick_with_defaults({name: value})(context.get(f"main.{parent}", {}))
 
     return read
 
@@ -58,51 +69,53 @@ def _with(member: str, value: Any) -> Callable[[Reading], Any]:
 JOB = ResourceType(
     name="AWS::Glue::Job",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetJob", {"JobName": "{id}"}, at="Job"), *tagged("job")),
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetJob", {"JobName": "{id}"}, result_path="Job"), *build_tag_calls("job")),
     properties={
         "AllocatedCapacity": Prop(
-            at="AllocatedCapacity",
+            response_path="AllocatedCapacity",
             empty=0,
-            filled=UNKNOWN,
-            unread="Glue derives it from the declared capacity",
+            initial_value=UNKNOWN,
+            unreadable_reason="Glue derives it from the declared capacity",
             evidence="Job reference: deprecated",
         ),
         "Command": Prop(empty={}),
-        "Connections": Prop(read=_with("Connections.Connections", [])),
+        "Connections": Prop(read=_build_defaulted_reader("Connections.Connections", [])),
         "DefaultArguments": Prop(empty={}),
         "Description": Prop(empty=""),
-        "ExecutionClass": Prop(empty="", filled="STANDARD", evidence=RECORDED),
-        "ExecutionProperty": Prop(read=_with("ExecutionProperty.MaxConcurrentRuns", 1)),
-        "GlueVersion": Prop(empty="", filled=UNKNOWN, evidence=RECORDED),
-        "JobMode": Prop(empty="", filled=UNKNOWN, evidence=RECORDED),
+        "ExecutionClass": Prop(empty="", initial_value="STANDARD", evidence=RECORDED),
+        "ExecutionProperty": Prop(read=_build_defaulted_reader("ExecutionProperty.MaxConcurrentRuns", 1)),
+        "GlueVersion": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
+        "JobMode": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
         "JobRunQueuingEnabled": Prop(empty=False),
         "LogUri": Prop(empty=""),
         "MaintenanceWindow": Prop(empty=""),
-        "MaxCapacity": Prop(empty=0, filled=UNKNOWN, evidence=RECORDED),
+        "MaxCapacity": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
         "MaxRetries": Prop(empty=0),
-        "Name": Prop(read=name_of),
+        "Name": Prop(read=get_name),
         "NonOverridableArguments": Prop(empty={}),
-        "NotificationProperty": Prop(read=_with("NotificationProperty.NotifyDelayAfter", 0)),
-        "NumberOfWorkers": Prop(empty=0, filled=UNKNOWN, evidence=RECORDED),
+        "NotificationProperty": Prop(
+            read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
+        ),
+        "NumberOfWorkers": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
         "Role": Prop(empty=""),
         "SecurityConfiguration": Prop(empty=""),
         "SourceControlDetails": Prop(empty={}),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
-        "Timeout": Prop(empty=0, filled=UNKNOWN, evidence=RECORDED),
-        "WorkerType": Prop(empty="", filled=UNKNOWN, evidence=RECORDED),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Timeout": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "WorkerType": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
-_DYNAMODB_TARGET: Converter = renamed({"scanAll": "ScanAll", "scanRate": "ScanRate"})
+_DYNAMODB_TARGET: Converter = rename_fields({"scanAll": "ScanAll", "scanRate": "ScanRate"})
 
 CRAWLER = ResourceType(
     name="AWS::Glue::Crawler",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetCrawler", {"Name": "{id}"}, at="Crawler"), *tagged("crawler")),
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetCrawler", {"Name": "{id}"}, result_path="Crawler"), *build_tag_calls("crawler")),
     properties={
         "Classifiers": Prop(empty=[]),
         "Configuration": Prop(empty=""),
@@ -111,35 +124,35 @@ CRAWLER = ResourceType(
         "Description": Prop(empty=""),
         "LakeFormationConfiguration": Prop(empty={}),
         "LineageConfiguration": Prop(empty={}),
-        "Name": Prop(read=name_of),
+        "Name": Prop(read=get_name),
         "RecrawlPolicy": Prop(empty={}),
         "Role": Prop(empty=""),
         "Schedule": Prop(pick("ScheduleExpression"), empty={}),
         "SchemaChangePolicy": Prop(empty={}),
         "TablePrefix": Prop(empty=""),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
-        "Targets": Prop(inside(DynamoDBTargets=each(_DYNAMODB_TARGET)), empty={}),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Targets": Prop(convert_fields(DynamoDBTargets=map_items(_DYNAMODB_TARGET)), empty={}),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )
 
 TRIGGER = ResourceType(
     name="AWS::Glue::Trigger",
     service="glue",
-    gone=GONE,
-    calls=(Call("GetTrigger", {"Name": "{id}"}, at="Trigger"), *tagged("trigger")),
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetTrigger", {"Name": "{id}"}, result_path="Trigger"), *build_tag_calls("trigger")),
     properties={
         "Actions": Prop(empty=[]),
         "Description": Prop(empty=""),
         "EventBatchingCondition": Prop(empty={}),
-        "Name": Prop(read=name_of),
-        "Predicate": Prop(completed({"Logical": "", "Conditions": []}), empty={}),
+        "Name": Prop(read=get_name),
+        "Predicate": Prop(pick_with_defaults({"Logical": "", "Conditions": []}), empty={}),
         "Schedule": Prop(empty=""),
-        "Tags": Prop(tag_list, at="tags", empty=[]),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
         "Type": Prop(empty=""),
         "WorkflowName": Prop(empty=""),
     },
-    asks=PATCH_READS,
-    writes=(PATCHED,),
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
 )

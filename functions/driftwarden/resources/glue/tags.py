@@ -5,32 +5,39 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.spec import Call
 
-GONE: Final = ("EntityNotFoundException",)
+NOT_FOUND: Final = ("EntityNotFoundException",)
 
 
-def name_of(reading: Reading) -> Any:
+def get_name(context: ResourceRead) -> Any:
     """Return the name in the Glue response, or else the physical id."""
-    return reading.get("main.Name", reading.id)
+    return context.get("main.Name", context.id)
 
 
-def _arn(kind: str) -> Callable[[Reading], str]:
+def _make_arn_builder(kind: str) -> Callable[[ResourceRead], str]:
     """Build ARNs from the caller's partition and account, since Glue does not return them."""
 
-    def make(reading: Reading) -> str:
-        caller = reading.get("caller.Arn", "")
+    def make(context: ResourceRead) -> str:
+        caller = context.get("caller.Arn", "")
         partition = caller.split(":")[1] if caller.startswith("arn:") else "aws"
-        account = reading.get("caller.Account", "")
-        return f"arn:{partition}:glue:{reading.region}:{account}:{kind}/{name_of(reading)}"
+        account = context.get("caller.Account", "")
+        return f"arn:{partition}:glue:{context.region}:{account}:{kind}/{get_name(context)}"
 
     return make
 
 
-def tagged(kind: str, when: Callable[[Reading], bool] | None = None) -> tuple[Call, Call]:
+def build_tag_calls(kind: str, when: Callable[[ResourceRead], bool] | None = None) -> tuple[Call, Call]:
     """Build the calls that read tags into `tags`. `kind` is the ARN resource type, such as `job`."""
     return (
-        Call("GetCallerIdentity", service="sts", into="caller", when=when),
-        Call("GetTags", {"ResourceArn": _arn(kind)}, at="Tags", into="tags", absent=GONE, when=when),
+        Call("GetCallerIdentity", service="sts", result_key="caller", when=when),
+        Call(
+            "GetTags",
+            {"ResourceArn": _make_arn_builder(kind)},
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=NOT_FOUND,
+            when=when,
+        ),
     )

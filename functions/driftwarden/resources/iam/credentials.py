@@ -6,27 +6,30 @@ from typing import Any
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import ResourceGone
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import every
-from driftwarden.resources.iam.parts import GONE
-from driftwarden.resources.spec import By, Call, Prop, ResourceType, Write
+from driftwarden.resources.answers import ResourceDeletedError
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import pluck
+from driftwarden.resources.iam.parts import NOT_FOUND
+from driftwarden.resources.spec import Call, CustomWrite, Prop, ResourceType, Write
 
 
-def _set_role(update: Update) -> None:
+def _set_role(update: ResourceUpdate) -> None:
     """Replace the profile's single role, restoring the old one if adding the new one fails."""
-    wanted, live = (list(bag.get("Roles") or []) for bag in (update.desired, update.live))
+    desired, live = (list(properties.get("Roles") or []) for properties in (update.desired, update.live))
     new, old = (
-        [role for role in ours if role not in theirs] for ours, theirs in ((wanted, live), (live, wanted))
+        [role for role in roles if role not in excluded]
+        for roles, excluded in ((desired, live), (live, desired))
     )
     for role in new:
-        if update.ask("GetRole", {"RoleName": role}, absent=GONE) is ABSENT:
+        if update.call_read("GetRole", {"RoleName": role}, not_configured_codes=NOT_FOUND) is ABSENT:
             raise UpdateFailed(f"the baseline role {role} does not exist any more")
     profile = {"InstanceProfileName": update.id}
     for role in old:
-        update.call("RemoveRoleFromInstanceProfile", {**profile, "RoleName": role}, done=GONE)
+        update.call(
+            "RemoveRoleFromInstanceProfile", {**profile, "RoleName": role}, already_applied_codes=NOT_FOUND
+        )
     try:
         for role in new:
             update.call("AddRoleToInstanceProfile", {**profile, "RoleName": role})
@@ -36,28 +39,28 @@ def _set_role(update: Update) -> None:
         raise
 
 
-_ROLE = By(_set_role, ("RemoveRoleFromInstanceProfile", "AddRoleToInstanceProfile"))
+_ROLE = CustomWrite(_set_role, ("RemoveRoleFromInstanceProfile", "AddRoleToInstanceProfile"))
 
 INSTANCE_PROFILE = ResourceType(
     name="AWS::IAM::InstanceProfile",
     service="iam",
-    gone=GONE,
-    calls=(Call("GetInstanceProfile", {"InstanceProfileName": "{id}"}, at="InstanceProfile"),),
-    asks=(Call("GetRole"),),
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetInstanceProfile", {"InstanceProfileName": "{id}"}, result_path="InstanceProfile"),),
+    update_read_calls=(Call("GetRole"),),
     properties={
         "InstanceProfileName": Prop(),
         "Path": Prop(),
-        "Roles": Prop(every("RoleName"), empty=[], write=_ROLE, warn="instances briefly have no credentials"),
+        "Roles": Prop(pluck("RoleName"), empty=[], write=_ROLE, warn="instances briefly have no credentials"),
     },
     writes=(_ROLE,),
 )
 
 
-def _own_key(keys: Any, reading: Reading) -> Any:
-    own = [key for key in keys.get("AccessKeyMetadata", []) if key.get("AccessKeyId") == reading.id]
-    if not own:
-        raise ResourceGone
-    return own[0]
+def _find_access_key(keys: Any, context: ResourceRead) -> Any:
+    matches = [key for key in keys.get("AccessKeyMetadata", []) if key.get("AccessKeyId") == context.id]
+    if not matches:
+        raise ResourceDeletedError
+    return matches[0]
 
 
 _ACCESS_KEY = Write("UpdateAccessKey", {"AccessKeyId": "{id}", "UserName": "{key.UserName}"})
@@ -65,22 +68,28 @@ _ACCESS_KEY = Write("UpdateAccessKey", {"AccessKeyId": "{id}", "UserName": "{key
 ACCESS_KEY = ResourceType(
     name="AWS::IAM::AccessKey",
     service="iam",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetAccessKeyLastUsed", {"AccessKeyId": "{id}"}, at="UserName"),
-        Call("ListAccessKeys", {"UserName": "{main}"}, at=_own_key, into="key", pages=True),
+        Call("GetAccessKeyLastUsed", {"AccessKeyId": "{id}"}, result_path="UserName"),
+        Call(
+            "ListAccessKeys",
+            {"UserName": "{main}"},
+            result_path=_find_access_key,
+            result_key="key",
+            paginate=True,
+        ),
     ),
     properties={
-        "Serial": Prop(unread="only triggers key replacement on deploy; it is not sent to IAM"),
+        "Serial": Prop(unreadable_reason="only triggers key replacement on deploy; it is not sent to IAM"),
         "Status": Prop(
-            at="key.Status",
+            response_path="key.Status",
             write=_ACCESS_KEY,
-            refuse=Caution(
+            refuse=RevertWarning(
                 "a deactivated key may have leaked; review and reactivate it manually",
                 becomes("Active"),
             ),
         ),
-        "UserName": Prop(at="key.UserName"),
+        "UserName": Prop(response_path="key.UserName"),
     },
     writes=(_ACCESS_KEY,),
 )
@@ -89,7 +98,8 @@ OIDC_PROVIDER = ResourceType(
     name="AWS::IAM::OIDCProvider",
     properties={
         "Url": Prop(
-            kind=Kind.URL, evidence="CreateOpenIDConnectProvider reference: its ARN leaves out the scheme"
+            kind=ComparisonKind.URL,
+            evidence="CreateOpenIDConnectProvider reference: its ARN leaves out the scheme",
         )
     },
 )

@@ -7,15 +7,15 @@ from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import EmptyAnswer, NotAddressable, ResourceGone
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import every, json_document, non_empty, tag_list
-from driftwarden.resources.iam.parts import GONE, INLINE_POLICY, part
-from driftwarden.resources.iam.siblings import attached_by
+from driftwarden.resources.answers import EmptyResponseError, NotAddressableError, ResourceDeletedError
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.iam.parts import INLINE_POLICY, NOT_FOUND, build_list_call
+from driftwarden.resources.iam.siblings import build_attachment_finder
 from driftwarden.resources.sources import RECORDED
-from driftwarden.resources.spec import By, Call, Items, Prop, ResourceType, Tags
+from driftwarden.resources.spec import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite
 
 _PRINCIPALS: Final = (
     ("Roles", "GetRolePolicy", "RoleName"),
@@ -24,63 +24,69 @@ _PRINCIPALS: Final = (
 )
 
 
-def _read_policy(reading: Reading) -> dict[str, Any]:
+def _read_policy(context: ResourceRead) -> dict[str, Any]:
     """Read an inline policy from each principal of the first declared kind (roles, groups or users).
 
     Principals without the policy are omitted. If the copies differ, a changed document is returned.
     """
-    template = reading.properties
-    kind, operation, member = _first_kind(reading)
-    name = reading.id.split(":", 1)[0]
+    template = context.properties
+    kind, operation, name_field = _get_first_principal_kind(context)
+    name = context.id.split(":", 1)[0]
     documents = {
-        principal: _document(reading, operation, {member: principal, "PolicyName": name})
+        principal: _fetch_document(context, operation, {name_field: principal, "PolicyName": name})
         for principal in template[kind]
     }
-    holders = [principal for principal, document in documents.items() if document is not ABSENT]
-    if not holders:
-        raise ResourceGone
-    changed = [p for p in holders if documents[p] != template["PolicyDocument"]]
+    principals = [principal for principal, document in documents.items() if document is not ABSENT]
+    if not principals:
+        raise ResourceDeletedError
+    changed = [p for p in principals if documents[p] != template["PolicyDocument"]]
     return {
         "PolicyName": name,
-        "PolicyDocument": documents[(changed or holders)[0]],
+        "PolicyDocument": documents[(changed or principals)[0]],
         **{key: template[key] for key, _, _ in _PRINCIPALS if key in template},
-        kind: holders,
+        kind: principals,
     }
 
 
-def _first_kind(reading: Reading) -> tuple[str, str, str]:
-    if reading.get("props.PolicyDocument") is not ABSENT:
+def _get_first_principal_kind(context: ResourceRead) -> tuple[str, str, str]:
+    if context.get("props.PolicyDocument") is not ABSENT:
         for kind in _PRINCIPALS:
-            if reading.properties.get(kind[0]):
+            if context.properties.get(kind[0]):
                 return kind
-    raise NotAddressable(f"the state of {reading.record.logical_id} names no principal that has the policy")
+    raise NotAddressableError(
+        f"the state of {context.record.logical_id} names no principal that has the policy"
+    )
 
 
-def _document(reading: Reading, operation: str, params: Mapping[str, str]) -> Any:
-    answer = reading.call(operation, params, absent=GONE)
-    if answer is not ABSENT and not answer.get("PolicyDocument"):
-        raise EmptyAnswer(f"iam:{operation}", "PolicyDocument")
-    return answer if answer is ABSENT else answer["PolicyDocument"]
+def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, str]) -> Any:
+    response = context.call(operation, params, not_configured_codes=NOT_FOUND)
+    if response is not ABSENT and not response.get("PolicyDocument"):
+        raise EmptyResponseError(f"iam:{operation}", "PolicyDocument")
+    return response if response is ABSENT else response["PolicyDocument"]
 
 
-def _put_documents(update: Update) -> None:
+def _put_documents(update: ResourceUpdate) -> None:
     """Write the policy to those principals that were read and whose copy differs."""
-    kind, get, member = _first_kind(update.reading)
-    wanted, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
-    if not wanted:
+    kind, get, name_field = _get_first_principal_kind(update.reading)
+    desired, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
+    if not desired:
         raise UpdateFailed(f"the baseline has no document for the inline policy {name}")
-    holders = update.desired.get(kind) or []
-    for principal in holders:
-        policy = {member: principal, "PolicyName": name}
-        live = update.ask(get, policy, absent=GONE)
-        if live is ABSENT or live.get("PolicyDocument") != wanted:
-            update.call(f"Put{get[3:]}", {**policy, "PolicyDocument": json_document.write(wanted)})
+    principals = update.desired.get(kind) or []
+    for principal in principals:
+        policy = {name_field: principal, "PolicyName": name}
+        live = update.call_read(get, policy, not_configured_codes=NOT_FOUND)
+        if live is ABSENT or live.get("PolicyDocument") != desired:
+            update.call(f"Put{get[3:]}", {**policy, "PolicyDocument": json_document.write(desired)})
     for principal in update.live.get(kind) or []:
-        if principal not in holders:
-            update.call(f"Delete{get[3:]}", {member: principal, "PolicyName": name}, done=GONE)
+        if principal not in principals:
+            update.call(
+                f"Delete{get[3:]}",
+                {name_field: principal, "PolicyName": name},
+                already_applied_codes=NOT_FOUND,
+            )
 
 
-_DOCUMENTS = By(
+_DOCUMENTS = CustomWrite(
     _put_documents,
     (
         "PutRolePolicy",
@@ -90,15 +96,15 @@ _DOCUMENTS = By(
         "PutUserPolicy",
         "DeleteUserPolicy",
     ),
-    unsets=False,
+    can_unset=False,
 )
 
 POLICY = ResourceType(
     name=INLINE_POLICY,
     service="iam",
-    gone=GONE,
-    more=tuple(Call(operation) for _, operation, _ in _PRINCIPALS),
-    custom=_read_policy,
+    not_found_codes=NOT_FOUND,
+    extra_read_calls=tuple(Call(operation) for _, operation, _ in _PRINCIPALS),
+    custom_reader=_read_policy,
     properties={
         "Groups": Prop(write=_DOCUMENTS),
         "PolicyDocument": Prop(write=_DOCUMENTS),
@@ -108,16 +114,16 @@ POLICY = ResourceType(
     writes=(_DOCUMENTS,),
 )
 
-_VERSIONS: Final = 5
+_MAX_VERSIONS: Final = 5
 """Maximum number of versions of a managed policy (IAM quotas)."""
 
 
-def _set_document(update: Update) -> None:
+def _set_document(update: ResourceUpdate) -> None:
     """Create a new default version. At the quota, delete the oldest inactive version first."""
-    versions = update.ask("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
-    if len(versions) >= _VERSIONS:
-        idle = [version for version in versions if not version["IsDefaultVersion"]]
-        oldest = min(idle, key=lambda version: int(version["VersionId"][1:]))
+    versions = update.call_read("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
+    if len(versions) >= _MAX_VERSIONS:
+        inactive = [version for version in versions if not version["IsDefaultVersion"]]
+        oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
         update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
     document = json_document.write(update.desired["PolicyDocument"])
     update.call(
@@ -125,9 +131,9 @@ def _set_document(update: Update) -> None:
     )
 
 
-def _attached(kind: str) -> Items:
+def _build_attach_write(kind: str) -> ListWrite:
     """Build an attach-only write, since principals outside the stack may use the policy too."""
-    return Items(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, at=f"{kind}Name")
+    return ListWrite(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, add_path=f"{kind}Name")
 
 
 def _would_detach(desired: Any, live: Any) -> bool:
@@ -135,75 +141,75 @@ def _would_detach(desired: Any, live: Any) -> bool:
     return isinstance(live, list) and any(principal not in recorded for principal in live)
 
 
-_ATTACHED_ELSEWHERE: Final = Caution(
+_ATTACHED_ELSEWHERE: Final = RevertWarning(
     "it is attached to principals that are not in the baseline, which would lose permissions",
     _would_detach,
 )
 
-_DOCUMENT = By(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), unsets=False)
-_ROLES, _GROUPS, _USERS = (_attached(kind) for kind in ("Role", "Group", "User"))
-_TAGS = Tags("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
+_DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)
+_ROLES, _GROUPS, _USERS = (_build_attach_write(kind) for kind in ("Role", "Group", "User"))
+_TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
 MANAGED_POLICY = ResourceType(
     name="AWS::IAM::ManagedPolicy",
     service="iam",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetPolicy", {"PolicyArn": "{id}"}, at="Policy"),
+        Call("GetPolicy", {"PolicyArn": "{id}"}, result_path="Policy"),
         Call(
             "GetPolicyVersion",
             {"PolicyArn": "{id}", "VersionId": "{main.DefaultVersionId}"},
-            at="PolicyVersion.Document",
-            into="document",
-            absent=GONE,
+            result_path="PolicyVersion.Document",
+            result_key="document",
+            not_configured_codes=NOT_FOUND,
         ),
         Call(
             "ListEntitiesForPolicy",
             {"PolicyArn": "{id}"},
-            at=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
-            into="entities",
-            pages=True,
-            absent=GONE,
+            result_path=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
+            result_key="entities",
+            paginate=True,
+            not_configured_codes=NOT_FOUND,
         ),
-        part("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
+        build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
     ),
-    asks=(Call("ListPolicyVersions"),),
+    update_read_calls=(Call("ListPolicyVersions"),),
     properties={
         "Description": Prop(empty=""),
         "Groups": Prop(
-            every("GroupName"),
-            at="entities.PolicyGroups",
-            kind=Kind.AT_LEAST,
+            pluck("GroupName"),
+            response_path="entities.PolicyGroups",
+            kind=ComparisonKind.AT_LEAST,
             write=_GROUPS,
             refuse=_ATTACHED_ELSEWHERE,
-            owned_by=attached_by("Group"),
+            owned_by=build_attachment_finder("Group"),
             evidence="ListEntitiesForPolicy reference",
         ),
-        "ManagedPolicyName": Prop(at="PolicyName"),
+        "ManagedPolicyName": Prop(response_path="PolicyName"),
         "Path": Prop(default="/", evidence="CreatePolicy reference"),
         "PolicyDocument": Prop(
             non_empty(),
-            at="document",
+            response_path="document",
             write=_DOCUMENT,
             warn="the permissions of all attached principals change",
         ),
         "Roles": Prop(
-            every("RoleName"),
-            at="entities.PolicyRoles",
-            kind=Kind.AT_LEAST,
+            pluck("RoleName"),
+            response_path="entities.PolicyRoles",
+            kind=ComparisonKind.AT_LEAST,
             write=_ROLES,
             refuse=_ATTACHED_ELSEWHERE,
-            owned_by=attached_by("Role"),
+            owned_by=build_attachment_finder("Role"),
             evidence=RECORDED,
         ),
-        "Tags": Prop(tag_list, at="tags", write=_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "Users": Prop(
-            every("UserName"),
-            at="entities.PolicyUsers",
-            kind=Kind.AT_LEAST,
+            pluck("UserName"),
+            response_path="entities.PolicyUsers",
+            kind=ComparisonKind.AT_LEAST,
             write=_USERS,
             refuse=_ATTACHED_ELSEWHERE,
-            owned_by=attached_by("User"),
+            owned_by=build_attachment_finder("User"),
             evidence="ListEntitiesForPolicy reference",
         ),
     },

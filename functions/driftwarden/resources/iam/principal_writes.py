@@ -3,49 +3,63 @@
 from __future__ import annotations
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.resources.contexts import Update
+from driftwarden.resources.contexts import ResourceUpdate
 from driftwarden.resources.convert import json_document
-from driftwarden.resources.iam.parts import GONE, managed_by_siblings
-from driftwarden.resources.spec import By, Items
+from driftwarden.resources.iam.parts import NOT_FOUND, get_sibling_policy_names
+from driftwarden.resources.spec import CustomWrite, ListWrite
 
-_FULL = "LimitExceeded"
+_LIMIT_EXCEEDED = "LimitExceeded"
 
 
-def managed_policies(kind: str) -> Items:
+def build_managed_policies_write(kind: str) -> ListWrite:
     """Build the write for the managed policies of a `Role`, `User` or `Group`.
 
     It attaches before it detaches, so permissions granted both before and after are never interrupted.
     """
     name = {f"{kind}Name": "{id}"}
-    return Items(f"Attach{kind}Policy", f"Detach{kind}Policy", name, at="PolicyArn", gone=GONE, full=_FULL)
+    return ListWrite(
+        f"Attach{kind}Policy",
+        f"Detach{kind}Policy",
+        name,
+        add_path="PolicyArn",
+        already_removed_codes=NOT_FOUND,
+        limit_exceeded_code=_LIMIT_EXCEEDED,
+    )
 
 
-def groups_of_user() -> Items:
+def build_user_groups_write() -> ListWrite:
     """Build the write that adds a user to missing groups and removes it from extra ones."""
     name = {"UserName": "{id}"}
-    return Items("AddUserToGroup", "RemoveUserFromGroup", name, at="GroupName", gone=GONE, full=_FULL)
+    return ListWrite(
+        "AddUserToGroup",
+        "RemoveUserFromGroup",
+        name,
+        add_path="GroupName",
+        already_removed_codes=NOT_FOUND,
+        limit_exceeded_code=_LIMIT_EXCEEDED,
+    )
 
 
-def inline_policies(kind: str) -> By:
+def build_inline_policies_write(kind: str) -> CustomWrite:
     """Build the write for the inline policies of a `Role`, `User` or `Group`."""
     put, delete = f"Put{kind}Policy", f"Delete{kind}Policy"
 
-    def run(update: Update) -> None:
+    def run(update: ResourceUpdate) -> None:
         """Put and delete inline policies, skipping those owned by an AWS::IAM::Policy."""
-        foreign = managed_by_siblings(update.reading, f"{kind}s")
-        wrong, extra = (
-            [policy for policy in policies if policy["PolicyName"] not in foreign]
-            for policies in update.entries("Policies", "PolicyName")
+        sibling_owned = get_sibling_policy_names(update.reading, f"{kind}s")
+        changed, extra = (
+            [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
+            for policies in update.diff_entries("Policies", "PolicyName")
         )
-        empty = [policy["PolicyName"] for policy in wrong if not policy.get("PolicyDocument")]
+        empty = [policy["PolicyName"] for policy in changed if not policy.get("PolicyDocument")]
         if empty:
             raise UpdateFailed(f"the baseline has no document for the inline policy {empty[0]}")
-        for policy in wrong:
+        for policy in changed:
             document = json_document.write(policy["PolicyDocument"])
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
             update.call(put, {**name, "PolicyDocument": document})
         for policy in extra:
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
-            update.call(delete, name, done=GONE)
+            update.call(delete, name, already_applied_codes=NOT_FOUND)
 
-    return By(run, (put, delete))
+    return CustomWrite(run, (put, delete))

@@ -6,48 +6,62 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.answers import NotAddressable
-from driftwarden.resources.caution import Caution
-from driftwarden.resources.comparing import Keyed
-from driftwarden.resources.contexts import Reading, Update, declares
-from driftwarden.resources.convert import every, json_document, non_empty, pick, tag_list
-from driftwarden.resources.iam.parts import GONE, managed_by_siblings, part
-from driftwarden.resources.iam.principal_writes import groups_of_user, inline_policies, managed_policies
-from driftwarden.resources.iam.siblings import groups_by_additions, inline_by_siblings, managed_by_policies
-from driftwarden.resources.sources import DESCRIBED, RECORDED, REPORTED
-from driftwarden.resources.spec import By, Call, Items, Prop, ResourceType, Tags, Write
-from driftwarden.resources.together import Batch
+from driftwarden.resources.answers import NotAddressableError
+from driftwarden.resources.caution import RevertWarning
+from driftwarden.resources.comparing import KeyedList
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.convert import json_document, non_empty, pick, pluck, tag_list
+from driftwarden.resources.iam.parts import NOT_FOUND, build_list_call, get_sibling_policy_names
+from driftwarden.resources.iam.principal_writes import (
+    build_inline_policies_write,
+    build_managed_policies_write,
+    build_user_groups_write,
+)
+from driftwarden.resources.iam.siblings import (
+    find_sibling_group_memberships,
+    find_sibling_inline_policies,
+    find_sibling_managed_policies,
+)
+from driftwarden.resources.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.together import BatchRead
 
 
-def _inline_policies(operation: str, principal: str, siblings: str) -> Callable[[Reading], Any]:
+def _build_inline_policies_reader(
+    operation: str, principal: str, siblings: str
+) -> Callable[[ResourceRead], Any]:
     """Build a reader that returns inline policies in template order, then undeclared ones by name.
 
     Policies owned by an AWS::IAM::Policy in the stack are omitted.
     """
 
-    def read(reading: Reading) -> Any:
-        names = reading.get("inline")
+    def read(context: ResourceRead) -> Any:
+        names = context.get("inline")
         if names is ABSENT:
             return ABSENT
         found = []
-        for name in _in_template_order(set(names) - managed_by_siblings(reading, siblings), reading):
-            answer = reading.call(operation, {principal: reading.id, "PolicyName": name}, absent=GONE)
-            if answer is ABSENT:
+        for name in _sort_in_template_order(
+            set(names) - get_sibling_policy_names(context, siblings), context
+        ):
+            response = context.call(
+                operation, {principal: context.id, "PolicyName": name}, not_configured_codes=NOT_FOUND
+            )
+            if response is ABSENT:
                 return ABSENT
-            if answer.get("PolicyDocument"):
-                found.append({"PolicyName": name, "PolicyDocument": answer["PolicyDocument"]})
+            if response.get("PolicyDocument"):
+                found.append({"PolicyName": name, "PolicyDocument": response["PolicyDocument"]})
         return found
 
     return read
 
 
-def _in_template_order(names: set[str], reading: Reading) -> list[str]:
-    declared = [policy.get("PolicyName") for policy in reading.get("props.Policies", [])]
+def _sort_in_template_order(names: set[str], context: ResourceRead) -> list[str]:
+    declared = [policy.get("PolicyName") for policy in context.get("props.Policies", [])]
     first = [name for name in dict.fromkeys(declared) if name in names]
     return first + sorted(names.difference(first))
 
 
-def _details(kind: str, **more: Callable[[Any, Any], Any]) -> Batch:
+def _build_details_batch(kind: str, **extra_responses: Callable[[Any, Any], Any]) -> BatchRead:
     """Build the batch that reads the policies of all roles, users or groups in the account.
 
     `extra_responses` maps further operations to functions that derive their response from an item.
@@ -55,39 +69,39 @@ def _details(kind: str, **more: Callable[[Any, Any], Any]) -> Batch:
     inline = f"{kind}PolicyList"
 
     def document(item: Any, request: Mapping[str, Any]) -> Any:
-        named = (policy for policy in item[inline] if policy["PolicyName"] == request["PolicyName"])
-        return next(named, ABSENT)
+        matches = (policy for policy in item[inline] if policy["PolicyName"] == request["PolicyName"])
+        return next(matches, ABSENT)
 
-    return Batch(
+    return BatchRead(
         "GetAccountAuthorizationDetails",
         {"Filter": [kind], "MaxItems": 1000},
         f"{kind}DetailList",
         f"{kind}Name",
-        answers={
+        response_builders={
             f"ListAttached{kind}Policies": lambda item, _: {
                 "AttachedPolicies": item["AttachedManagedPolicies"]
             },
-            f"List{kind}Policies": lambda item, _: {"PolicyNames": every("PolicyName")(item[inline])},
+            f"List{kind}Policies": lambda item, _: {"PolicyNames": pluck("PolicyName")(item[inline])},
             f"Get{kind}Policy": document,
-            **more,
+            **extra_responses,
         },
-        pages=True,
+        paginate=True,
     )
 
 
-def _listed(kind: str, *joined: str) -> Batch:
+def _build_list_batch(kind: str, *joined: str) -> BatchRead:
     """Build the batch that lists all principals of one kind.
 
     ListRoles and ListUsers omit the `joined` fields, which come from GetAccountAuthorizationDetails.
     """
-    return Batch(
+    return BatchRead(
         f"List{kind}s",
         {"MaxItems": 1000},
         f"{kind}s",
         f"{kind}Name",
-        answers={f"Get{kind}": lambda item, _: {kind: item}},
-        joined={"GetAccountAuthorizationDetails": joined},
-        pages=True,
+        response_builders={f"Get{kind}": lambda item, _: {kind: item}},
+        joined_fields={"GetAccountAuthorizationDetails": joined},
+        paginate=True,
     )
 
 
@@ -95,52 +109,52 @@ _ROLE: Final = {"RoleName": "{id}"}
 _USER: Final = {"UserName": "{id}"}
 _GROUP: Final = {"GroupName": "{id}"}
 
-_UNBOUND: Final = Caution(
+_BOUNDARY_REMOVAL_WARNING: Final = RevertWarning(
     "removing the boundary grants the permissions that it currently blocks",
     lambda desired, _: not desired or desired is ABSENT,
 )
 
 
-def _boundary(kind: str) -> tuple[Write, Write]:
+def _build_boundary_writes(kind: str) -> tuple[Write, Write]:
     name = {f"{kind}Name": "{id}"}
     return (Write(f"Put{kind}PermissionsBoundary", name), Write(f"Delete{kind}PermissionsBoundary", name))
 
 
-def _attached(write: Items) -> Prop:
+def _build_managed_policies_prop(write: ListWrite) -> Prop:
     return Prop(
-        every("PolicyArn"),
-        at="attached",
-        users_own=True,
+        pluck("PolicyArn"),
+        response_path="attached",
+        never_defaulted=True,
         write=write,
-        owned_by=managed_by_policies,
+        owned_by=find_sibling_managed_policies,
         evidence=RECORDED,
     )
 
 
-def _embedded(kind: str, write: By) -> Prop:
+def _build_inline_policies_prop(kind: str, write: CustomWrite) -> Prop:
     return Prop(
-        read=_inline_policies(f"Get{kind}Policy", f"{kind}Name", f"{kind}s"),
-        kind=Keyed(("PolicyName",)),
-        users_own=True,
+        read=_build_inline_policies_reader(f"Get{kind}Policy", f"{kind}Name", f"{kind}s"),
+        kind=KeyedList(("PolicyName",)),
+        never_defaulted=True,
         write=write,
-        owned_by=inline_by_siblings,
-        evidence=DESCRIBED,
+        owned_by=find_sibling_inline_policies,
+        evidence=SCHEMA_DESCRIPTION,
     )
 
 
-def _bounded(put: Write, delete: Write) -> Prop:
+def _build_boundary_prop(put: Write, delete: Write) -> Prop:
     return Prop(
-        at="PermissionsBoundary.PermissionsBoundaryArn",
+        response_path="PermissionsBoundary.PermissionsBoundaryArn",
         empty="",
-        users_own=True,
+        never_defaulted=True,
         write=put,
         remove=delete,
-        warn=_UNBOUND,
-        evidence=REPORTED,
+        warn=_BOUNDARY_REMOVAL_WARNING,
+        evidence=BUG_REPORT,
     )
 
 
-def _as_described(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _preserve_description(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Resend the live description, which UpdateRole may clear if omitted."""
     description = update.get("Description")
     return request if description is ABSENT else {**request, "Description": description}
@@ -148,174 +162,176 @@ def _as_described(update: Update, request: dict[str, Any]) -> dict[str, Any]:
 
 # UpdateRoleDescription clears the description when given an empty one, as Terraform's provider relies on.
 # This is not documented for UpdateRole.
-_UPDATE_ROLE: Final = Write("UpdateRole", _ROLE, complete=_as_described)
-_DESCRIBE_ROLE: Final = Write("UpdateRoleDescription", _ROLE)
+_UPDATE_ROLE: Final = Write("UpdateRole", _ROLE, finalize_request=_preserve_description)
+_ROLE_DESCRIPTION: Final = Write("UpdateRoleDescription", _ROLE)
 _TRUST: Final = Write("UpdateAssumeRolePolicy", _ROLE)
-_ROLE_BOUNDARY, _NO_ROLE_BOUNDARY = _boundary("Role")
-_ROLE_MANAGED: Final = managed_policies("Role")
-_ROLE_INLINE: Final = inline_policies("Role")
-_ROLE_TAGS: Final = Tags("TagRole", "UntagRole", _ROLE)
+_ROLE_BOUNDARY, _DELETE_ROLE_BOUNDARY = _build_boundary_writes("Role")
+_ROLE_MANAGED: Final = build_managed_policies_write("Role")
+_ROLE_INLINE: Final = build_inline_policies_write("Role")
+_ROLE_TAGS: Final = TagWrite("TagRole", "UntagRole", _ROLE)
 
 ROLE = ResourceType(
     name="AWS::IAM::Role",
     service="iam",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetRole", _ROLE, at="Role"),
-        part("ListAttachedRolePolicies", _ROLE, "AttachedPolicies", "attached", pages=False),
-        part("ListRolePolicies", _ROLE, "PolicyNames", "inline"),
-        part("ListRoleTags", _ROLE, "Tags", "tags", held="main.Tags"),
+        Call("GetRole", _ROLE, result_path="Role"),
+        build_list_call("ListAttachedRolePolicies", _ROLE, "AttachedPolicies", "attached", paginate=False),
+        build_list_call("ListRolePolicies", _ROLE, "PolicyNames", "inline"),
+        build_list_call("ListRoleTags", _ROLE, "Tags", "tags", cached_path="main.Tags"),
     ),
-    more=(Call("GetRolePolicy"),),
+    extra_read_calls=(Call("GetRolePolicy"),),
     batches=(
-        _details("Role", ListRoleTags=lambda item, _: {"Tags": item["Tags"]}),
-        _listed("Role", "PermissionsBoundary", "Tags"),
+        _build_details_batch("Role", ListRoleTags=lambda item, _: {"Tags": item["Tags"]}),
+        _build_list_batch("Role", "PermissionsBoundary", "Tags"),
     ),
     properties={
         "AssumeRolePolicyDocument": Prop(
             non_empty(),
             write=_TRUST,
-            to="PolicyDocument",
-            send=json_document,
+            request_path="PolicyDocument",
+            serialize=json_document,
             warn="the set of principals that can assume the role changes",
         ),
-        "Description": Prop(empty="", users_own=True, write=_DESCRIBE_ROLE, evidence=RECORDED),
-        "ManagedPolicyArns": _attached(_ROLE_MANAGED),
+        "Description": Prop(empty="", never_defaulted=True, write=_ROLE_DESCRIPTION, evidence=RECORDED),
+        "ManagedPolicyArns": _build_managed_policies_prop(_ROLE_MANAGED),
         "MaxSessionDuration": Prop(default=3600, write=_UPDATE_ROLE, evidence="CreateRole reference"),
         "Path": Prop(default="/", evidence="CreateRole reference"),
-        "PermissionsBoundary": _bounded(_ROLE_BOUNDARY, _NO_ROLE_BOUNDARY),
-        "Policies": _embedded("Role", _ROLE_INLINE),
+        "PermissionsBoundary": _build_boundary_prop(_ROLE_BOUNDARY, _DELETE_ROLE_BOUNDARY),
+        "Policies": _build_inline_policies_prop("Role", _ROLE_INLINE),
         "RoleName": Prop(),
-        "Tags": Prop(tag_list, at="tags", write=_ROLE_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", write=_ROLE_TAGS),
     },
     writes=(
         _UPDATE_ROLE,
-        _DESCRIBE_ROLE,
+        _ROLE_DESCRIPTION,
         _TRUST,
         _ROLE_BOUNDARY,
-        _NO_ROLE_BOUNDARY,
+        _DELETE_ROLE_BOUNDARY,
         _ROLE_MANAGED,
         _ROLE_INLINE,
         _ROLE_TAGS,
     ),
 )
 
-_USER_BOUNDARY, _NO_USER_BOUNDARY = _boundary("User")
-_USER_MANAGED: Final = managed_policies("User")
-_USER_GROUPS: Final = groups_of_user()
-_USER_INLINE: Final = inline_policies("User")
-_USER_TAGS: Final = Tags("TagUser", "UntagUser", _USER)
+_USER_BOUNDARY, _DELETE_USER_BOUNDARY = _build_boundary_writes("User")
+_USER_MANAGED: Final = build_managed_policies_write("User")
+_USER_GROUPS: Final = build_user_groups_write()
+_USER_INLINE: Final = build_inline_policies_write("User")
+_USER_TAGS: Final = TagWrite("TagUser", "UntagUser", _USER)
 
 
-_GONE_LOGIN: Final = "no password"
+_DELETED_LOGIN: Final = "no password"
 
 
-def _user_tags(reading: Reading) -> Any:
+def _read_user_tags(context: ResourceRead) -> Any:
     """Return the tags from GetUser, falling back to ListUserTags."""
-    found = reading.get("Tags", reading.get("tags"))
+    found = context.get("Tags", context.get("tags"))
     return ABSENT if found is ABSENT else tag_list(found)
 
 
-def _login(reading: Reading) -> Any:
+def _read_login_profile(context: ResourceRead) -> Any:
     """Read the login profile, or return a marker if a declared profile was deleted.
 
     Passwords are never returned, so an absent block would look the same as an unreadable one.
     """
-    found = reading.get("login")
+    found = context.get("login")
     if found is not ABSENT:
         return pick("PasswordResetRequired")(found)
-    return _GONE_LOGIN if declares("LoginProfile")(reading) else ABSENT
+    return _DELETED_LOGIN if template_declares("LoginProfile")(context) else ABSENT
 
 
 USER = ResourceType(
     name="AWS::IAM::User",
     service="iam",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetUser", _USER, at="User"),
-        part("ListAttachedUserPolicies", _USER, "AttachedPolicies", "attached", pages=False),
-        part("ListGroupsForUser", _USER, "Groups", "groups", pages=False),
-        part("ListUserPolicies", _USER, "PolicyNames", "inline"),
+        Call("GetUser", _USER, result_path="User"),
+        build_list_call("ListAttachedUserPolicies", _USER, "AttachedPolicies", "attached", paginate=False),
+        build_list_call("ListGroupsForUser", _USER, "Groups", "groups", paginate=False),
+        build_list_call("ListUserPolicies", _USER, "PolicyNames", "inline"),
         Call(
             "ListUserTags",
             _USER,
-            at="Tags",
-            into="tags",
-            pages=True,
-            absent=GONE,
-            when=lambda reading: reading.get("Tags") is ABSENT and declares("Tags")(reading),
+            result_path="Tags",
+            result_key="tags",
+            paginate=True,
+            not_configured_codes=NOT_FOUND,
+            when=lambda context: context.get("Tags") is ABSENT and template_declares("Tags")(context),
         ),
         Call(
             "GetLoginProfile",
             _USER,
-            at="LoginProfile",
-            into="login",
-            absent=GONE,
-            when=declares("LoginProfile"),
+            result_path="LoginProfile",
+            result_key="login",
+            not_configured_codes=NOT_FOUND,
+            when=template_declares("LoginProfile"),
         ),
     ),
-    more=(Call("GetUserPolicy"),),
+    extra_read_calls=(Call("GetUserPolicy"),),
     batches=(
-        _details(
+        _build_details_batch(
             "User",
-            ListGroupsForUser=lambda item, _: {"Groups": [{"GroupName": one} for one in item["GroupList"]]},
+            ListGroupsForUser=lambda item, _: {
+                "Groups": [{"GroupName": group} for group in item["GroupList"]]
+            },
         ),
-        _listed("User", "PermissionsBoundary", "Tags"),
+        _build_list_batch("User", "PermissionsBoundary", "Tags"),
     ),
     properties={
         "Groups": Prop(
-            every("GroupName"),
-            at="groups",
-            users_own=True,
+            pluck("GroupName"),
+            response_path="groups",
+            never_defaulted=True,
             write=_USER_GROUPS,
-            owned_by=groups_by_additions,
+            owned_by=find_sibling_group_memberships,
             evidence=RECORDED,
         ),
-        "LoginProfile": Prop(read=_login),
+        "LoginProfile": Prop(read=_read_login_profile),
         "LoginProfile.PasswordResetRequired": Prop(
-            stores=lambda _: False, evidence="UpdateLoginProfile reference"
+            normalize=lambda _: False, evidence="UpdateLoginProfile reference"
         ),
-        "ManagedPolicyArns": _attached(_USER_MANAGED),
+        "ManagedPolicyArns": _build_managed_policies_prop(_USER_MANAGED),
         "Path": Prop(default="/", evidence="CreateRole reference"),
-        "PermissionsBoundary": _bounded(_USER_BOUNDARY, _NO_USER_BOUNDARY),
-        "Policies": _embedded("User", _USER_INLINE),
-        "Tags": Prop(read=_user_tags, write=_USER_TAGS),
+        "PermissionsBoundary": _build_boundary_prop(_USER_BOUNDARY, _DELETE_USER_BOUNDARY),
+        "Policies": _build_inline_policies_prop("User", _USER_INLINE),
+        "Tags": Prop(read=_read_user_tags, write=_USER_TAGS),
         "UserName": Prop(),
     },
-    writes=(_USER_BOUNDARY, _NO_USER_BOUNDARY, _USER_MANAGED, _USER_GROUPS, _USER_INLINE, _USER_TAGS),
+    writes=(_USER_BOUNDARY, _DELETE_USER_BOUNDARY, _USER_MANAGED, _USER_GROUPS, _USER_INLINE, _USER_TAGS),
 )
 
-_GROUP_MANAGED = managed_policies("Group")
-_GROUP_INLINE = inline_policies("Group")
+_GROUP_MANAGED = build_managed_policies_write("Group")
+_GROUP_INLINE = build_inline_policies_write("Group")
 
 GROUP = ResourceType(
     name="AWS::IAM::Group",
     service="iam",
-    gone=GONE,
+    not_found_codes=NOT_FOUND,
     calls=(
-        Call("GetGroup", _GROUP, at="Group"),
-        part("ListAttachedGroupPolicies", _GROUP, "AttachedPolicies", "attached", pages=False),
-        part("ListGroupPolicies", _GROUP, "PolicyNames", "inline"),
+        Call("GetGroup", _GROUP, result_path="Group"),
+        build_list_call("ListAttachedGroupPolicies", _GROUP, "AttachedPolicies", "attached", paginate=False),
+        build_list_call("ListGroupPolicies", _GROUP, "PolicyNames", "inline"),
     ),
-    more=(Call("GetGroupPolicy"),),
-    batches=(_details("Group"), _listed("Group")),
+    extra_read_calls=(Call("GetGroupPolicy"),),
+    batches=(_build_details_batch("Group"), _build_list_batch("Group")),
     properties={
         "GroupName": Prop(),
-        "ManagedPolicyArns": _attached(_GROUP_MANAGED),
+        "ManagedPolicyArns": _build_managed_policies_prop(_GROUP_MANAGED),
         "Path": Prop(default="/", evidence="CreateRole reference"),
-        "Policies": _embedded("Group", _GROUP_INLINE),
+        "Policies": _build_inline_policies_prop("Group", _GROUP_INLINE),
     },
     writes=(_GROUP_MANAGED, _GROUP_INLINE),
 )
 
 
-def _no_reader(reading: Reading) -> Mapping[str, Any]:
-    raise NotAddressable("IAM has no operation that reads a UserToGroupAddition")
+def _raise_not_readable(context: ResourceRead) -> Mapping[str, Any]:
+    raise NotAddressableError("IAM has no operation that reads a UserToGroupAddition")
 
 
 USER_TO_GROUP_ADDITION = ResourceType(
     name="AWS::IAM::UserToGroupAddition",
     service="iam",
-    custom=_no_reader,
+    custom_reader=_raise_not_readable,
     properties={"Users": Prop()},
 )

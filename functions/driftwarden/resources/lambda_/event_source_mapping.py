@@ -6,13 +6,13 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Kind
-from driftwarden.resources.contexts import Reading, Update
-from driftwarden.resources.convert import renamed, sorted_by, tag_list, tag_map
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
+from driftwarden.resources.convert import rename_fields, sort_by, tag_list, tag_map
 from driftwarden.resources.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
-from driftwarden.resources.together import Batch
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.together import BatchRead
 
 _BATCH_SOURCES: Final = frozenset({"sqs", "kinesis", "dynamodb"})
 _SECURED_SOURCES: Final = frozenset({"kafka", "mq", "documentdb"})
@@ -24,33 +24,33 @@ _KAFKA_BLOCKS: Final = (
 _ENABLED_STATES: Final = frozenset({"Enabled", "Enabling", "Updating"})
 
 
-def _kind(reading: Reading) -> str:
+def _get_source_kind(context: ResourceRead) -> str:
     """Identify the source service from its configuration block, or else from its ARN."""
-    if any(reading.get(f"main.{block}") is not ABSENT for block in _KAFKA_BLOCKS):
+    if any(context.get(f"main.{block}") is not ABSENT for block in _KAFKA_BLOCKS):
         return "kafka"
-    if reading.get("main.DocumentDBEventSourceConfig") is not ABSENT:
+    if context.get("main.DocumentDBEventSourceConfig") is not ABSENT:
         return "documentdb"
-    segments = str(reading.get("main.EventSourceArn", "")).split(":")
+    segments = str(context.get("main.EventSourceArn", "")).split(":")
     service = segments[2] if len(segments) > 2 else ""  # noqa: PLR2004
     return "documentdb" if service == "rds" else service
 
 
-def _list_for(name: str, kinds: frozenset[str]) -> Callable[[Reading], Any]:
+def _build_list_reader(name: str, kinds: frozenset[str]) -> Callable[[ResourceRead], Any]:
     """Build a reader for a list that defaults to empty for the given source kinds."""
-    return lambda reading: reading.get(f"main.{name}", [] if _kind(reading) in kinds else ABSENT)
+    return lambda context: context.get(f"main.{name}", [] if _get_source_kind(context) in kinds else ABSENT)
 
 
-def _function_name(reading: Reading) -> Any:
+def _read_function_name(context: ResourceRead) -> Any:
     """Return the function's name if the template uses the name, otherwise its ARN."""
-    arn = reading.get("main.FunctionArn")
-    name = reading.get("props.FunctionName")
+    arn = context.get("main.FunctionArn")
+    name = context.get("props.FunctionName")
     return name if arn is not ABSENT and name == arn.rsplit(":", 1)[-1] else arn
 
 
-def _self_managed(source: Any) -> Any:
+def _convert_self_managed(source: Any) -> Any:
     if "Endpoints" not in source:
         return source
-    endpoints = renamed({"KAFKA_BOOTSTRAP_SERVERS": "KafkaBootstrapServers"})(source["Endpoints"])
+    endpoints = rename_fields({"KAFKA_BOOTSTRAP_SERVERS": "KafkaBootstrapServers"})(source["Endpoints"])
     return {**source, "Endpoints": endpoints}
 
 
@@ -59,36 +59,40 @@ _GROUP_IS_FIXED: Final = "the consumer group cannot be changed after creation"
 _CHANGING: Final = frozenset({"Creating", "Disabling", "Enabling", "Updating"})
 
 
-def _settled(update: Update) -> bool:
+def _is_update_complete(update: ResourceUpdate) -> bool:
     return update.get("main.State") not in _CHANGING
 
 
-def _shorter(desired: Any, live: Any) -> bool:
+def _lowers_limit(desired: Any, live: Any) -> bool:
     """Check whether the desired limit is lower. -1 or no value means unlimited."""
-    ours, theirs = (float("inf") if n in (-1, None, ABSENT) else float(n) for n in (desired, live))
-    return ours < theirs
+    desired_limit, live_limit = (
+        float("inf") if n in (-1, None, ABSENT) else float(n) for n in (desired, live)
+    )
+    return desired_limit < live_limit
 
 
-_EVENT_SOURCE_MAPPING = Write("UpdateEventSourceMapping", {"UUID": "{id}"}, ready=_settled)
-_TAGS = Tags("TagResource", "UntagResource", {"Resource": "{main.EventSourceMappingArn}"}, pairs=tag_map)
+_EVENT_SOURCE_MAPPING = Write("UpdateEventSourceMapping", {"UUID": "{id}"}, wait_until=_is_update_complete)
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"Resource": "{main.EventSourceMappingArn}"}, serialize_tags=tag_map
+)
 
 EVENT_SOURCE_MAPPING = ResourceType(
     name="AWS::Lambda::EventSourceMapping",
     service="lambda",
     evidence="UpdateEventSourceMapping reference; the batch size varies",
-    gone=("ResourceNotFoundException",),
+    not_found_codes=("ResourceNotFoundException",),
     calls=(
         Call("GetEventSourceMapping", {"UUID": "{id}"}),
-        Call("ListTags", {"Resource": "{main.EventSourceMappingArn}"}, at="Tags", into="tags"),
+        Call("ListTags", {"Resource": "{main.EventSourceMappingArn}"}, result_path="Tags", result_key="tags"),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "ListEventSourceMappings",
             {},
             "EventSourceMappings",
             "UUID",
-            answers={"GetEventSourceMapping": lambda item, _: item},
-            pages=True,
+            response_builders={"GetEventSourceMapping": lambda item, _: item},
+            paginate=True,
         ),
     ),
     properties={
@@ -100,10 +104,10 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "DocumentDBEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "Enabled": Prop(
             lambda state: state in _ENABLED_STATES,
-            at="State",
+            response_path="State",
             write=_EVENT_SOURCE_MAPPING,
-            send=as_is,
-            warn=Caution("the backlog at the event source is processed", becomes(True)),
+            serialize=as_is,
+            warn=RevertWarning("the backlog at the event source is processed", becomes(True)),
         ),
         "EventSourceArn": Prop(),
         "FilterCriteria": Prop(
@@ -111,50 +115,58 @@ EVENT_SOURCE_MAPPING = ResourceType(
             unset={},
             warn="the event filter changes, and non-matching events are discarded permanently",
         ),
-        "FilterCriteria.Filters": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "FunctionName": Prop(
-            read=_function_name,
+            read=_read_function_name,
             write=_EVENT_SOURCE_MAPPING,
-            send=as_is,
+            serialize=as_is,
             warn="events go to a different function",
         ),
         "FunctionResponseTypes": Prop(
-            read=_list_for("FunctionResponseTypes", _BATCH_SOURCES),
+            read=_build_list_reader("FunctionResponseTypes", _BATCH_SOURCES),
             write=_EVENT_SOURCE_MAPPING,
-            send=as_is,
+            serialize=as_is,
             unset=[],
         ),
-        "KmsKeyArn": Prop(at="KMSKeyArn", write=_EVENT_SOURCE_MAPPING, to="KMSKeyArn", unset=""),
+        "KmsKeyArn": Prop(
+            response_path="KMSKeyArn", write=_EVENT_SOURCE_MAPPING, request_path="KMSKeyArn", unset=""
+        ),
         "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
         "MaximumRecordAgeInSeconds": Prop(
-            write=_EVENT_SOURCE_MAPPING, unset=-1, warn=Caution("older records are discarded", _shorter)
+            write=_EVENT_SOURCE_MAPPING,
+            unset=-1,
+            warn=RevertWarning("older records are discarded", _lowers_limit),
         ),
         "MaximumRetryAttempts": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
-            warn=Caution("failed batches are discarded after fewer retries", _shorter),
+            warn=RevertWarning("failed batches are discarded after fewer retries", _lowers_limit),
         ),
         "MetricsConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}),
         "ParallelizationFactor": Prop(write=_EVENT_SOURCE_MAPPING, unset=1),
         "ProvisionedPollerConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
         "Queues": Prop(),
         "ScalingConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
-        "SelfManagedEventSource": Prop(_self_managed),
-        "SelfManagedEventSource.Endpoints.KafkaBootstrapServers": Prop(kind=Kind.SET, evidence=RECORDED),
+        "SelfManagedEventSource": Prop(_convert_self_managed),
+        "SelfManagedEventSource.Endpoints.KafkaBootstrapServers": Prop(
+            kind=ComparisonKind.SET, evidence=RECORDED
+        ),
         "SelfManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "SelfManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
         "SourceAccessConfigurations": Prop(
-            read=_list_for("SourceAccessConfigurations", _SECURED_SOURCES),
+            read=_build_list_reader("SourceAccessConfigurations", _SECURED_SOURCES),
             write=_EVENT_SOURCE_MAPPING,
-            send=as_is,
+            serialize=as_is,
             unset=[],
-            kind=Kind.SET,
+            kind=ComparisonKind.SET,
             evidence=TERRAFORM,
         ),
         "StartingPosition": Prop(),
-        "StartingPositionTimestamp": Prop(lambda moment: int(moment.timestamp())),
-        "Tags": Prop(lambda tags: sorted_by("Key")(tag_list(tags)), at="tags", empty=[], write=_TAGS),
+        "StartingPositionTimestamp": Prop(lambda timestamp: int(timestamp.timestamp())),
+        "Tags": Prop(
+            lambda tags: sort_by("Key")(tag_list(tags)), response_path="tags", empty=[], write=_TAGS
+        ),
         "Topics": Prop(),
         "TumblingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
     },

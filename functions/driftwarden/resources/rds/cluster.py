@@ -5,26 +5,26 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, emptied, lower
-from driftwarden.resources.convert import every, holding, if_any, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes_empty, decreases
+from driftwarden.resources.convert import drop_empty_result, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.rds import modify
 from driftwarden.resources.rds.family import (
-    CLUSTER_GONE,
+    CLUSTER_NOT_FOUND,
     CLUSTER_ZONES,
+    CLUSTERS_BATCH,
     MANAGED_PASSWORD,
-    MANY_CLUSTERS,
     ROLES,
-    cluster_calls,
-    subnet_group,
-    tag_writes,
+    build_cluster_calls,
+    build_subnet_group_type,
+    build_tag_writes,
 )
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType, as_is
 
-_SOON: Final = modify.soon("DBCluster")
-_AT_ONCE: Final = modify.at_once("DBCluster")
-_LOGS: Final = modify.log_exports("DBCluster")
-_TAGS: Final = tag_writes("DBClusterArn")
+_MODIFY: Final = modify.build_write("DBCluster")
+_MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")
+_LOGS: Final = modify.build_log_exports_write("DBCluster")
+_TAGS: Final = build_tag_writes("DBClusterArn")
 
 _SERVERLESS_V1: Final = (
     "AutoPause",
@@ -38,95 +38,119 @@ _SERVERLESS_V1: Final = (
 DB_CLUSTER = ResourceType(
     name="AWS::RDS::DBCluster",
     service="rds",
-    gone=CLUSTER_GONE,
-    calls=cluster_calls("main.TagList"),
-    batches=(MANY_CLUSTERS,),
+    not_found_codes=CLUSTER_NOT_FOUND,
+    calls=build_cluster_calls("main.TagList"),
+    batches=(CLUSTERS_BATCH,),
     properties={
-        "AllocatedStorage": Prop(write=_AT_ONCE, refuse=modify.NO_LESS_STORAGE, warn=modify.MORE_STORAGE),
+        "AllocatedStorage": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING
+        ),
         "AssociatedRoles": ROLES,
-        "AutoMinorVersionUpgrade": Prop(write=_SOON, refuse=modify.NO_UNSET, warn=modify.NO_FIXES),
+        "AutoMinorVersionUpgrade": Prop(
+            write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
+        ),
         "AvailabilityZones": CLUSTER_ZONES,
         "BacktrackWindow": Prop(
-            write=_AT_ONCE,
+            write=_MODIFY_IMMEDIATELY,
             default=0,
-            warn=Caution("the backtrack window is shortened", lower),
+            warn=RevertWarning("the backtrack window is shortened", decreases),
             evidence="CreateDBCluster reference",
         ),
-        "BackupRetentionPeriod": Prop(write=_AT_ONCE, unset=1, warn=modify.FEWER_BACKUPS),
-        "CopyTagsToSnapshot": Prop(write=_SOON, unset=False),
-        "DBClusterIdentifier": Prop(),
-        "DBClusterInstanceClass": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_CLASS),
-        "DBClusterParameterGroupName": Prop(
-            at="DBClusterParameterGroup", write=_SOON, refuse=modify.NO_UNSET, warn=modify.OTHER_PARAMETERS
+        "BackupRetentionPeriod": Prop(
+            write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING
         ),
-        "DBSubnetGroupName": Prop(at="DBSubnetGroup"),
+        "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+        "DBClusterIdentifier": Prop(),
+        "DBClusterInstanceClass": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
+        ),
+        "DBClusterParameterGroupName": Prop(
+            response_path="DBClusterParameterGroup",
+            write=_MODIFY,
+            refuse=modify.UNSET_REFUSAL,
+            warn=modify.PARAMETER_GROUP_WARNING,
+        ),
+        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
         "DBSystemId": Prop(),
-        "DatabaseInsightsMode": Prop(write=_SOON, default="standard", evidence=EXPERIENCE),
+        "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
         "DatabaseName": Prop(),
-        "DeletionProtection": Prop(write=_SOON, unset=False, warn=modify.NO_PROTECTION),
-        "Domain": Prop(at="DomainMemberships.0.Domain"),
-        "DomainIAMRoleName": Prop(at="DomainMemberships.0.IAMRoleName"),
-        "EnableCloudwatchLogsExports": modify.exported_logs(_LOGS),
-        "EnableGlobalWriteForwarding": Prop(at="GlobalWriteForwardingRequested", write=_AT_ONCE, unset=False),
-        "EnableHttpEndpoint": Prop(at="HttpEndpointEnabled", write=_SOON, unset=False),
+        "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+        "Domain": Prop(response_path="DomainMemberships.0.Domain"),
+        "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),
+        "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_LOGS),
+        "EnableGlobalWriteForwarding": Prop(
+            response_path="GlobalWriteForwardingRequested", write=_MODIFY_IMMEDIATELY, unset=False
+        ),
+        "EnableHttpEndpoint": Prop(response_path="HttpEndpointEnabled", write=_MODIFY, unset=False),
         "EnableIAMDatabaseAuthentication": Prop(
-            at="IAMDatabaseAuthenticationEnabled", write=_AT_ONCE, unset=False
+            response_path="IAMDatabaseAuthenticationEnabled", write=_MODIFY_IMMEDIATELY, unset=False
         ),
         "EnableLocalWriteForwarding": Prop(
             lambda status: status in ("enabled", "enabling", "requested"),
-            at="LocalWriteForwardingStatus",
-            write=_AT_ONCE,
-            send=as_is,
+            response_path="LocalWriteForwardingStatus",
+            write=_MODIFY_IMMEDIATELY,
+            serialize=as_is,
             unset=False,
         ),
         "Engine": Prop(),
         "EngineLifecycleSupport": Prop(),
         "EngineMode": Prop(),
-        "EngineVersion": Prop(write=_AT_ONCE, refuse=modify.OLDER_ENGINE, warn=modify.OTHER_ENGINE),
+        "EngineVersion": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+        ),
         "GlobalClusterIdentifier": Prop(),
-        "Iops": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_STORAGE),
+        "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserSecret": Prop(holding("KmsKeyId"), at="MasterUserSecret.KmsKeyId"),
+        "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
-        "MonitoringInterval": Prop(write=_AT_ONCE, unset=0),
-        "MonitoringRoleArn": Prop(write=_AT_ONCE),
-        "NetworkType": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_NETWORK),
-        "PerformanceInsightsEnabled": Prop(write=_SOON, to="EnablePerformanceInsights", unset=False),
-        "PerformanceInsightsKmsKeyId": Prop(at="PerformanceInsightsKMSKeyId"),
-        "PerformanceInsightsRetentionPeriod": Prop(write=_SOON, refuse=modify.NO_UNSET),
-        "Port": Prop(write=_AT_ONCE, refuse=modify.NO_PORT, warn=modify.OTHER_PORT),
-        "PreferredBackupWindow": Prop(write=_SOON, refuse=modify.NO_UNSET),
-        "PreferredMaintenanceWindow": Prop(write=_SOON, refuse=modify.NO_UNSET),
+        "MonitoringInterval": Prop(write=_MODIFY_IMMEDIATELY, unset=0),
+        "MonitoringRoleArn": Prop(write=_MODIFY_IMMEDIATELY),
+        "NetworkType": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.NETWORK_TYPE_WARNING
+        ),
+        "PerformanceInsightsEnabled": Prop(
+            write=_MODIFY, request_path="EnablePerformanceInsights", unset=False
+        ),
+        "PerformanceInsightsKmsKeyId": Prop(response_path="PerformanceInsightsKMSKeyId"),
+        "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "Port": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.PORT_REFUSAL, warn=modify.PORT_WARNING),
+        "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "PubliclyAccessible": Prop(),
         "ReplicationSourceIdentifier": Prop(),
         "ScalingConfiguration": Prop(
-            if_any(pick(*_SERVERLESS_V1)), at="ScalingConfigurationInfo", write=_SOON, refuse=modify.NO_UNSET
+            drop_empty_result(pick(*_SERVERLESS_V1)),
+            response_path="ScalingConfigurationInfo",
+            write=_MODIFY,
+            refuse=modify.UNSET_REFUSAL,
         ),
         "ServerlessV2ScalingConfiguration": Prop(
-            if_any(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
-            write=_AT_ONCE,
-            refuse=Caution("its capacity cannot be unset", emptied),
+            drop_empty_result(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
+            write=_MODIFY_IMMEDIATELY,
+            refuse=RevertWarning("its capacity cannot be unset", becomes_empty),
             warn="this may undo an intentional capacity change",
         ),
         "ServerlessV2ScalingConfiguration.SecondsUntilAutoPause": Prop(
             default=300, evidence="ServerlessV2ScalingConfiguration reference"
         ),
         "StorageEncrypted": Prop(),
-        "StorageType": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_STORAGE),
-        "Tags": Prop(tag_list, at="tags", write=_TAGS),
+        "StorageType": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "VpcSecurityGroupIds": Prop(
-            every("VpcSecurityGroupId"),
-            at="VpcSecurityGroups",
+            pluck("VpcSecurityGroupId"),
+            response_path="VpcSecurityGroups",
             empty=[],
-            write=_SOON,
-            send=as_is,
+            write=_MODIFY,
+            serialize=as_is,
             unset=ABSENT,
-            refuse=Caution("it would be left without any security group", emptied),
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
         ),
     },
-    writes=(_AT_ONCE, _SOON, _LOGS, _TAGS),
+    writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),
 )
 
 
-TYPES = (DB_CLUSTER, subnet_group("AWS::RDS::DBSubnetGroup", "rds"))
+TYPES = (DB_CLUSTER, build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds"))

@@ -6,67 +6,74 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.convert import every, tag_list
+from driftwarden.resources.convert import pluck, tag_list
 from driftwarden.resources.rds import modify
 from driftwarden.resources.rds.family import (
-    CLUSTER_GONE,
+    CLUSTER_NOT_FOUND,
     CLUSTER_ZONES,
-    INSTANCE_GONE,
-    MANY_CLUSTERS,
-    MANY_INSTANCES,
-    cluster_calls,
-    instance_calls,
-    tag_writes,
+    CLUSTERS_BATCH,
+    INSTANCE_NOT_FOUND,
+    INSTANCES_BATCH,
+    build_cluster_calls,
+    build_instance_calls,
+    build_tag_writes,
 )
 from driftwarden.resources.spec import Prop, ResourceType, as_is
-from driftwarden.resources.tagged import arn_of, tags_by
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
 
-INSTANCE_SOON: Final = modify.soon("DBInstance")
-INSTANCE_AT_ONCE: Final = modify.at_once("DBInstance")
-CLUSTER_SOON: Final = modify.soon("DBCluster")
-_CLUSTER_AT_ONCE: Final = modify.at_once("DBCluster")
-_CLUSTER_LOGS: Final = modify.log_exports("DBCluster")
+MODIFY_INSTANCE: Final = modify.build_write("DBInstance")
+MODIFY_INSTANCE_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance")
+MODIFY_CLUSTER: Final = modify.build_write("DBCluster")
+_MODIFY_CLUSTER_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")
+_CLUSTER_LOGS: Final = modify.build_log_exports_write("DBCluster")
 
 _INSTANCE: Final[Mapping[str, Prop]] = {
     "AutoMinorVersionUpgrade": Prop(
-        write=INSTANCE_SOON,
-        refuse=modify.NO_UNSET,
-        warn=modify.NO_FIXES,
+        write=MODIFY_INSTANCE,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.AUTO_UPGRADE_WARNING,
     ),
     "AvailabilityZone": Prop(),
     "DBClusterIdentifier": Prop(),
-    "DBInstanceClass": Prop(write=INSTANCE_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_CLASS),
+    "DBInstanceClass": Prop(
+        write=MODIFY_INSTANCE_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
+    ),
     "DBInstanceIdentifier": Prop(),
-    "PreferredMaintenanceWindow": Prop(write=INSTANCE_SOON, refuse=modify.NO_UNSET),
+    "PreferredMaintenanceWindow": Prop(write=MODIFY_INSTANCE, refuse=modify.UNSET_REFUSAL),
 }
 """Shared instance properties. Most other settings belong to the cluster."""
 
 _CLUSTER: Final[Mapping[str, Prop]] = {
     "AvailabilityZones": CLUSTER_ZONES,
-    "BackupRetentionPeriod": Prop(write=CLUSTER_SOON, unset=1, warn=modify.FEWER_BACKUPS),
-    "CopyTagsToSnapshot": Prop(write=CLUSTER_SOON, unset=False),
+    "BackupRetentionPeriod": Prop(write=MODIFY_CLUSTER, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
+    "CopyTagsToSnapshot": Prop(write=MODIFY_CLUSTER, unset=False),
     "DBClusterIdentifier": Prop(),
     "DBClusterParameterGroupName": Prop(
-        at="DBClusterParameterGroup", write=CLUSTER_SOON, refuse=modify.NO_UNSET, warn=modify.OTHER_PARAMETERS
+        response_path="DBClusterParameterGroup",
+        write=MODIFY_CLUSTER,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.PARAMETER_GROUP_WARNING,
     ),
-    "DBSubnetGroupName": Prop(at="DBSubnetGroup"),
-    "DeletionProtection": Prop(write=CLUSTER_SOON, unset=False, warn=modify.NO_PROTECTION),
-    "EnableCloudwatchLogsExports": modify.exported_logs(_CLUSTER_LOGS),
-    "EngineVersion": Prop(write=_CLUSTER_AT_ONCE, refuse=modify.OLDER_ENGINE, warn=modify.OTHER_ENGINE),
+    "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
+    "DeletionProtection": Prop(write=MODIFY_CLUSTER, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+    "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_CLUSTER_LOGS),
+    "EngineVersion": Prop(
+        write=_MODIFY_CLUSTER_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+    ),
     "KmsKeyId": Prop(),
-    "NetworkType": Prop(write=CLUSTER_SOON, unset="IPV4", warn=modify.OTHER_NETWORK),
-    "Port": Prop(write=CLUSTER_SOON, refuse=modify.NO_PORT, warn=modify.OTHER_PORT),
-    "PreferredBackupWindow": Prop(write=CLUSTER_SOON, refuse=modify.NO_UNSET),
-    "PreferredMaintenanceWindow": Prop(write=CLUSTER_SOON, refuse=modify.NO_UNSET),
+    "NetworkType": Prop(write=MODIFY_CLUSTER, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
+    "Port": Prop(write=MODIFY_CLUSTER, refuse=modify.PORT_REFUSAL, warn=modify.PORT_WARNING),
+    "PreferredBackupWindow": Prop(write=MODIFY_CLUSTER, refuse=modify.UNSET_REFUSAL),
+    "PreferredMaintenanceWindow": Prop(write=MODIFY_CLUSTER, refuse=modify.UNSET_REFUSAL),
     "StorageEncrypted": Prop(),
     "VpcSecurityGroupIds": Prop(
-        every("VpcSecurityGroupId"),
-        at="VpcSecurityGroups",
+        pluck("VpcSecurityGroupId"),
+        response_path="VpcSecurityGroups",
         empty=[],
-        write=CLUSTER_SOON,
-        send=as_is,
+        write=MODIFY_CLUSTER,
+        serialize=as_is,
         unset=ABSENT,
-        refuse=modify.NO_UNSET,
+        refuse=modify.UNSET_REFUSAL,
     ),
 }
 """Shared cluster properties.
@@ -75,29 +82,35 @@ Only EngineVersion needs ApplyImmediately (ModifyDBCluster references of Documen
 """
 
 
-def instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
+def build_instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
     """Build a DB instance type from the shared properties and the service-specific `properties`."""
-    tags = tag_writes("DBInstanceArn")
+    tags = build_tag_writes("DBInstanceArn")
     return ResourceType(
         name=name,
         service=service,
-        gone=INSTANCE_GONE,
-        calls=instance_calls(),
-        batches=(MANY_INSTANCES, tags_by("ListTagsForResource", arn_of("rds", "db:{id}"), "TagList")),
-        properties={**_INSTANCE, **properties, "Tags": Prop(tag_list, at="tags", write=tags)},
-        writes=(INSTANCE_AT_ONCE, INSTANCE_SOON, tags),
+        not_found_codes=INSTANCE_NOT_FOUND,
+        calls=build_instance_calls(),
+        batches=(
+            INSTANCES_BATCH,
+            build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
+        ),
+        properties={**_INSTANCE, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
+        writes=(MODIFY_INSTANCE_IMMEDIATELY, MODIFY_INSTANCE, tags),
     )
 
 
-def cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
+def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
     """Build a DB cluster type from the shared properties and the service-specific `properties`."""
-    tags = tag_writes("DBClusterArn")
+    tags = build_tag_writes("DBClusterArn")
     return ResourceType(
         name=name,
         service=service,
-        gone=CLUSTER_GONE,
-        calls=cluster_calls(),
-        batches=(MANY_CLUSTERS, tags_by("ListTagsForResource", arn_of("rds", "cluster:{id}"), "TagList")),
-        properties={**_CLUSTER, **properties, "Tags": Prop(tag_list, at="tags", write=tags)},
-        writes=(_CLUSTER_AT_ONCE, CLUSTER_SOON, _CLUSTER_LOGS, tags),
+        not_found_codes=CLUSTER_NOT_FOUND,
+        calls=build_cluster_calls(),
+        batches=(
+            CLUSTERS_BATCH,
+            build_tag_batch("ListTagsForResource", build_arn_template("rds", "cluster:{id}"), "TagList"),
+        ),
+        properties={**_CLUSTER, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
+        writes=(_MODIFY_CLUSTER_IMMEDIATELY, MODIFY_CLUSTER, _CLUSTER_LOGS, tags),
     )

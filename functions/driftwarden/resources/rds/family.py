@@ -5,115 +5,115 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, emptied
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.convert import each, every, if_any, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes_empty
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.convert import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.sources import TERRAFORM
-from driftwarden.resources.spec import Call, Prop, ResourceType, Tags, Write, as_is
-from driftwarden.resources.tagged import arn_of, tags_by
-from driftwarden.resources.together import NAMES, Batch
+from driftwarden.resources.spec import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.tagged import build_arn_template, build_tag_batch
+from driftwarden.resources.together import RESOURCE_NAMES, BatchRead
 
-INSTANCE_GONE = ("DBInstanceNotFound",)
-CLUSTER_GONE = ("DBClusterNotFoundFault",)
-_SUBNET_GROUP_GONE = ("DBSubnetGroupNotFoundFault",)
+INSTANCE_NOT_FOUND = ("DBInstanceNotFound",)
+CLUSTER_NOT_FOUND = ("DBClusterNotFoundFault",)
+_SUBNET_GROUP_NOT_FOUND = ("DBSubnetGroupNotFoundFault",)
 
 CLUSTER_ZONES: Final = Prop(
-    kind=Kind.AT_LEAST, evidence="Terraform's aws_rds_cluster: RDS adds zones up to three"
+    kind=ComparisonKind.AT_LEAST, evidence="Terraform's aws_rds_cluster: RDS adds zones up to three"
 )
 """A cluster always spans three zones, even if fewer are declared."""
 
 ROLES: Final = Prop(
-    if_any(each(pick("RoleArn", "FeatureName"))),
-    at="AssociatedRoles",
-    kind=Keyed(("FeatureName", "RoleArn")),
+    drop_empty_result(map_items(pick("RoleArn", "FeatureName"))),
+    response_path="AssociatedRoles",
+    kind=KeyedList(("FeatureName", "RoleArn")),
     evidence=TERRAFORM,
 )
 """Associated IAM roles, without their association status."""
 
-MANAGED_PASSWORD: Final = Prop(lambda secret: True if secret else ABSENT, at="MasterUserSecret")
+MANAGED_PASSWORD: Final = Prop(lambda secret: True if secret else ABSENT, response_path="MasterUserSecret")
 """True if the response includes a Secrets Manager secret for the master password."""
 
-FROM_BACKUP: Final = Prop(unread="used only when restoring or cloning the database")
-ORDER: Final = Prop(unread="a deploy-time option that AWS does not store")
+RESTORE_OPTION: Final = Prop(unreadable_reason="used only when restoring or cloning the database")
+DEPLOY_OPTION: Final = Prop(unreadable_reason="a deploy-time option that AWS does not store")
 
 
-def tags_of(arn: str, gone: tuple[str, ...], held: str = "") -> Call:
+def build_tags_call(arn_path: str, not_found_codes: tuple[str, ...], cached_path: str = "") -> Call:
     """Build the ListTagsForResource call for the ARN at `arn_path` in the main response."""
     return Call(
         "ListTagsForResource",
-        {"ResourceName": f"{{{arn}}}"},
-        at="TagList",
-        into="tags",
-        lacking=[],
-        absent=gone,
-        held=held,
+        {"ResourceName": f"{{{arn_path}}}"},
+        result_path="TagList",
+        result_key="tags",
+        default=[],
+        not_configured_codes=not_found_codes,
+        cached_path=cached_path,
     )
 
 
-def instance_calls(tags: str = "") -> tuple[Call, ...]:
+def build_instance_calls(tags_path: str = "") -> tuple[Call, ...]:
     """Build the calls that read a DB instance. `tags_path` locates tags in the main response."""
     return (
-        Call("DescribeDBInstances", {"DBInstanceIdentifier": "{id}"}, at="DBInstances.0"),
-        tags_of("DBInstanceArn", INSTANCE_GONE, tags),
+        Call("DescribeDBInstances", {"DBInstanceIdentifier": "{id}"}, result_path="DBInstances.0"),
+        build_tags_call("DBInstanceArn", INSTANCE_NOT_FOUND, tags_path),
     )
 
 
-def cluster_calls(tags: str = "") -> tuple[Call, ...]:
+def build_cluster_calls(tags_path: str = "") -> tuple[Call, ...]:
     """Build the calls that read a DB cluster. `tags_path` locates tags in the main response."""
     return (
-        Call("DescribeDBClusters", {"DBClusterIdentifier": "{id}"}, at="DBClusters.0"),
-        tags_of("DBClusterArn", CLUSTER_GONE, tags),
+        Call("DescribeDBClusters", {"DBClusterIdentifier": "{id}"}, result_path="DBClusters.0"),
+        build_tags_call("DBClusterArn", CLUSTER_NOT_FOUND, tags_path),
     )
 
 
-def _by_id(kind: str) -> Batch:
+def _build_describe_batch(kind: str) -> BatchRead:
     """Build a batch that filters by id, so that deleted resources are omitted without an error."""
-    asked = {"Filters": [{"Name": f"db-{kind.lower()}-id", "Values": NAMES}]}
-    return Batch(f"DescribeDB{kind}s", asked, f"DB{kind}s", f"DB{kind}Identifier", most=100)
+    params = {"Filters": [{"Name": f"db-{kind.lower()}-id", "Values": RESOURCE_NAMES}]}
+    return BatchRead(f"DescribeDB{kind}s", params, f"DB{kind}s", f"DB{kind}Identifier", max_names=100)
 
 
-MANY_INSTANCES: Final = _by_id("Instance")
-MANY_CLUSTERS: Final = _by_id("Cluster")
+INSTANCES_BATCH: Final = _build_describe_batch("Instance")
+CLUSTERS_BATCH: Final = _build_describe_batch("Cluster")
 
 
-def tag_writes(arn: str) -> Tags:
+def build_tag_writes(arn_path: str) -> TagWrite:
     """Build the tag writes for the ARN at `arn_path` in the main response."""
-    return Tags("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": f"{{{arn}}}"})
+    return TagWrite("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": f"{{{arn_path}}}"})
 
 
 _SUBNETS: Final = Write("ModifyDBSubnetGroup", {"DBSubnetGroupName": "{id}"}, style="whole")
-_SUBNET_GROUP_TAGS: Final = tag_writes("DBSubnetGroupArn")
+_SUBNET_GROUP_TAGS: Final = build_tag_writes("DBSubnetGroupArn")
 
 
-def subnet_group(name: str, service: str) -> ResourceType:
+def build_subnet_group_type(name: str, service: str) -> ResourceType:
     """Build the DB subnet group type for RDS, DocumentDB or Neptune."""
     return ResourceType(
         name=name,
         service=service,
-        gone=_SUBNET_GROUP_GONE,
+        not_found_codes=_SUBNET_GROUP_NOT_FOUND,
         calls=(
-            Call("DescribeDBSubnetGroups", {"DBSubnetGroupName": "{id}"}, at="DBSubnetGroups.0"),
-            tags_of("DBSubnetGroupArn", _SUBNET_GROUP_GONE),
+            Call("DescribeDBSubnetGroups", {"DBSubnetGroupName": "{id}"}, result_path="DBSubnetGroups.0"),
+            build_tags_call("DBSubnetGroupArn", _SUBNET_GROUP_NOT_FOUND),
         ),
         batches=(
-            Batch("DescribeDBSubnetGroups", {}, "DBSubnetGroups", "DBSubnetGroupName", pages=True),
-            tags_by("ListTagsForResource", arn_of("rds", "subgrp:{id}"), "TagList"),
+            BatchRead("DescribeDBSubnetGroups", {}, "DBSubnetGroups", "DBSubnetGroupName", paginate=True),
+            build_tag_batch("ListTagsForResource", build_arn_template("rds", "subgrp:{id}"), "TagList"),
         ),
         properties={
             "DBSubnetGroupDescription": Prop(
-                write=_SUBNETS, refuse=Caution("a subnet group requires a description", emptied)
+                write=_SUBNETS, refuse=RevertWarning("a subnet group requires a description", becomes_empty)
             ),
             "DBSubnetGroupName": Prop(),
             "SubnetIds": Prop(
-                every("SubnetIdentifier"),
-                at="Subnets",
+                pluck("SubnetIdentifier"),
+                response_path="Subnets",
                 empty=[],
                 write=_SUBNETS,
-                send=as_is,
+                serialize=as_is,
                 unset=ABSENT,
-                refuse=Caution("it would be left without any subnet", emptied),
+                refuse=RevertWarning("it would be left without any subnet", becomes_empty),
             ),
-            "Tags": Prop(tag_list, at="tags", write=_SUBNET_GROUP_TAGS),
+            "Tags": Prop(tag_list, response_path="tags", write=_SUBNET_GROUP_TAGS),
         },
         writes=(_SUBNETS, _SUBNET_GROUP_TAGS),
     )

@@ -6,26 +6,35 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.errors import UpdateFailed
-from driftwarden.model import ABSENT, UNKNOWN, Record
-from driftwarden.resources.caution import Caution, becomes, emptied
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import each, every, holding, if_any, non_empty, number, pick, tag_list
+from driftwarden.model import ABSENT, UNKNOWN, ResourceState
+from driftwarden.resources.caution import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import (
+    drop_empty_result,
+    map_items,
+    non_empty,
+    number,
+    pick,
+    pluck,
+    tag_list,
+    wrap_in,
+)
 from driftwarden.resources.rds import modify
 from driftwarden.resources.rds.family import (
-    FROM_BACKUP,
-    INSTANCE_GONE,
+    INSTANCE_NOT_FOUND,
+    INSTANCES_BATCH,
     MANAGED_PASSWORD,
-    MANY_INSTANCES,
+    RESTORE_OPTION,
     ROLES,
-    instance_calls,
-    tag_writes,
+    build_instance_calls,
+    build_tag_writes,
 )
-from driftwarden.resources.siblings import Stack
-from driftwarden.resources.sources import EXPERIENCE, TERRAFORM
+from driftwarden.resources.siblings import SiblingLookup
+from driftwarden.resources.sources import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec import Prop, ResourceType, as_is
 
-_OF_THE_CLUSTER: Final = (
+_CLUSTER_MANAGED: Final = (
     "AllocatedStorage",
     "DeletionProtection",
     "EnableIAMDatabaseAuthentication",
@@ -35,26 +44,26 @@ _OF_THE_CLUSTER: Final = (
 )
 
 
-def _refuse_members(update: Update) -> None:
-    if update.drifted & {*_OF_THE_CLUSTER} and update.get("main.DBClusterIdentifier", ""):
+def _check_not_cluster_managed(update: ResourceUpdate) -> None:
+    if update.drifted & {*_CLUSTER_MANAGED} and update.get("main.DBClusterIdentifier", ""):
         raise UpdateFailed("the drifted settings are managed by its cluster; revert the cluster")
 
 
-def _region(copies: list[dict[str, Any]]) -> Any:
+def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
     return next((copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT)
 
 
-_SOON: Final = modify.soon("DBInstance", _refuse_members)
-_AT_ONCE: Final = modify.at_once("DBInstance", _refuse_members)
-_LOGS: Final = modify.log_exports("DBInstance")
-_TAGS: Final = tag_writes("DBInstanceArn")
+_MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
+_MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance", _check_not_cluster_managed)
+_LOGS: Final = modify.build_log_exports_write("DBInstance")
+_TAGS: Final = build_tag_writes("DBInstanceArn")
 
 _VOLUME: Final = pick(
     "AllocatedStorage", "MaxAllocatedStorage", "StorageThroughput", "StorageType", "VolumeName", Iops="IOPS"
 )
 
 
-def _growing_storage(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
+def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
     """Yield the sizes in GiB, as (minimum, maximum), that storage autoscaling can produce.
 
     It adds at least 10 GiB or 10%, whichever is greater (Amazon RDS User Guide, "Managing capacity
@@ -68,140 +77,159 @@ def _growing_storage(record: Record, _: Stack) -> Iterator[tuple[Any, Any]]:
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
     service="rds",
-    gone=INSTANCE_GONE,
-    calls=instance_calls("main.TagList"),
-    batches=(MANY_INSTANCES,),
+    not_found_codes=INSTANCE_NOT_FOUND,
+    calls=build_instance_calls("main.TagList"),
+    batches=(INSTANCES_BATCH,),
     properties={
         "AdditionalStorageVolumes": Prop(
-            each(_VOLUME), kind=Keyed(("VolumeName",)), evidence="AdditionalStorageVolume reference"
+            map_items(_VOLUME), kind=KeyedList(("VolumeName",)), evidence="AdditionalStorageVolume reference"
         ),
         "AllocatedStorage": Prop(
-            write=_AT_ONCE,
-            refuse=modify.NO_LESS_STORAGE,
-            warn=modify.MORE_STORAGE,
-            moved_by=_growing_storage,
+            write=_MODIFY_IMMEDIATELY,
+            refuse=modify.SHRINK_REFUSAL,
+            warn=modify.STORAGE_GROWTH_WARNING,
+            autoscaled_by=_get_storage_autoscaling_range,
             evidence="CreateDBInstance reference: MaxAllocatedStorage",
         ),
         "AssociatedRoles": ROLES,
-        "AutoMinorVersionUpgrade": Prop(write=_SOON, refuse=modify.NO_UNSET, warn=modify.NO_FIXES),
+        "AutoMinorVersionUpgrade": Prop(
+            write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
+        ),
         "AutomaticBackupReplicationRegion": Prop(
             lambda copies: next(
                 (copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT
             ),
-            at="DBInstanceAutomatedBackupsReplications",
+            response_path="DBInstanceAutomatedBackupsReplications",
         ),
         "AutomaticBackupReplicationRetentionPeriod": Prop(
-            unread="returned only in the backup's destination region", held=True
+            unreadable_reason="returned only in the backup's destination region", partly_compared=True
         ),
         "AvailabilityZone": Prop(),
-        "BackupRetentionPeriod": Prop(write=_AT_ONCE, unset=1, warn=modify.FEWER_BACKUPS),
+        "BackupRetentionPeriod": Prop(
+            write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING
+        ),
         "BackupTarget": Prop(),
         "CACertificateIdentifier": Prop(
-            write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_CERTIFICATE
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.CERTIFICATE_WARNING
         ),
         "CharacterSetName": Prop(),
-        "CopyTagsToSnapshot": Prop(write=_SOON, unset=False),
-        "CustomIAMInstanceProfile": Prop(at="CustomIamInstanceProfile"),
+        "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+        "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
         "DBClusterIdentifier": Prop(),
-        "DBClusterSnapshotIdentifier": FROM_BACKUP,
+        "DBClusterSnapshotIdentifier": RESTORE_OPTION,
         "DBInstanceClass": Prop(
-            write=_AT_ONCE, refuse=Caution("an instance needs a class", emptied), warn=modify.OTHER_CLASS
+            write=_MODIFY_IMMEDIATELY,
+            refuse=RevertWarning("an instance needs a class", becomes_empty),
+            warn=modify.INSTANCE_CLASS_WARNING,
         ),
         "DBInstanceIdentifier": Prop(),
         "DBName": Prop(),
         "DBParameterGroupName": Prop(
-            at="DBParameterGroups.0.DBParameterGroupName",
-            write=_SOON,
-            refuse=modify.NO_UNSET,
-            warn=modify.OTHER_PARAMETERS,
+            response_path="DBParameterGroups.0.DBParameterGroupName",
+            write=_MODIFY,
+            refuse=modify.UNSET_REFUSAL,
+            warn=modify.PARAMETER_GROUP_WARNING,
         ),
-        "DBSecurityGroups": Prop(if_any(every("DBSecurityGroupName"))),
-        "DBSubnetGroupName": Prop(at="DBSubnetGroup.DBSubnetGroupName"),
+        "DBSecurityGroups": Prop(drop_empty_result(pluck("DBSecurityGroupName"))),
+        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
         "DBSystemId": Prop(),
-        "DatabaseInsightsMode": Prop(write=_SOON, default="standard", evidence=EXPERIENCE),
-        "DedicatedLogVolume": Prop(write=_AT_ONCE, unset=False),
-        "DeletionProtection": Prop(write=_SOON, unset=False, warn=modify.NO_PROTECTION),
-        "Domain": Prop(at="DomainMemberships.0.Domain"),
-        "DomainAuthSecretArn": Prop(at="DomainMemberships.0.AuthSecretArn"),
-        "DomainDnsIps": Prop(non_empty(), at="DomainMemberships.0.DnsIps", kind=Kind.SET, evidence=TERRAFORM),
-        "DomainFqdn": Prop(at="DomainMemberships.0.FQDN"),
-        "DomainIAMRoleName": Prop(at="DomainMemberships.0.IAMRoleName"),
-        "DomainOu": Prop(at="DomainMemberships.0.OU"),
-        "EnableCloudwatchLogsExports": modify.exported_logs(_LOGS),
-        "EnableIAMDatabaseAuthentication": Prop(
-            at="IAMDatabaseAuthenticationEnabled", write=_AT_ONCE, unset=False
+        "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
+        "DedicatedLogVolume": Prop(write=_MODIFY_IMMEDIATELY, unset=False),
+        "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+        "Domain": Prop(response_path="DomainMemberships.0.Domain"),
+        "DomainAuthSecretArn": Prop(response_path="DomainMemberships.0.AuthSecretArn"),
+        "DomainDnsIps": Prop(
+            non_empty(),
+            response_path="DomainMemberships.0.DnsIps",
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
         ),
-        "EnablePerformanceInsights": Prop(at="PerformanceInsightsEnabled", write=_SOON, unset=False),
+        "DomainFqdn": Prop(response_path="DomainMemberships.0.FQDN"),
+        "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),
+        "DomainOu": Prop(response_path="DomainMemberships.0.OU"),
+        "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_LOGS),
+        "EnableIAMDatabaseAuthentication": Prop(
+            response_path="IAMDatabaseAuthenticationEnabled", write=_MODIFY_IMMEDIATELY, unset=False
+        ),
+        "EnablePerformanceInsights": Prop(
+            response_path="PerformanceInsightsEnabled", write=_MODIFY, unset=False
+        ),
         "Engine": Prop(),
         "EngineLifecycleSupport": Prop(),
-        "EngineVersion": Prop(write=_AT_ONCE, refuse=modify.OLDER_ENGINE, warn=modify.OTHER_ENGINE),
-        "Iops": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_STORAGE),
+        "EngineVersion": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+        ),
+        "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
-        "LicenseModel": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET),
+        "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
         "ManageMasterUserPassword": MANAGED_PASSWORD,
-        "MasterUserSecret": Prop(holding("KmsKeyId"), at="MasterUserSecret.KmsKeyId"),
+        "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
         "MasterUsername": Prop(),
-        "MaxAllocatedStorage": Prop(write=_SOON, refuse=modify.NO_UNSET),
-        "MonitoringInterval": Prop(write=_SOON, unset=0),
-        "MonitoringRoleArn": Prop(write=_SOON),
+        "MaxAllocatedStorage": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "MonitoringInterval": Prop(write=_MODIFY, unset=0),
+        "MonitoringRoleArn": Prop(write=_MODIFY),
         "MultiAZ": Prop(
-            write=_AT_ONCE,
+            write=_MODIFY_IMMEDIATELY,
             unset=False,
-            warn=Caution("no standby takes over when its zone fails", becomes(False, ABSENT)),
+            warn=RevertWarning("no standby takes over when its zone fails", becomes(False, ABSENT)),
         ),
         "NcharCharacterSetName": Prop(),
-        "NetworkType": Prop(write=_AT_ONCE, unset="IPV4", warn=modify.OTHER_NETWORK),
+        "NetworkType": Prop(write=_MODIFY_IMMEDIATELY, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
         "OptionGroupName": Prop(
-            at="OptionGroupMemberships.0.OptionGroupName",
-            write=_AT_ONCE,
-            refuse=modify.NO_UNSET,
+            response_path="OptionGroupMemberships.0.OptionGroupName",
+            write=_MODIFY_IMMEDIATELY,
+            refuse=modify.UNSET_REFUSAL,
             warn="options missing from the option group are removed with their data",
         ),
         "PerformanceInsightsKMSKeyId": Prop(),
-        "PerformanceInsightsRetentionPeriod": Prop(write=_SOON, refuse=modify.NO_UNSET),
+        "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "Port": Prop(
-            at="Endpoint.Port",
-            write=_AT_ONCE,
-            to="DBPortNumber",
-            refuse=modify.NO_PORT,
-            warn=modify.OTHER_PORT,
+            response_path="Endpoint.Port",
+            write=_MODIFY_IMMEDIATELY,
+            request_path="DBPortNumber",
+            refuse=modify.PORT_REFUSAL,
+            warn=modify.PORT_WARNING,
         ),
-        "PreferredBackupWindow": Prop(write=_SOON, refuse=modify.NO_UNSET),
-        "PreferredMaintenanceWindow": Prop(write=_SOON, refuse=modify.NO_UNSET),
+        "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "ProcessorFeatures": Prop(non_empty()),
-        "PromotionTier": Prop(write=_SOON, unset=1),
+        "PromotionTier": Prop(write=_MODIFY, unset=1),
         "PubliclyAccessible": Prop(
-            write=_SOON,
+            write=_MODIFY,
             unset=False,
-            warn=Caution("the database gets a public address", becomes(True)),
-            filled=UNKNOWN,
+            warn=RevertWarning("the database gets a public address", becomes(True)),
+            initial_value=UNKNOWN,
             evidence="CreateDBInstance reference: the default follows from the subnets",
         ),
-        "ReplicaMode": Prop(write=_SOON, refuse=modify.NO_UNSET),
-        "SourceDBClusterIdentifier": Prop(at="ReadReplicaSourceDBClusterIdentifier"),
+        "ReplicaMode": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "SourceDBClusterIdentifier": Prop(response_path="ReadReplicaSourceDBClusterIdentifier"),
         "StorageEncrypted": Prop(),
-        "StorageThroughput": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_STORAGE),
-        "StorageType": Prop(write=_AT_ONCE, refuse=modify.NO_UNSET, warn=modify.OTHER_STORAGE),
-        "Tags": Prop(tag_list, at="tags", write=_TAGS),
+        "StorageThroughput": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
+        ),
+        "StorageType": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
         "TdeCredentialArn": Prop(),
         "Timezone": Prop(),
         "VPCSecurityGroups": Prop(
-            non_empty(every("VpcSecurityGroupId")),
-            at="VpcSecurityGroups",
-            write=_SOON,
-            to="VpcSecurityGroupIds",
-            send=as_is,
-            refuse=Caution("it would be left without any security group", emptied),
+            non_empty(pluck("VpcSecurityGroupId")),
+            response_path="VpcSecurityGroups",
+            write=_MODIFY,
+            request_path="VpcSecurityGroupIds",
+            serialize=as_is,
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
         ),
     },
-    writes=(_AT_ONCE, _SOON, _LOGS, _TAGS),
+    writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),
 )
 
 OPTION_GROUP = ResourceType(
     name="AWS::RDS::OptionGroup",
     properties={
         "OptionConfigurations.*.OptionSettings": Prop(
-            kind=Kind.AT_LEAST,
+            kind=ComparisonKind.AT_LEAST,
             evidence="OptionSetting reference: responses include default settings",
         )
     },

@@ -7,32 +7,32 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.contexts import Reading, Update, declares
-from driftwarden.resources.convert import every, tag_list
-from driftwarden.resources.rds.family import tag_writes, tags_of
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.contexts import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.convert import pluck, tag_list
+from driftwarden.resources.rds.family import build_tag_writes, build_tags_call
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
-_PROXY_GONE = ("DBProxyNotFoundFault",)
-_PROXY_ENDPOINT_GONE = ("DBProxyEndpointNotFoundFault",)
-_TARGET_GROUP_GONE = (*_PROXY_GONE, "DBProxyTargetGroupNotFoundFault")
+_PROXY_NOT_FOUND = ("DBProxyNotFoundFault",)
+_PROXY_ENDPOINT_NOT_FOUND = ("DBProxyEndpointNotFoundFault",)
+_TARGET_GROUP_NOT_FOUND = (*_PROXY_NOT_FOUND, "DBProxyTargetGroupNotFoundFault")
 
 
-def _is_available(update: Update) -> bool:
+def _is_available(update: ResourceUpdate) -> bool:
     return bool(update.get("main.Status", "available") == "available")
 
 
 _IPV4: Final = Prop(default="IPV4", evidence="CreateDBProxy reference")
-_DB_PROXY = Write("ModifyDBProxy", {"DBProxyName": "{id}"}, ready=_is_available)
-_DB_PROXY_TAGS = tag_writes("DBProxyArn")
+_DB_PROXY = Write("ModifyDBProxy", {"DBProxyName": "{id}"}, wait_until=_is_available)
+_DB_PROXY_TAGS = build_tag_writes("DBProxyArn")
 
 DB_PROXY = ResourceType(
     name="AWS::RDS::DBProxy",
     service="rds",
-    gone=_PROXY_GONE,
+    not_found_codes=_PROXY_NOT_FOUND,
     calls=(
-        Call("DescribeDBProxies", {"DBProxyName": "{id}"}, at="DBProxies.0"),
-        tags_of("DBProxyArn", _PROXY_GONE),
+        Call("DescribeDBProxies", {"DBProxyName": "{id}"}, result_path="DBProxies.0"),
+        build_tags_call("DBProxyArn", _PROXY_NOT_FOUND),
     ),
     properties={
         "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="the authentication secrets change"),
@@ -40,7 +40,7 @@ DB_PROXY = ResourceType(
         "DebugLogging": Prop(
             empty=False,
             write=_DB_PROXY,
-            warn=Caution("SQL statements are written to the logs", becomes(True)),
+            warn=RevertWarning("SQL statements are written to the logs", becomes(True)),
         ),
         "DefaultAuthScheme": Prop(
             default="NONE",
@@ -54,15 +54,15 @@ DB_PROXY = ResourceType(
         "RequireTLS": Prop(
             empty=False,
             write=_DB_PROXY,
-            warn=Caution("TLS is no longer required", becomes(False, ABSENT)),
+            warn=RevertWarning("TLS is no longer required", becomes(False, ABSENT)),
         ),
         "RoleArn": Prop(write=_DB_PROXY),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_DB_PROXY_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_DB_PROXY_TAGS),
         "TargetConnectionNetworkType": _IPV4,
         "VpcSecurityGroupIds": Prop(
             empty=[],
             write=_DB_PROXY,
-            to="SecurityGroups",
+            request_path="SecurityGroups",
             unset=ABSENT,
             warn="the set of clients that can connect changes",
         ),
@@ -71,22 +71,22 @@ DB_PROXY = ResourceType(
     writes=(_DB_PROXY, _DB_PROXY_TAGS),
 )
 
-_DB_PROXY_ENDPOINT = Write("ModifyDBProxyEndpoint", {"DBProxyEndpointName": "{id}"}, ready=_is_available)
-_DB_PROXY_ENDPOINT_TAGS = tag_writes("DBProxyEndpointArn")
+_DB_PROXY_ENDPOINT = Write("ModifyDBProxyEndpoint", {"DBProxyEndpointName": "{id}"}, wait_until=_is_available)
+_DB_PROXY_ENDPOINT_TAGS = build_tag_writes("DBProxyEndpointArn")
 
 DB_PROXY_ENDPOINT = ResourceType(
     name="AWS::RDS::DBProxyEndpoint",
     service="rds",
-    gone=_PROXY_ENDPOINT_GONE,
+    not_found_codes=_PROXY_ENDPOINT_NOT_FOUND,
     calls=(
-        Call("DescribeDBProxyEndpoints", {"DBProxyEndpointName": "{id}"}, at="DBProxyEndpoints.0"),
-        tags_of("DBProxyEndpointArn", _PROXY_ENDPOINT_GONE),
+        Call("DescribeDBProxyEndpoints", {"DBProxyEndpointName": "{id}"}, result_path="DBProxyEndpoints.0"),
+        build_tags_call("DBProxyEndpointArn", _PROXY_ENDPOINT_NOT_FOUND),
     ),
     properties={
         "DBProxyEndpointName": Prop(),
         "DBProxyName": Prop(),
         "EndpointNetworkType": _IPV4,
-        "Tags": Prop(tag_list, at="tags", empty=[], write=_DB_PROXY_ENDPOINT_TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_DB_PROXY_ENDPOINT_TAGS),
         "TargetRole": Prop(empty="READ_WRITE"),
         "VpcSecurityGroupIds": Prop(
             empty=[],
@@ -100,42 +100,49 @@ DB_PROXY_ENDPOINT = ResourceType(
 )
 
 
-def _target_group_name(reading: Reading) -> str:
-    name = reading.get("props.TargetGroupName")
+def _get_target_group_name(context: ResourceRead) -> str:
+    name = context.get("props.TargetGroupName")
     return name if isinstance(name, str) else "default"
 
 
-def _targets(kind: str) -> Callable[[Any], list[Any]]:
-    return lambda targets: every("RdsResourceId")([t for t in targets if t.get("Type") == kind])
+def _build_target_filter(kind: str) -> Callable[[Any], list[Any]]:
+    return lambda targets: pluck("RdsResourceId")([t for t in targets if t.get("Type") == kind])
 
 
-_TARGET_GROUP_TAGS = tag_writes("TargetGroups.0.TargetGroupArn")
+_TARGET_GROUP_TAGS = build_tag_writes("TargetGroups.0.TargetGroupArn")
 
 DB_PROXY_TARGET_GROUP = ResourceType(
     name="AWS::RDS::DBProxyTargetGroup",
     service="rds",
-    gone=_TARGET_GROUP_GONE,
+    not_found_codes=_TARGET_GROUP_NOT_FOUND,
     calls=(
         Call(
             "DescribeDBProxyTargetGroups",
-            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _target_group_name},
+            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _get_target_group_name},
         ),
         Call(
             "DescribeDBProxyTargets",
-            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _target_group_name},
-            at="Targets",
-            into="targets",
-            pages=True,
+            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _get_target_group_name},
+            result_path="Targets",
+            result_key="targets",
+            paginate=True,
         ),
-        replace(tags_of("TargetGroups.0.TargetGroupArn", _TARGET_GROUP_GONE), when=declares("Tags")),
+        replace(
+            build_tags_call("TargetGroups.0.TargetGroupArn", _TARGET_GROUP_NOT_FOUND),
+            when=template_declares("Tags"),
+        ),
     ),
     properties={
-        "ConnectionPoolConfigurationInfo": Prop(at="TargetGroups.0.ConnectionPoolConfig"),
-        "DBClusterIdentifiers": Prop(_targets("TRACKED_CLUSTER"), at="targets", empty=[]),
-        "DBInstanceIdentifiers": Prop(_targets("RDS_INSTANCE"), at="targets", empty=[]),
-        "DBProxyName": Prop(at="props.DBProxyName"),
-        "Tags": Prop(tag_list, at="tags", write=_TARGET_GROUP_TAGS),
-        "TargetGroupName": Prop(read=_target_group_name),
+        "ConnectionPoolConfigurationInfo": Prop(response_path="TargetGroups.0.ConnectionPoolConfig"),
+        "DBClusterIdentifiers": Prop(
+            _build_target_filter("TRACKED_CLUSTER"), response_path="targets", empty=[]
+        ),
+        "DBInstanceIdentifiers": Prop(
+            _build_target_filter("RDS_INSTANCE"), response_path="targets", empty=[]
+        ),
+        "DBProxyName": Prop(response_path="props.DBProxyName"),
+        "Tags": Prop(tag_list, response_path="tags", write=_TARGET_GROUP_TAGS),
+        "TargetGroupName": Prop(read=_get_target_group_name),
     },
     writes=(_TARGET_GROUP_TAGS,),
 )

@@ -6,23 +6,35 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.comparing import Keyed, Kind
-from driftwarden.resources.contexts import Reading
-from driftwarden.resources.convert import Convert, completed, each, holding, pick, tag_list
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.resources.contexts import ResourceRead
+from driftwarden.resources.convert import (
+    ConvertFunction,
+    map_items,
+    pick,
+    pick_with_defaults,
+    tag_list,
+    wrap_in,
+)
 from driftwarden.resources.s3 import bucket_writes as writes
 from driftwarden.resources.s3 import metadata, rules
 from driftwarden.resources.s3.notifications import (
-    notifications,
-    set_by_custom_resource,
-    switched_by_custom_resource,
+    build_custom_notification_finder,
+    convert_notifications,
+    find_custom_event_bridge_config,
 )
-from driftwarden.resources.sources import DEPLOY_TOOL, DESCRIBED, RECORDED, REPORTED, TERRAFORM
+from driftwarden.resources.sources import BUG_REPORT, CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec import Call, Prop, ResourceType, as_is
-from driftwarden.resources.tagged import tags_by
-from driftwarden.resources.together import Batch
+from driftwarden.resources.tagged import build_tag_batch
+from driftwarden.resources.together import BatchRead
 
-_NOT_HERE: Final = ("MethodNotAllowed", "NotImplemented", "UnsupportedArgument", "UnsupportedOperation")
+_UNSUPPORTED_CODES: Final = (
+    "MethodNotAllowed",
+    "NotImplemented",
+    "UnsupportedArgument",
+    "UnsupportedOperation",
+)
 """Error codes from regions and partitions that do not support a feature."""
 
 _TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
@@ -35,126 +47,154 @@ _NOTHING_BLOCKED: Final = {
 }
 
 
-def _get(
+def _build_get_call(
     operation: str,
-    into: str,
-    at: str = "",
-    absent: tuple[str, ...] = (),
-    unless: Callable[[Reading], bool] | None = None,
+    result_key: str,
+    result_path: str = "",
+    not_configured_codes: tuple[str, ...] = (),
+    unless: Callable[[ResourceRead], bool] | None = None,
 ) -> Call:
-    return Call(operation, {"Bucket": "{id}"}, at=at, into=into, absent=absent, gone=False, unless=unless)
+    return Call(
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=result_key,
+        not_configured_codes=not_configured_codes,
+        detects_deletion=False,
+        skip_if=unless,
+    )
 
 
-def _list(operation: str, into: str, at: str) -> Call:
-    return Call(operation, {"Bucket": "{id}"}, at=at, into=into, pages=_TOKENS, absent=_NOT_HERE, gone=False)
+def _build_list_call(operation: str, result_key: str, result_path: str) -> Call:
+    return Call(
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=result_key,
+        paginate=_TOKENS,
+        not_configured_codes=_UNSUPPORTED_CODES,
+        detects_deletion=False,
+    )
 
 
-def _keeps_no_versions(reading: Reading) -> bool:
+def _is_unversioned(context: ResourceRead) -> bool:
     """Check whether versioning is off, which rules out Object Lock and replication.
 
     See the PutObjectLockConfiguration and PutBucketReplication references.
     """
-    return bool(reading.get("versioning.Status") != "Enabled")
+    return bool(context.get("versioning.Status") != "Enabled")
 
 
-def _rules_in(member: str, convert: Convert) -> Convert:
-    return lambda values: {member: [convert(value) for value in values]}
+def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
+    return lambda values: {field: [convert(value) for value in values]}
 
 
-def _lifecycle(answer: Any) -> dict[str, Any]:
-    found = pick("TransitionDefaultMinimumObjectSize")(answer)
-    return {**found, "Rules": [rules.lifecycle_rule(rule) for rule in answer.get("Rules", [])]}
+def _convert_lifecycle(response: Any) -> dict[str, Any]:
+    found = pick("TransitionDefaultMinimumObjectSize")(response)
+    return {**found, "Rules": [rules.lifecycle_rule(rule) for rule in response.get("Rules", [])]}
 
 
 BUCKET = ResourceType(
     name="AWS::S3::Bucket",
     service="s3",
-    gone=("404", "NoSuchBucket"),
+    not_found_codes=("404", "NoSuchBucket"),
     calls=(
         Call("HeadBucket", {"Bucket": "{id}"}),
-        _get("GetBucketVersioning", "versioning"),
-        _get(
+        _build_get_call("GetBucketVersioning", "versioning"),
+        _build_get_call(
             "GetBucketEncryption",
             "encryption",
             "ServerSideEncryptionConfiguration.Rules",
             ("ServerSideEncryptionConfigurationNotFoundError",),
         ),
-        _get(
+        _build_get_call(
             "GetBucketOwnershipControls",
             "ownership",
             "OwnershipControls.Rules",
             ("OwnershipControlsNotFoundError",),
         ),
-        _get(
+        _build_get_call(
             "GetPublicAccessBlock",
             "access",
             "PublicAccessBlockConfiguration",
             ("NoSuchPublicAccessBlockConfiguration",),
         ),
-        _get("GetBucketTagging", "tags", "TagSet", ("NoSuchTagSet",)),
-        _get("GetBucketLifecycleConfiguration", "lifecycle", absent=("NoSuchLifecycleConfiguration",)),
-        _get("GetBucketCors", "cors", "CORSRules", ("NoSuchCORSConfiguration",)),
-        _get("GetBucketWebsite", "website", absent=("NoSuchWebsiteConfiguration", *_NOT_HERE)),
-        _get("GetBucketLogging", "logging", "LoggingEnabled"),
-        _get("GetBucketNotificationConfiguration", "notifications"),
-        _get(
+        _build_get_call("GetBucketTagging", "tags", "TagSet", ("NoSuchTagSet",)),
+        _build_get_call(
+            "GetBucketLifecycleConfiguration",
+            "lifecycle",
+            not_configured_codes=("NoSuchLifecycleConfiguration",),
+        ),
+        _build_get_call("GetBucketCors", "cors", "CORSRules", ("NoSuchCORSConfiguration",)),
+        _build_get_call(
+            "GetBucketWebsite",
+            "website",
+            not_configured_codes=("NoSuchWebsiteConfiguration", *_UNSUPPORTED_CODES),
+        ),
+        _build_get_call("GetBucketLogging", "logging", "LoggingEnabled"),
+        _build_get_call("GetBucketNotificationConfiguration", "notifications"),
+        _build_get_call(
             "GetBucketReplication",
             "replication",
             "ReplicationConfiguration",
-            ("ReplicationConfigurationNotFoundError", *_NOT_HERE),
-            _keeps_no_versions,
+            ("ReplicationConfigurationNotFoundError", *_UNSUPPORTED_CODES),
+            _is_unversioned,
         ),
-        _get(
+        _build_get_call(
             "GetObjectLockConfiguration",
             "lock",
             "ObjectLockConfiguration",
-            ("ObjectLockConfigurationNotFoundError", *_NOT_HERE),
-            _keeps_no_versions,
+            ("ObjectLockConfigurationNotFoundError", *_UNSUPPORTED_CODES),
+            _is_unversioned,
         ),
-        _get("GetBucketAccelerateConfiguration", "acceleration", absent=_NOT_HERE),
-        _list("ListBucketMetricsConfigurations", "metrics", "MetricsConfigurationList"),
-        _list("ListBucketAnalyticsConfigurations", "analytics", "AnalyticsConfigurationList"),
-        _list("ListBucketIntelligentTieringConfigurations", "tiering", "IntelligentTieringConfigurationList"),
-        _list("ListBucketInventoryConfigurations", "inventory", "InventoryConfigurationList"),
-        *metadata.calls(_NOT_HERE),
+        _build_get_call(
+            "GetBucketAccelerateConfiguration", "acceleration", not_configured_codes=_UNSUPPORTED_CODES
+        ),
+        _build_list_call("ListBucketMetricsConfigurations", "metrics", "MetricsConfigurationList"),
+        _build_list_call("ListBucketAnalyticsConfigurations", "analytics", "AnalyticsConfigurationList"),
+        _build_list_call(
+            "ListBucketIntelligentTieringConfigurations", "tiering", "IntelligentTieringConfigurationList"
+        ),
+        _build_list_call("ListBucketInventoryConfigurations", "inventory", "InventoryConfigurationList"),
+        *metadata.build_calls(_UNSUPPORTED_CODES),
     ),
     batches=(
-        Batch(
+        BatchRead(
             "ListBuckets",
             {},
             "Buckets",
             "Name",
-            answers={"HeadBucket": lambda *_: {}},
-            pages=True,
+            response_builders={"HeadBucket": lambda *_: {}},
+            paginate=True,
             action="s3:ListAllMyBuckets",
         ),
-        tags_by("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
+        build_tag_batch("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
     ),
     properties={
         "AbacStatus": metadata.PROPERTIES["AbacStatus"],
         "AccelerateConfiguration": Prop(
-            holding("AccelerationStatus"),
-            at="acceleration.Status",
+            wrap_in("AccelerationStatus"),
+            response_path="acceleration.Status",
             default={"AccelerationStatus": "Suspended"},
             empty={"AccelerationStatus": "Suspended"},
             evidence="GetBucketAccelerateConfiguration reference",
         ),
         "AccelerateConfiguration.AccelerationStatus": Prop(
-            write=writes.ACCELERATION, to="AccelerateConfiguration.Status", unset="Suspended"
+            write=writes.ACCELERATION, request_path="AccelerateConfiguration.Status", unset="Suspended"
         ),
         "AnalyticsConfigurations": Prop(
-            each(rules.analytics),
-            at="analytics",
+            map_items(rules.analytics),
+            response_path="analytics",
             empty=[],
-            kind=Keyed(("Id",)),
+            kind=KeyedList(("Id",)),
             write=writes.BY_ID,
             evidence="PutBucketAnalyticsConfiguration reference",
         ),
         "BucketEncryption": Prop(
-            _rules_in("ServerSideEncryptionConfiguration", rules.encryption_rule),
-            at="encryption",
+            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            response_path="encryption",
             empty={"ServerSideEncryptionConfiguration": []},
-            filled={
+            initial_value={
                 "ServerSideEncryptionConfiguration": [
                     {"ServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}
                 ]
@@ -164,95 +204,106 @@ BUCKET = ResourceType(
         ),
         "BucketEncryption.ServerSideEncryptionConfiguration": Prop(
             write=writes.ENCRYPTION,
-            to="ServerSideEncryptionConfiguration.Rules",
-            send=each(rules.encryption_rule),
-            remove=writes.NO_ENCRYPTION,
+            request_path="ServerSideEncryptionConfiguration.Rules",
+            serialize=map_items(rules.encryption_rule),
+            remove=writes.DELETE_ENCRYPTION,
         ),
-        "BucketName": Prop(read=lambda reading: reading.id),
+        "BucketName": Prop(read=lambda context: context.id),
         "CorsConfiguration": Prop(
-            _rules_in("CorsRules", rules.cors_rule),
-            at="cors",
+            _wrap_rules("CorsRules", rules.cors_rule),
+            response_path="cors",
             empty={"CorsRules": []},
-            users_own=True,
+            never_defaulted=True,
             evidence=RECORDED,
         ),
         "CorsConfiguration.CorsRules": Prop(
             write=writes.CORS,
-            to="CORSConfiguration.CORSRules",
-            send=each(rules.cors_rule),
-            remove=writes.NO_CORS,
+            request_path="CORSConfiguration.CORSRules",
+            serialize=map_items(rules.cors_rule),
+            remove=writes.DELETE_CORS,
         ),
         "IntelligentTieringConfigurations": Prop(
-            each(rules.intelligent_tiering),
-            at="tiering",
+            map_items(rules.intelligent_tiering),
+            response_path="tiering",
             empty=[],
-            kind=Keyed(("Id",)),
+            kind=KeyedList(("Id",)),
             write=writes.BY_ID,
             evidence="PutBucketIntelligentTieringConfiguration reference",
         ),
-        "IntelligentTieringConfigurations.*.Tierings": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "IntelligentTieringConfigurations.*.Tierings": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "InventoryConfigurations": Prop(
-            each(rules.inventory),
-            at="inventory",
+            map_items(rules.inventory),
+            response_path="inventory",
             empty=[],
-            kind=Keyed(("Id",)),
+            kind=KeyedList(("Id",)),
             write=writes.BY_ID,
             evidence="PutBucketInventoryConfiguration reference",
         ),
-        "InventoryConfigurations.*.OptionalFields": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "InventoryConfigurations.*.OptionalFields": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "LifecycleConfiguration": Prop(
-            _lifecycle,
-            at="lifecycle",
-            uncaptured=lambda answer: rules.flat_conditions(_lifecycle(answer)),
+            _convert_lifecycle,
+            response_path="lifecycle",
+            convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_convert_lifecycle(response)),
             empty={"Rules": []},
-            users_own=True,
+            never_defaulted=True,
             write=writes.LIFECYCLE,
-            warn=Caution("the restored lifecycle rules delete objects", writes.expires),
+            warn=RevertWarning("the restored lifecycle rules delete objects", writes.adds_expiration),
             evidence=RECORDED,
         ),
         "LifecycleConfiguration.Rules": Prop(
-            kind=Kind.SET, write=writes.LIFECYCLE, remove=writes.NO_LIFECYCLE, evidence=REPORTED
+            kind=ComparisonKind.SET,
+            write=writes.LIFECYCLE,
+            remove=writes.DELETE_LIFECYCLE,
+            evidence=BUG_REPORT,
         ),
         "LifecycleConfiguration.Rules.*.NoncurrentVersionExpirationInDays": Prop(
             successor=lambda days: {"NoncurrentVersionExpiration": {"NoncurrentDays": days}},
-            evidence=DESCRIBED,
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LifecycleConfiguration.Rules.*.NoncurrentVersionTransition": Prop(
-            successor=lambda one: {"NoncurrentVersionTransitions": [one]}, evidence=DESCRIBED
+            successor=lambda transition: {"NoncurrentVersionTransitions": [transition]},
+            evidence=SCHEMA_DESCRIPTION,
         ),
         "LifecycleConfiguration.Rules.*.NoncurrentVersionTransitions": Prop(
-            kind=Kind.SET, evidence=TERRAFORM
+            kind=ComparisonKind.SET, evidence=TERRAFORM
         ),
         "LifecycleConfiguration.Rules.*.Transition": Prop(
-            successor=lambda one: {"Transitions": [one]}, evidence=DESCRIBED
+            successor=lambda transition: {"Transitions": [transition]}, evidence=SCHEMA_DESCRIPTION
         ),
-        "LifecycleConfiguration.Rules.*.Transitions": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "LifecycleConfiguration.Rules.*.Transitions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
         "LoggingConfiguration": Prop(
-            rules.logging, at="logging", empty={}, users_own=True, write=writes.LOGGING, evidence=RECORDED
+            rules.logging,
+            response_path="logging",
+            empty={},
+            never_defaulted=True,
+            write=writes.LOGGING,
+            evidence=RECORDED,
         ),
         **{name: prop for name, prop in metadata.PROPERTIES.items() if name.startswith("Metadata")},
         "MetricsConfigurations": Prop(
-            each(rules.metrics),
-            at="metrics",
+            map_items(rules.metrics),
+            response_path="metrics",
             empty=[],
-            kind=Keyed(("Id",)),
+            kind=KeyedList(("Id",)),
             write=writes.BY_ID,
             evidence="PutBucketMetricsConfiguration reference",
         ),
         "NotificationConfiguration": Prop(
-            notifications,
-            at="notifications",
+            convert_notifications,
+            response_path="notifications",
             write=writes.NOTIFICATIONS,
-            warn=Caution("notifications that are not in the baseline are removed", writes.loses_entries),
+            warn=RevertWarning(
+                "notifications that are not in the baseline are removed", writes.removes_notifications
+            ),
         ),
-        "NotificationConfiguration.EventBridgeConfiguration": Prop(owned_by=switched_by_custom_resource),
+        "NotificationConfiguration.EventBridgeConfiguration": Prop(owned_by=find_custom_event_bridge_config),
         **{
             f"NotificationConfiguration.{kind}Configurations": Prop(
-                owned_by=set_by_custom_resource(member, arn),
-                kind=Kind.SET,
+                owned_by=build_custom_notification_finder(field, arn),
+                kind=ComparisonKind.SET,
                 evidence="FilterRule reference: filters cannot overlap",
             )
-            for kind, member, arn in (
+            for kind, field, arn in (
                 ("Lambda", "Function", "LambdaFunctionArn"),
                 ("Queue", "Queue", "QueueArn"),
                 ("Topic", "Topic", "TopicArn"),
@@ -260,71 +311,78 @@ BUCKET = ResourceType(
         },
         "ObjectLockConfiguration": Prop(
             rules.object_lock,
-            at="lock",
+            response_path="lock",
             empty={},
             write=writes.OBJECT_LOCK,
             unset=ABSENT,
-            refuse=Caution("Object Lock cannot be disabled", writes.unlocks),
+            refuse=RevertWarning("Object Lock cannot be disabled", writes.disables_object_lock),
             warn="the default retention of new objects changes",
         ),
         "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
-        "ObjectLockEnabled": Prop(lambda state: state == "Enabled", at="lock.ObjectLockEnabled"),
+        "ObjectLockEnabled": Prop(lambda state: state == "Enabled", response_path="lock.ObjectLockEnabled"),
         "OwnershipControls": Prop(
-            _rules_in("Rules", pick("ObjectOwnership")),
-            at="ownership",
+            _wrap_rules("Rules", pick("ObjectOwnership")),
+            response_path="ownership",
             empty={"Rules": []},
-            filled={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
-            warn=Caution("ACLs are enabled and can grant access", writes.allows_acls),
+            initial_value={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
+            warn=RevertWarning("ACLs are enabled and can grant access", writes.allows_acls),
             evidence=RECORDED,
         ),
-        "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.NO_OWNERSHIP),
+        "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.DELETE_OWNERSHIP),
         "PublicAccessBlockConfiguration": Prop(
-            completed(_NOTHING_BLOCKED),
-            at="access",
+            pick_with_defaults(_NOTHING_BLOCKED),
+            response_path="access",
             empty=_NOTHING_BLOCKED,
-            filled=dict.fromkeys(_NOTHING_BLOCKED, True),
+            initial_value=dict.fromkeys(_NOTHING_BLOCKED, True),
             write=writes.PUBLIC_ACCESS,
             unset=ABSENT,
-            refuse=Caution(
+            refuse=RevertWarning(
                 "the baseline has no Block Public Access settings, and removing the current ones could "
                 "make the bucket public",
-                writes.opens_wholly,
+                writes.removes_public_access_block,
             ),
-            warn=Caution("public access that is currently blocked becomes possible", writes.opens),
+            warn=RevertWarning(
+                "public access that is currently blocked becomes possible", writes.weakens_public_access_block
+            ),
             evidence=RECORDED,
         ),
         "ReplicationConfiguration": Prop(
             rules.replication,
-            at="replication",
+            response_path="replication",
             empty={},
-            users_own=True,
+            never_defaulted=True,
             write=writes.REPLICATION,
             warn="the set of replicated objects changes",
             evidence=RECORDED,
         ),
         "ReplicationConfiguration.Rules": Prop(
-            kind=Kind.SET, write=writes.REPLICATION, remove=writes.NO_REPLICATION, evidence=TERRAFORM
+            kind=ComparisonKind.SET,
+            write=writes.REPLICATION,
+            remove=writes.DELETE_REPLICATION,
+            evidence=TERRAFORM,
         ),
-        "Tags": Prop(tag_list, at="tags", empty=[], write=writes.TAGS),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=writes.TAGS),
         "VersioningConfiguration": Prop(
-            holding("Status"),
-            at="versioning.Status",
+            wrap_in("Status"),
+            response_path="versioning.Status",
             default={"Status": "Suspended"},
             empty={"Status": "Suspended"},
             write=(writes.VERSIONING_ON, writes.VERSIONING_OFF),
-            send=as_is,
-            evidence=DEPLOY_TOOL,
+            serialize=as_is,
+            evidence=CDKD_READER,
         ),
         "VersioningConfiguration.Status": Prop(
-            warn=Caution("overwritten and deleted objects can no longer be restored", becomes("Suspended"))
+            warn=RevertWarning(
+                "overwritten and deleted objects can no longer be restored", becomes("Suspended")
+            )
         ),
         "WebsiteConfiguration": Prop(
             rules.website,
-            at="website",
+            response_path="website",
             empty={},
-            users_own=True,
+            never_defaulted=True,
             write=writes.WEBSITE,
-            remove=writes.NO_WEBSITE,
+            remove=writes.DELETE_WEBSITE,
             evidence=RECORDED,
         ),
     },

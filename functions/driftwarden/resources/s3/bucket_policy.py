@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from driftwarden.model import ABSENT
 from driftwarden.regex import regex
-from driftwarden.resources.answers import dig
-from driftwarden.resources.contexts import Reading
+from driftwarden.resources.answers import get_path
+from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import json_document
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
@@ -18,27 +18,27 @@ _ORIGIN_ACCESS_IDENTITY: Final = regex(
 _UNIQUE_ID: Final = regex(r"A[A-Z0-9]{15,}")
 
 
-def _document(reading: Reading) -> Any:
-    document = json_document(reading.get("main"))
+def _read_document(context: ResourceRead) -> Any:
+    document = json_document(context.get("main"))
     statements = document.get("Statement") if isinstance(document, dict) else None
     if isinstance(statements, dict):
-        return {**document, "Statement": _repaired(statements, reading)}
+        return {**document, "Statement": _restore_canonical_user(statements, context)}
     if isinstance(statements, list):
-        return {**document, "Statement": [_repaired(s, reading) for s in statements]}
+        return {**document, "Statement": [_restore_canonical_user(s, context) for s in statements]}
     return document
 
 
-def _repaired(statement: Mapping[str, Any], reading: Reading) -> Mapping[str, Any]:
+def _restore_canonical_user(statement: Mapping[str, Any], context: ResourceRead) -> Mapping[str, Any]:
     """Undo S3's rewrite of a canonical user to an ARN, or to a unique id after deletion."""
-    principal = dig(statement, "Principal.AWS")
+    principal = get_path(statement, "Principal.AWS")
     if not isinstance(principal, str):
         return statement
     identity = _ORIGIN_ACCESS_IDENTITY.fullmatch(principal)
     user: Any = ABSENT
     if identity:
-        user = _canonical_user_of(identity.group(1), reading)
+        user = _resolve_canonical_user(identity.group(1), context)
     elif _UNIQUE_ID.fullmatch(principal):
-        user = _canonical_user_in_template(statement, reading)
+        user = _find_canonical_user_in_template(statement, context)
     if user is ABSENT:
         return statement
     others = {kind: value for kind, value in statement["Principal"].items() if kind != "AWS"}
@@ -49,8 +49,8 @@ _CANONICAL_USERS: Final[dict[str, str]] = {}
 """Cache by origin access identity. Canonical users never change, and CloudFront's rate limit is low."""
 
 
-def _canonical_user_of(identity: str, reading: Reading) -> Any:
-    for sibling in reading.siblings.values():
+def _resolve_canonical_user(identity: str, context: ResourceRead) -> Any:
+    for sibling in context.siblings.values():
         if (
             sibling.resource_type == "AWS::CloudFront::CloudFrontOriginAccessIdentity"
             and sibling.physical_id == identity
@@ -59,21 +59,21 @@ def _canonical_user_of(identity: str, reading: Reading) -> Any:
             return sibling.attributes["S3CanonicalUserId"]
     if identity in _CANONICAL_USERS:
         return _CANONICAL_USERS[identity]
-    answer = reading.call(
+    response = context.call(
         "GetCloudFrontOriginAccessIdentity",
         {"Id": identity},
-        absent=("NoSuchCloudFrontOriginAccessIdentity",),
+        not_configured_codes=("NoSuchCloudFrontOriginAccessIdentity",),
     )
-    user = dig(answer, "CloudFrontOriginAccessIdentity.S3CanonicalUserId")
+    user = get_path(response, "CloudFrontOriginAccessIdentity.S3CanonicalUserId")
     if user is not ABSENT:
         _CANONICAL_USERS[identity] = user
     return user
 
 
-def _canonical_user_in_template(statement: Mapping[str, Any], reading: Reading) -> Any:
-    declared = reading.get("props.PolicyDocument.Statement", [])
+def _find_canonical_user_in_template(statement: Mapping[str, Any], context: ResourceRead) -> Any:
+    declared = context.get("props.PolicyDocument.Statement", [])
     users = [
-        dig(candidate, "Principal.CanonicalUser")
+        get_path(candidate, "Principal.CanonicalUser")
         for candidate in ([declared] if isinstance(declared, dict) else declared)
         if all(candidate.get(part) == statement.get(part) for part in ("Effect", "Action", "Resource"))
     ]
@@ -86,16 +86,16 @@ _BUCKET_POLICY = Write("PutBucketPolicy", {"Bucket": "{id}"})
 BUCKET_POLICY = ResourceType(
     name="AWS::S3::BucketPolicy",
     service="s3",
-    gone=("NoSuchBucket", "NoSuchBucketPolicy"),
-    calls=(Call("GetBucketPolicy", {"Bucket": "{id}"}, at="Policy"),),
-    more=(Call("GetCloudFrontOriginAccessIdentity", service="cloudfront"),),
+    not_found_codes=("NoSuchBucket", "NoSuchBucketPolicy"),
+    calls=(Call("GetBucketPolicy", {"Bucket": "{id}"}, result_path="Policy"),),
+    extra_read_calls=(Call("GetCloudFrontOriginAccessIdentity", service="cloudfront"),),
     properties={
-        "Bucket": Prop(read=lambda reading: reading.id),
+        "Bucket": Prop(read=lambda context: context.id),
         "PolicyDocument": Prop(
-            read=_document,
+            read=_read_document,
             write=_BUCKET_POLICY,
-            to="Policy",
-            send=json_document,
+            request_path="Policy",
+            serialize=json_document,
             warn="access to the bucket changes",
         ),
     },

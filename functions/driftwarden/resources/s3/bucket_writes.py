@@ -10,105 +10,111 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.resources.contexts import Update
-from driftwarden.resources.convert import Convert, Converter, back
+from driftwarden.resources.contexts import ResourceUpdate
+from driftwarden.resources.convert import Converter, ConvertFunction, to_request_value
 from driftwarden.resources.s3 import rules
 from driftwarden.resources.s3.metadata import ABAC
 from driftwarden.resources.s3.notifications import TARGETS
-from driftwarden.resources.spec import AnyWrite, By, Write
+from driftwarden.resources.spec import AnyWrite, CustomWrite, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
 
 
-def _kept(made: Mapping[str, Any], live: Mapping[str, Any], seen: Mapping[str, Any]) -> dict[str, Any]:
+def _merge_unmodeled_fields(
+    request: Mapping[str, Any], live: Mapping[str, Any], round_tripped: Mapping[str, Any]
+) -> dict[str, Any]:
     """Add to `request` the fields of `live` that a round trip through CloudFormation's format loses."""
-    merged = dict(made)
+    merged = dict(request)
     for name, value in live.items():
-        if name not in seen:
+        if name not in round_tripped:
             if name != "And":
                 merged.setdefault(name, value)
         elif isinstance(value, Mapping) and isinstance(merged.get(name), Mapping):
-            merged[name] = _kept(merged[name], value, seen[name])
+            merged[name] = _merge_unmodeled_fields(merged[name], value, round_tripped[name])
     return merged
 
 
-def _request(desired: Any, live: Any, convert: Convert) -> Any:
+def _serialize_config(desired: Any, live: Any, convert: ConvertFunction) -> Any:
     """Convert a baseline value to the API format, preserving unmodeled live fields."""
-    made = back(convert, desired)
-    return made if live is ABSENT else _kept(made, live, back(convert, convert(live)))
+    result = to_request_value(convert, desired)
+    return (
+        result
+        if live is ABSENT
+        else _merge_unmodeled_fields(result, live, to_request_value(convert, convert(live)))
+    )
 
 
-def _rules(desired: list[Any], live: list[Any], convert: Convert) -> Iterator[Any]:
+def _serialize_rules(desired: list[Any], live: list[Any], convert: ConvertFunction) -> Iterator[Any]:
     for rule in desired:
         same = next((other for other in live if convert(other) == rule), ABSENT)
-        yield _request(rule, _twin(rule, live), convert) if same is ABSENT else same
+        yield _serialize_config(rule, _find_live_rule(rule, live), convert) if same is ABSENT else same
 
 
-def _twin(rule: Mapping[str, Any], live: list[Any]) -> Any:
+def _find_live_rule(rule: Mapping[str, Any], live: list[Any]) -> Any:
     """Return the live rule with the same id, or ABSENT."""
     name = rule.get("Id")
     return next((other for other in live if name and name in (other.get("ID"), other.get("Id"))), ABSENT)
 
 
-def _lifecycle(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _build_lifecycle_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the request, or `{}` if no rules remain and a delete call is needed instead."""
     live = update.get("lifecycle.Rules", [])
-    wanted = update.wanted("LifecycleConfiguration.Rules")
-    if wanted in (ABSENT, []):
+    desired = update.get_desired("LifecycleConfiguration.Rules")
+    if desired in (ABSENT, []):
         return {}
-    made = list(_rules(wanted, live, rules.lifecycle_rule))
-    if any(rule.get("Filter") for rule in made):
-        made = [rule if rule in live else _filtered(rule) for rule in made]
-    size = update.wanted("LifecycleConfiguration.TransitionDefaultMinimumObjectSize")
+    result = list(_serialize_rules(desired, live, rules.lifecycle_rule))
+    if any(rule.get("Filter") for rule in result):
+        result = [rule if rule in live else _move_prefix_to_filter(rule) for rule in result]
+    size = update.get_desired("LifecycleConfiguration.TransitionDefaultMinimumObjectSize")
     size = update.get("lifecycle.TransitionDefaultMinimumObjectSize") if size is ABSENT else size
     request |= {} if size is ABSENT else {"TransitionDefaultMinimumObjectSize": size}
-    return {**request, "LifecycleConfiguration": {"Rules": made}}
+    return {**request, "LifecycleConfiguration": {"Rules": result}}
 
 
-def _filtered(rule: dict[str, Any]) -> dict[str, Any]:
+def _move_prefix_to_filter(rule: dict[str, Any]) -> dict[str, Any]:
     """Move Prefix into Filter, since a configuration cannot mix the two forms."""
     rest = {name: value for name, value in rule.items() if name != "Prefix"}
     return {**rest, "Filter": {"Prefix": rule["Prefix"]}} if "Prefix" in rule else rule
 
 
-def _logging(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _build_logging_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the request, preserving target grants. An empty status disables logging."""
-    wanted = update.desired.get("LoggingConfiguration")
+    desired = update.desired.get("LoggingConfiguration")
     live = update.get("logging")
-    status = {"LoggingEnabled": _request(wanted, live, rules.logging)} if wanted else {}
+    status = {"LoggingEnabled": _serialize_config(desired, live, rules.logging)} if desired else {}
     return {**request, "BucketLoggingStatus": status}
 
 
-def _replication(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _build_replication_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the request, preserving ExistingObjectReplication, which templates cannot set."""
-    wanted = update.desired.get("ReplicationConfiguration")
-    if not wanted or not wanted.get("Rules"):
+    desired = update.desired.get("ReplicationConfiguration")
+    if not desired or not desired.get("Rules"):
         return {}
     live = update.get("replication", {})
-    made = {
-        **back(rules.replication, wanted),
-        "Rules": list(_rules(wanted["Rules"], live.get("Rules", []), rules.replication_rule)),
+    result = {
+        **to_request_value(rules.replication, desired),
+        "Rules": list(_serialize_rules(desired["Rules"], live.get("Rules", []), rules.replication_rule)),
     }
-    return {**request, "ReplicationConfiguration": made}
+    return {**request, "ReplicationConfiguration": result}
 
 
-def _notifications(update: Update, request: dict[str, Any]) -> dict[str, Any]:
+def _build_notifications_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build a request with all notification types, since S3 removes omitted ones."""
-    wanted = update.desired.get("NotificationConfiguration") or {}
-    made: dict[str, Any] = {}
-    for name, member, convert in TARGETS:
-        live = update.get(f"notifications.{member}", [])
-        entries = list(_rules(wanted.get(name, []), live, convert))
+    desired = update.desired.get("NotificationConfiguration") or {}
+    result: dict[str, Any] = {}
+    for name, field, convert in TARGETS:
+        live = update.get(f"notifications.{field}", [])
+        entries = list(_serialize_rules(desired.get(name, []), live, convert))
         if entries:
-            made[member] = entries
-    if _to_event_bridge(update, wanted):
-        made["EventBridgeConfiguration"] = {}
-    return {**request, "NotificationConfiguration": made}
+            result[field] = entries
+    if _enables_event_bridge(update, desired):
+        result["EventBridgeConfiguration"] = {}
+    return {**request, "NotificationConfiguration": result}
 
 
-def _to_event_bridge(update: Update, wanted: Mapping[str, Any]) -> bool:
-    if "EventBridgeConfiguration" in wanted:
-        return (wanted["EventBridgeConfiguration"] or {}).get("EventBridgeEnabled") in (True, "true")
+def _enables_event_bridge(update: ResourceUpdate, desired: Mapping[str, Any]) -> bool:
+    if "EventBridgeConfiguration" in desired:
+        return (desired["EventBridgeConfiguration"] or {}).get("EventBridgeEnabled") in (True, "true")
     return update.get("notifications.EventBridgeConfiguration") is not ABSENT
 
 
@@ -120,66 +126,77 @@ _BY_ID: Final[Mapping[str, tuple[str, Converter]]] = {
 }
 
 
-def _set_by_id(update: Update) -> None:
+def _set_by_id(update: ResourceUpdate) -> None:
     """Put or delete the metrics, analytics, tiering and inventory configurations that differ."""
-    for kind, (answer, convert) in _BY_ID.items():
+    for kind, (result_key, convert) in _BY_ID.items():
         if not update.differs(f"{kind}Configurations"):
             continue
-        wrong, extra = update.entries(f"{kind}Configurations", "Id")
-        live = update.get(answer, [])
-        for entry in wrong:
-            made = _request(entry, _twin(entry, live), convert)
+        changed, extra = update.diff_entries(f"{kind}Configurations", "Id")
+        live = update.get(result_key, [])
+        for entry in changed:
+            result = _serialize_config(entry, _find_live_rule(entry, live), convert)
             name = {"Bucket": update.id, "Id": entry["Id"]}
-            update.call(f"PutBucket{kind}Configuration", {**name, f"{kind}Configuration": made})
+            update.call(f"PutBucket{kind}Configuration", {**name, f"{kind}Configuration": result})
         for entry in extra:
             update.call(f"DeleteBucket{kind}Configuration", {"Bucket": update.id, "Id": entry["Id"]})
 
 
-def _set_tags(update: Update) -> None:
+def _set_tags(update: ResourceUpdate) -> None:
     """Replace the tag set, keeping AWS system tags as S3 requires."""
-    wrong, extra = update.tag_changes()
-    gone = {*wrong, *extra}
-    tags = [tag for tag in update.get("tags", []) if tag["Key"] not in gone]
-    tags += [{"Key": key, "Value": value} for key, value in sorted(wrong.items())]
+    changed, extra = update.diff_tags()
+    stale_keys = {*changed, *extra}
+    tags = [tag for tag in update.get("tags", []) if tag["Key"] not in stale_keys]
+    tags += [{"Key": key, "Value": value} for key, value in sorted(changed.items())]
     if tags:
         update.call("PutBucketTagging", {"Bucket": update.id, "Tagging": {"TagSet": tags}})
     else:
         update.call("DeleteBucketTagging", {"Bucket": update.id})
 
 
-def _enables(update: Update) -> bool:
-    return bool(update.wanted("VersioningConfiguration.Status") == "Enabled")
+def _enables_versioning(update: ResourceUpdate) -> bool:
+    return bool(update.get_desired("VersioningConfiguration.Status") == "Enabled")
 
 
-def _put(operation: str, action: str, **how: Any) -> Write:
-    return Write(operation, _BUCKET, action=f"s3:{action}", **how)
+def _build_write(operation: str, action: str, **options: Any) -> Write:
+    return Write(operation, _BUCKET, action=f"s3:{action}", **options)
 
 
-PUBLIC_ACCESS: Final = _put("PutPublicAccessBlock", "PutBucketPublicAccessBlock")
-VERSIONING_ON: Final = Write("PutBucketVersioning", _BUCKET, when=_enables)
-OWNERSHIP: Final = _put("PutBucketOwnershipControls", "PutBucketOwnershipControls")
-NO_OWNERSHIP: Final = _put("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
-ENCRYPTION: Final = _put("PutBucketEncryption", "PutEncryptionConfiguration")
-NO_ENCRYPTION: Final = _put("DeleteBucketEncryption", "PutEncryptionConfiguration")
-LIFECYCLE: Final = _put(
-    "PutBucketLifecycleConfiguration", "PutLifecycleConfiguration", style="bare", complete=_lifecycle
+PUBLIC_ACCESS: Final = _build_write("PutPublicAccessBlock", "PutBucketPublicAccessBlock")
+VERSIONING_ON: Final = Write("PutBucketVersioning", _BUCKET, when=_enables_versioning)
+OWNERSHIP: Final = _build_write("PutBucketOwnershipControls", "PutBucketOwnershipControls")
+DELETE_OWNERSHIP: Final = _build_write("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
+ENCRYPTION: Final = _build_write("PutBucketEncryption", "PutEncryptionConfiguration")
+DELETE_ENCRYPTION: Final = _build_write("DeleteBucketEncryption", "PutEncryptionConfiguration")
+LIFECYCLE: Final = _build_write(
+    "PutBucketLifecycleConfiguration",
+    "PutLifecycleConfiguration",
+    style="bare",
+    finalize_request=_build_lifecycle_request,
 )
-NO_LIFECYCLE: Final = _put("DeleteBucketLifecycle", "PutLifecycleConfiguration")
-CORS: Final = _put("PutBucketCors", "PutBucketCORS")
-NO_CORS: Final = _put("DeleteBucketCors", "PutBucketCORS")
-WEBSITE: Final = _put("PutBucketWebsite", "PutBucketWebsite")
-NO_WEBSITE: Final = _put("DeleteBucketWebsite", "DeleteBucketWebsite")
-LOGGING: Final = _put("PutBucketLogging", "PutBucketLogging", style="bare", complete=_logging)
-NOTIFICATIONS: Final = _put(
-    "PutBucketNotificationConfiguration", "PutBucketNotification", style="bare", complete=_notifications
+DELETE_LIFECYCLE: Final = _build_write("DeleteBucketLifecycle", "PutLifecycleConfiguration")
+CORS: Final = _build_write("PutBucketCors", "PutBucketCORS")
+DELETE_CORS: Final = _build_write("DeleteBucketCors", "PutBucketCORS")
+WEBSITE: Final = _build_write("PutBucketWebsite", "PutBucketWebsite")
+DELETE_WEBSITE: Final = _build_write("DeleteBucketWebsite", "DeleteBucketWebsite")
+LOGGING: Final = _build_write(
+    "PutBucketLogging", "PutBucketLogging", style="bare", finalize_request=_build_logging_request
 )
-REPLICATION: Final = _put(
-    "PutBucketReplication", "PutReplicationConfiguration", style="bare", complete=_replication
+NOTIFICATIONS: Final = _build_write(
+    "PutBucketNotificationConfiguration",
+    "PutBucketNotification",
+    style="bare",
+    finalize_request=_build_notifications_request,
 )
-NO_REPLICATION: Final = _put("DeleteBucketReplication", "PutReplicationConfiguration")
-OBJECT_LOCK: Final = _put("PutObjectLockConfiguration", "PutBucketObjectLockConfiguration")
-ACCELERATION: Final = _put("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
-BY_ID: Final = By(
+REPLICATION: Final = _build_write(
+    "PutBucketReplication",
+    "PutReplicationConfiguration",
+    style="bare",
+    finalize_request=_build_replication_request,
+)
+DELETE_REPLICATION: Final = _build_write("DeleteBucketReplication", "PutReplicationConfiguration")
+OBJECT_LOCK: Final = _build_write("PutObjectLockConfiguration", "PutBucketObjectLockConfiguration")
+ACCELERATION: Final = _build_write("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
+BY_ID: Final = CustomWrite(
     _set_by_id,
     tuple(
         Write(f"{verb}Bucket{kind}Configuration", action=f"s3:Put{kind}Configuration")
@@ -187,29 +204,31 @@ BY_ID: Final = By(
         for verb in ("Put", "Delete")
     ),
 )
-TAGS: Final = By(
+TAGS: Final = CustomWrite(
     _set_tags,
     tuple(Write(f"{verb}BucketTagging", action="s3:PutBucketTagging") for verb in ("Put", "Delete")),
 )
-VERSIONING_OFF: Final = Write("PutBucketVersioning", _BUCKET, when=lambda update: not _enables(update))
+VERSIONING_OFF: Final = Write(
+    "PutBucketVersioning", _BUCKET, when=lambda update: not _enables_versioning(update)
+)
 
 WRITES: Final[tuple[AnyWrite, ...]] = (
     PUBLIC_ACCESS,
     VERSIONING_ON,
     OWNERSHIP,
-    NO_OWNERSHIP,
+    DELETE_OWNERSHIP,
     ENCRYPTION,
-    NO_ENCRYPTION,
+    DELETE_ENCRYPTION,
     LIFECYCLE,
-    NO_LIFECYCLE,
+    DELETE_LIFECYCLE,
     CORS,
-    NO_CORS,
+    DELETE_CORS,
     WEBSITE,
-    NO_WEBSITE,
+    DELETE_WEBSITE,
     LOGGING,
     NOTIFICATIONS,
     REPLICATION,
-    NO_REPLICATION,
+    DELETE_REPLICATION,
     OBJECT_LOCK,
     ACCELERATION,
     BY_ID,
@@ -220,34 +239,34 @@ WRITES: Final[tuple[AnyWrite, ...]] = (
 """Writes in execution order. Replication needs versioning, which is enabled early and suspended last."""
 
 
-def opens(desired: Any, live: Any) -> bool:
+def weakens_public_access_block(desired: Any, live: Any) -> bool:
     """Return whether the revert disables an active Block Public Access setting."""
     return isinstance(live, Mapping) and any(
         live[name] and not (desired.get(name) if isinstance(desired, Mapping) else None) for name in live
     )
 
 
-def opens_wholly(desired: Any, live: Any) -> bool:
+def removes_public_access_block(desired: Any, live: Any) -> bool:
     """Return whether the revert disables all Block Public Access settings.
 
     cdkd also records all settings as false for a bucket without this configuration.
     """
     blocks = isinstance(desired, Mapping) and any(desired.values())
-    return not blocks and opens(desired, live)
+    return not blocks and weakens_public_access_block(desired, live)
 
 
-def expires(desired: Any, live: Any) -> bool:
+def adds_expiration(desired: Any, live: Any) -> bool:
     """Return whether the revert adds or changes a lifecycle rule that expires objects."""
-    before = _rules_of(live)
-    return any(rule not in before and any("Expir" in name for name in rule) for rule in _rules_of(desired))
+    before = _get_rules(live)
+    return any(rule not in before and any("Expir" in name for name in rule) for rule in _get_rules(desired))
 
 
-def _rules_of(configuration: Any) -> list[Any]:
+def _get_rules(configuration: Any) -> list[Any]:
     found = configuration.get("Rules") if isinstance(configuration, Mapping) else None
     return found if isinstance(found, list) else []
 
 
-def loses_entries(desired: Any, live: Any) -> bool:
+def removes_notifications(desired: Any, live: Any) -> bool:
     """Return whether a live notification is missing from the baseline."""
     return isinstance(live, Mapping) and any(
         entry not in (desired.get(name) or [] if isinstance(desired, Mapping) else [])
@@ -258,9 +277,9 @@ def loses_entries(desired: Any, live: Any) -> bool:
 
 
 def allows_acls(desired: Any, live: Any) -> bool:
-    return _rules_of(desired) != [{"ObjectOwnership": "BucketOwnerEnforced"}]
+    return _get_rules(desired) != [{"ObjectOwnership": "BucketOwnerEnforced"}]
 
 
-def unlocks(desired: Any, live: Any) -> bool:
+def disables_object_lock(desired: Any, live: Any) -> bool:
     """Return whether the baseline has Object Lock disabled."""
     return not (isinstance(desired, Mapping) and desired.get("ObjectLockEnabled"))

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.resources.caution import Caution, becomes
-from driftwarden.resources.contexts import declares
-from driftwarden.resources.convert import Convert, pick
-from driftwarden.resources.sources import EXPERIENCE
+from driftwarden.resources.caution import RevertWarning, becomes
+from driftwarden.resources.contexts import template_declares
+from driftwarden.resources.convert import ConvertFunction, pick
+from driftwarden.resources.sources import UNDOCUMENTED
 from driftwarden.resources.spec import Call, Prop, Write
 
 ABAC: Final = Write("PutBucketAbac", {"Bucket": "{id}"})
@@ -19,19 +19,31 @@ _RESULT: Final = "GetBucketMetadataConfigurationResult.MetadataConfigurationResu
 _TABLE_RESULT: Final = "GetBucketMetadataTableConfigurationResult.MetadataTableConfigurationResult"
 
 
-def _declared(operation: str, name: str, at: str, into: str, *absent: str) -> Call:
+def _build_call_if_declared(
+    operation: str, name: str, result_path: str, result_key: str, *not_configured_codes: str
+) -> Call:
     return Call(
-        operation, {"Bucket": "{id}"}, at=at, into=into, absent=absent, gone=False, when=declares(name)
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=result_key,
+        not_configured_codes=not_configured_codes,
+        detects_deletion=False,
+        when=template_declares(name),
     )
 
 
-def calls(not_here: tuple[str, ...]) -> tuple[Call, ...]:
+def build_calls(unsupported_codes: tuple[str, ...]) -> tuple[Call, ...]:
     """Build the ABAC and metadata read calls, treating `unsupported_codes` as not configured."""
-    missing = ("MetadataConfigurationNotFound", *not_here)
+    missing = ("MetadataConfigurationNotFound", *unsupported_codes)
     return (
-        _declared("GetBucketAbac", "AbacStatus", "AbacStatus.Status", "abac", *not_here),
-        _declared("GetBucketMetadataConfiguration", "MetadataConfiguration", _RESULT, "metadata", *missing),
-        _declared(
+        _build_call_if_declared(
+            "GetBucketAbac", "AbacStatus", "AbacStatus.Status", "abac", *unsupported_codes
+        ),
+        _build_call_if_declared(
+            "GetBucketMetadataConfiguration", "MetadataConfiguration", _RESULT, "metadata", *missing
+        ),
+        _build_call_if_declared(
             "GetBucketMetadataTableConfiguration",
             "MetadataTableConfiguration",
             _TABLE_RESULT,
@@ -41,29 +53,29 @@ def calls(not_here: tuple[str, ...]) -> tuple[Call, ...]:
     )
 
 
-def _table(kind: str, *names: str) -> tuple[str, Convert]:
+def _build_table_field(kind: str, *names: str) -> tuple[str, ConvertFunction]:
     return f"{kind}TableConfigurationResult", pick("TableArn", "TableName", *names)
 
 
 _METADATA: Final = pick(
     Destination=("DestinationResult", pick("TableBucketArn", "TableBucketType", "TableNamespace")),
-    AnnotationTableConfiguration=_table("Annotation", "ConfigurationState", "Role"),
-    InventoryTableConfiguration=_table("Inventory", "ConfigurationState"),
-    JournalTableConfiguration=_table("Journal", "RecordExpiration"),
+    AnnotationTableConfiguration=_build_table_field("Annotation", "ConfigurationState", "Role"),
+    InventoryTableConfiguration=_build_table_field("Inventory", "ConfigurationState"),
+    JournalTableConfiguration=_build_table_field("Journal", "RecordExpiration"),
 )
 _DESTINATION: Final = pick("TableArn", "TableBucketArn", "TableName", "TableNamespace")
 
 PROPERTIES: Final = {
     "AbacStatus": Prop(
-        at="abac",
+        response_path="abac",
         default="Disabled",
         write=ABAC,
-        to="AbacStatus.Status",
-        warn=Caution("tag-based access control is disabled", becomes("Disabled")),
-        evidence=EXPERIENCE,
+        request_path="AbacStatus.Status",
+        warn=RevertWarning("tag-based access control is disabled", becomes("Disabled")),
+        evidence=UNDOCUMENTED,
     ),
-    "MetadataConfiguration": Prop(_METADATA, at="metadata"),
+    "MetadataConfiguration": Prop(_METADATA, response_path="metadata"),
     "MetadataTableConfiguration": Prop(
-        pick(S3TablesDestination=("S3TablesDestinationResult", _DESTINATION)), at="metadataTable"
+        pick(S3TablesDestination=("S3TablesDestinationResult", _DESTINATION)), response_path="metadataTable"
     ),
 }

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.comparing import Kind
+from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.sources import TERRAFORM
 from driftwarden.resources.spec import Prop, ResourceType
 
 MULTI_REGION_ACCESS_POINT = ResourceType(
     name="AWS::S3::MultiRegionAccessPoint",
     properties={
-        "Regions": Prop(kind=Kind.SET, evidence=TERRAFORM),
+        "Regions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
     },
 )
 

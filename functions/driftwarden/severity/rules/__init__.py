@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
-from driftwarden.severity.rule import Rule
+from driftwarden.severity.rule import BuiltinRule
 from driftwarden.severity.rules import (
     access,
     behaviour,
@@ -30,6 +30,6 @@ RULES: Final = (
 
 
 @cache
-def rules_for(resource_type: str) -> tuple[Rule, ...]:
+def get_severity_rules(resource_type: str) -> tuple[BuiltinRule, ...]:
     """Return the rules that apply to a resource type."""
-    return tuple(rule for rule in RULES if rule.concerns(resource_type))
+    return tuple(rule for rule in RULES if rule.matches_type(resource_type))

@@ -4,111 +4,121 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Level
-from driftwarden.severity.rule import Rule, becomes, came, changed, either, gone, higher, leaves, replaced
+from driftwarden.model import SeverityLevel
+from driftwarden.severity.rule import (
+    BuiltinRule,
+    becomes,
+    becomes_set,
+    becomes_unset,
+    changes_from,
+    increases,
+    is_changed,
+    is_replaced,
+    match_any,
+)
 
 RULES: Final = (
-    Rule(
+    BuiltinRule(
         id="A-BOUND",
         types="IAM::Role IAM::User",
         paths="PermissionsBoundary",
-        when=either(gone, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="the permissions boundary was removed or replaced",
     ),
-    Rule(
+    BuiltinRule(
         id="A-SESS",
         types="IAM::Role",
         paths="MaxSessionDuration",
-        when=higher,
-        level=Level.LOW,
+        when=increases,
+        level=SeverityLevel.LOW,
         reason="role sessions last longer",
     ),
-    Rule(
+    BuiltinRule(
         id="A-KEY",
         types="IAM::AccessKey",
         paths="Status",
         when=becomes("Active"),
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="an inactive access key was activated",
     ),
-    Rule(
+    BuiltinRule(
         id="A-GROUP",
         types="IAM::UserToGroupAddition IAM::Group IAM::User",
         paths="Users.* Groups.*",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="a user gains the group's permissions",
     ),
-    Rule(
+    BuiltinRule(
         id="A-OIDC",
         types="IAM::OIDCProvider",
         paths="ClientIdList.* ThumbprintList.* Url",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="another issuer or audience is trusted",
     ),
-    Rule(
+    BuiltinRule(
         id="A-INSTP",
         types="EC2::Instance IAM::InstanceProfile",
         paths="IamInstanceProfile Roles.*",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the instance role changed",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="I-MFA",
         types="Cognito::UserPool",
         paths="MfaConfiguration",
         when=becomes("OFF"),
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="MFA is not required",
         controls="Cognito.5",
     ),
-    Rule(
+    BuiltinRule(
         id="I-MFA",
         types="Cognito::UserPool",
         paths="MfaConfiguration",
-        when=leaves("ON"),
-        level=Level.MEDIUM,
+        when=changes_from("ON"),
+        level=SeverityLevel.MEDIUM,
         reason="MFA is not required",
         controls="Cognito.5",
     ),
-    Rule(
+    BuiltinRule(
         id="I-PWD",
         types="Cognito::UserPool",
         paths="Policies.PasswordPolicy.**",
-        when=changed,
-        level=Level.MEDIUM,
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
         reason="the password policy changed",
         controls="Cognito.3 IAM.7",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="I-THREAT",
         types="Cognito::UserPool",
         paths="UserPoolAddOns.AdvancedSecurityMode",
-        when=leaves("ENFORCED"),
-        level=Level.MEDIUM,
+        when=changes_from("ENFORCED"),
+        level=SeverityLevel.MEDIUM,
         reason="threat protection is not enforced",
         controls="Cognito.1",
     ),
-    Rule(
+    BuiltinRule(
         id="I-TRIG",
         types="Cognito::UserPool",
         paths="LambdaConfig.**",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the authentication Lambda triggers changed",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="I-APIKEY",
         types="AppSync::ApiKey",
         paths="Expires",
-        when=higher,
-        level=Level.MEDIUM,
+        when=increases,
+        level=SeverityLevel.MEDIUM,
         reason="the API key expires later",
     ),
 )

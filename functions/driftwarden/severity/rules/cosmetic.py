@@ -4,31 +4,31 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Level
-from driftwarden.severity.rule import Rule, changed
+from driftwarden.model import SeverityLevel
+from driftwarden.severity.rule import BuiltinRule, is_changed
 
-TAGS: Final = Rule(
+TAGS_RULE: Final = BuiltinRule(
     id="C-TEXT",
     types="*",
     paths="Tags Tags.** TagSet.** HostedZoneTags.** UserPoolTags.** FileSystemTags.** TagList.** **.Tags.**",
-    when=changed,
-    level=Level.LOW,
+    when=is_changed,
+    level=SeverityLevel.LOW,
     reason="metadata only",
-    both_ways=True,
+    symmetric=True,
 )
 
 RULES: Final = (
-    TAGS,
-    Rule(
+    TAGS_RULE,
+    BuiltinRule(
         id="C-TEXT",
         types="*",
         paths=(
             "**.Description **.Comment DisplayName AlarmDescription GroupDescription Tag.** "
             "HostedZoneConfig.Comment **.FriendlyName"
         ),
-        when=changed,
-        level=Level.LOW,
+        when=is_changed,
+        level=SeverityLevel.LOW,
         reason="metadata only",
-        both_ways=True,
+        symmetric=True,
     ),
 )

@@ -4,124 +4,124 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.severity.rule import (
-    Rule,
+    BuiltinRule,
     becomes,
-    came,
-    changed,
-    either,
-    fell,
-    gone,
-    leaves,
-    lower,
-    number,
-    off,
-    on,
-    replaced,
-    to_zero,
+    becomes_set,
+    becomes_unset,
+    becomes_zero,
+    changes_from,
+    decreases,
+    decreases_or_clears,
+    is_changed,
+    is_replaced,
+    match_any,
+    parse_number,
+    turns_off,
+    turns_on,
 )
 
-_RETENTION: Final = "BackupRetentionPeriod SnapshotRetentionLimit AutomatedSnapshotRetentionPeriod"
-_KEEPERS: Final = "RDS::* DocDB::* Neptune::* Redshift::* ElastiCache::*"
+_RETENTION_PATHS: Final = "BackupRetentionPeriod SnapshotRetentionLimit AutomatedSnapshotRetentionPeriod"
+_DATABASE_TYPES: Final = "RDS::* DocDB::* Neptune::* Redshift::* ElastiCache::*"
 _BACKUP_CONTROLS: Final = "RDS.11 DocumentDB.2 Neptune.5 Redshift.3 ElastiCache.1"
 
 
 def _expires_earlier(before: Any, after: Any) -> bool:
-    return lower(before, after) or (number(before) is None and number(after) is not None)
+    return decreases(before, after) or (parse_number(before) is None and parse_number(after) is not None)
 
 
 RULES: Final = (
-    Rule(
+    BuiltinRule(
         id="D-DEL",
         types="*",
         paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination DisableApiStop",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="deletion or stop protection is disabled",
         controls="RDS.7 RDS.8 DocumentDB.5 Neptune.4 DynamoDB.6 ELB.6 Cognito.6",
     ),
-    Rule(
+    BuiltinRule(
         id="D-BACKUP",
-        types=_KEEPERS,
-        paths=_RETENTION,
-        when=either(to_zero, gone),
-        level=Level.HIGH,
+        types=_DATABASE_TYPES,
+        paths=_RETENTION_PATHS,
+        when=match_any(becomes_zero, becomes_unset),
+        level=SeverityLevel.HIGH,
         reason="automated backups are disabled",
         controls=_BACKUP_CONTROLS,
     ),
-    Rule(
+    BuiltinRule(
         id="D-BACKUP",
-        types=_KEEPERS,
-        paths=_RETENTION,
-        when=lower,
-        level=Level.MEDIUM,
+        types=_DATABASE_TYPES,
+        paths=_RETENTION_PATHS,
+        when=decreases,
+        level=SeverityLevel.MEDIUM,
         reason="backup retention was shortened",
         controls=_BACKUP_CONTROLS,
     ),
-    Rule(
+    BuiltinRule(
         id="D-PITR",
         types="DynamoDB::*",
         paths="**.PointInTimeRecoveryEnabled",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="point-in-time recovery is disabled",
         controls="DynamoDB.2",
     ),
-    Rule(
+    BuiltinRule(
         id="D-PLAN",
         types="Backup::BackupPlan DLM::LifecyclePolicy",
         paths="**",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="backups may stop or expire earlier",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="D-VAULT",
         types="Backup::BackupVault",
         paths="LockConfiguration.**",
-        when=either(gone, lower),
-        level=Level.CRITICAL,
+        when=match_any(becomes_unset, decreases),
+        level=SeverityLevel.CRITICAL,
         reason="Vault Lock was weakened: backups can be deleted",
     ),
-    Rule(
+    BuiltinRule(
         id="D-EFS",
         types="EFS::FileSystem",
         paths="BackupPolicy.Status",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="automatic backups are disabled",
         controls="EFS.2",
     ),
-    Rule(
+    BuiltinRule(
         id="D-VERS",
         types="S3::Bucket",
         paths="VersioningConfiguration.Status",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="versioning is disabled: overwritten data is lost",
         controls="S3.14",
     ),
-    Rule(
+    BuiltinRule(
         id="D-LOCK",
         types="S3::Bucket",
         paths="ObjectLockConfiguration.** ObjectLockEnabled",
-        when=either(gone, lower, leaves("COMPLIANCE"), off),
-        level=Level.CRITICAL,
+        when=match_any(becomes_unset, decreases, changes_from("COMPLIANCE"), turns_off),
+        level=SeverityLevel.CRITICAL,
         reason="Object Lock was weakened: objects can be deleted",
         controls="S3.15",
     ),
-    Rule(
+    BuiltinRule(
         id="D-MFADEL",
         types="S3::Bucket",
         paths="**.MfaDelete **.MFADelete",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="MFA delete is disabled",
         controls="S3.20 CIS-2.1.2",
     ),
-    Rule(
+    BuiltinRule(
         id="D-LIFE",
         types="S3::Bucket",
         paths=(
@@ -129,80 +129,80 @@ RULES: Final = (
             "LifecycleConfiguration.**.ExpirationDate"
         ),
         when=_expires_earlier,
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="a lifecycle rule deletes objects earlier",
     ),
-    Rule(
+    BuiltinRule(
         id="D-REPL",
         types="S3::Bucket",
         paths="ReplicationConfiguration.**.Bucket ReplicationConfiguration.**.Account",
-        when=either(replaced, came),
-        level=Level.HIGH,
+        when=match_any(is_replaced, becomes_set),
+        level=SeverityLevel.HIGH,
         reason="objects are replicated to a new destination",
     ),
-    Rule(
+    BuiltinRule(
         id="D-REPL",
         types="S3::Bucket",
         paths="ReplicationConfiguration.**",
-        when=gone,
-        level=Level.MEDIUM,
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
         reason="replication settings were removed",
     ),
-    Rule(
+    BuiltinRule(
         id="D-TTL",
         types="DynamoDB::*",
         paths="TimeToLiveSpecification.Enabled",
-        when=on,
-        level=Level.HIGH,
+        when=turns_on,
+        level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",
     ),
-    Rule(
+    BuiltinRule(
         id="D-TTL",
         types="DynamoDB::*",
         paths="TimeToLiveSpecification.AttributeName",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="TTL changed: items may be deleted",
     ),
-    Rule(
+    BuiltinRule(
         id="D-STREAM",
         types="Kinesis::Stream",
         paths="RetentionPeriodHours",
-        when=fell,
-        level=Level.MEDIUM,
+        when=decreases_or_clears,
+        level=SeverityLevel.MEDIUM,
         reason="stream records expire earlier",
         controls="Kinesis.3",
     ),
-    Rule(
+    BuiltinRule(
         id="D-QUEUE",
         types="SQS::Queue",
         paths="MessageRetentionPeriod",
-        when=fell,
-        level=Level.MEDIUM,
+        when=decreases_or_clears,
+        level=SeverityLevel.MEDIUM,
         reason="messages expire earlier",
     ),
-    Rule(
+    BuiltinRule(
         id="D-QUEUE",
         types="SQS::Queue SNS::Subscription Lambda::Function",
         paths="RedrivePolicy.** RedrivePolicy DeadLetterConfig.**",
-        when=either(gone, replaced),
-        level=Level.MEDIUM,
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.MEDIUM,
         reason="dead-letter settings were removed or changed",
     ),
-    Rule(
+    BuiltinRule(
         id="D-SECRET",
         types="SecretsManager::Secret",
         paths="DeletedDate",
-        when=came,
-        level=Level.CRITICAL,
+        when=becomes_set,
+        level=SeverityLevel.CRITICAL,
         reason="the secret is scheduled for deletion",
     ),
-    Rule(
+    BuiltinRule(
         id="D-SECRET",
         types="SecretsManager::Secret SecretsManager::RotationSchedule",
         paths="RotationEnabled RotationRules.** RotationLambdaARN",
-        when=either(off, gone, becomes("false")),
-        level=Level.HIGH,
+        when=match_any(turns_off, becomes_unset, becomes("false")),
+        level=SeverityLevel.HIGH,
         reason="secret rotation is disabled",
         controls="SecretsManager.1",
     ),

@@ -4,200 +4,200 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.severity.rule import (
-    Rule,
+    BuiltinRule,
     becomes,
-    changed,
-    either,
-    fell,
-    gone,
-    higher,
-    leaves,
-    off,
-    replaced,
+    becomes_unset,
+    changes_from,
+    decreases_or_clears,
+    increases,
+    is_changed,
+    is_replaced,
+    match_any,
+    turns_off,
 )
 
 RULES: Final = (
-    Rule(
+    BuiltinRule(
         id="L-TRAIL",
         types="CloudTrail::Trail",
         paths="IsLogging",
-        when=off,
-        level=Level.CRITICAL,
+        when=turns_off,
+        level=SeverityLevel.CRITICAL,
         reason="API activity is no longer logged",
         controls="CloudTrail.1 CIS-3.1",
     ),
-    Rule(
+    BuiltinRule(
         id="L-TRAIL-CUT",
         types="CloudTrail::Trail",
         paths="IsMultiRegionTrail IncludeGlobalServiceEvents IsOrganizationTrail",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="the trail logs fewer events",
         controls="CloudTrail.1 CIS-3.1",
     ),
-    Rule(
+    BuiltinRule(
         id="L-TRAIL-CUT",
         types="CloudTrail::Trail",
         paths="EventSelectors.** AdvancedEventSelectors.**",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the trail's event selectors changed",
         controls="CloudTrail.1 CIS-3.1",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="L-TRAIL-DEST",
         types="CloudTrail::Trail",
         paths="S3BucketName S3KeyPrefix SnsTopicName KMSKeyId",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the trail's destination or key changed",
         controls="CloudTrail.2 CIS-3.5",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="L-TRAIL-VAL",
         types="CloudTrail::Trail",
         paths="EnableLogFileValidation",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="log file validation is disabled",
         controls="CloudTrail.4 CIS-3.2",
     ),
-    Rule(
+    BuiltinRule(
         id="L-TRAIL-CW",
         types="CloudTrail::Trail",
         paths="CloudWatchLogsLogGroupArn",
-        when=gone,
-        level=Level.MEDIUM,
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
         reason="the trail no longer delivers to CloudWatch Logs",
         controls="CloudTrail.5",
     ),
-    Rule(
+    BuiltinRule(
         id="L-GD",
         types="GuardDuty::Detector",
         paths="Enable",
-        when=off,
-        level=Level.CRITICAL,
+        when=turns_off,
+        level=SeverityLevel.CRITICAL,
         reason="threat detection is disabled",
         controls="GuardDuty.1",
     ),
-    Rule(
+    BuiltinRule(
         id="L-GD",
         types="GuardDuty::Detector",
         paths="Features.*.Status DataSources.**",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="threat detection is disabled",
         controls="GuardDuty.9 GuardDuty.10",
     ),
-    Rule(
+    BuiltinRule(
         id="L-ACCESS",
         types=(
             "S3::Bucket ElasticLoadBalancingV2::LoadBalancer CloudFront::Distribution "
             "ApiGateway::Stage ApiGatewayV2::Stage"
         ),
         paths="LoggingConfiguration.** **.Logging.** **.AccessLogSetting.** **.AccessLogSettings.**",
-        when=either(gone, replaced),
-        level=Level.MEDIUM,
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.MEDIUM,
         reason="access logging was disabled or changed",
         controls="S3.9 ELB.5 CloudFront.5 APIGateway.1 APIGateway.9",
     ),
-    Rule(
+    BuiltinRule(
         id="L-DBLOG",
         types="RDS::* DocDB::* Neptune::* Redshift::*",
         paths="EnableCloudwatchLogsExports.* LoggingProperties.**",
-        when=gone,
-        level=Level.MEDIUM,
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
         reason="a database log export was disabled",
         controls="RDS.9 RDS.34 DocumentDB.4 Neptune.2 Redshift.4",
     ),
-    Rule(
+    BuiltinRule(
         id="L-SFN",
         types="StepFunctions::StateMachine",
         paths="LoggingConfiguration.Level",
-        when=either(gone, becomes("OFF")),
-        level=Level.MEDIUM,
+        when=match_any(becomes_unset, becomes("OFF")),
+        level=SeverityLevel.MEDIUM,
         reason="execution logging is disabled",
         controls="StepFunctions.1",
     ),
-    Rule(
+    BuiltinRule(
         id="L-RET",
         types="Logs::LogGroup",
         paths="RetentionInDays",
         when=lambda before, after: (
-            fell(before, after) and after != "" and isinstance(after, int | float | str)
+            decreases_or_clears(before, after) and after != "" and isinstance(after, int | float | str)
         ),
-        level=Level.MEDIUM,
+        level=SeverityLevel.MEDIUM,
         reason="log retention was shortened",
         controls="CloudWatch.16",
     ),
-    Rule(
+    BuiltinRule(
         id="L-ALARM-OFF",
         types="CloudWatch::Alarm CloudWatch::CompositeAlarm",
         paths="ActionsEnabled",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="alarm actions are disabled",
         controls="CloudWatch.17",
     ),
-    Rule(
+    BuiltinRule(
         id="L-ALARM-OFF",
         types="CloudWatch::Alarm CloudWatch::CompositeAlarm",
         paths="AlarmActions.*",
-        when=either(gone, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="an alarm action was removed or replaced",
         controls="CloudWatch.15",
     ),
-    Rule(
+    BuiltinRule(
         id="L-ALARM-THR",
         types="CloudWatch::Alarm",
         paths=(
             "Threshold Period EvaluationPeriods DatapointsToAlarm ComparisonOperator MetricName "
             "TreatMissingData Statistic"
         ),
-        when=changed,
-        level=Level.MEDIUM,
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
         reason="the alarm may trigger late or not at all",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="L-BUDGET",
         types="Budgets::Budget",
         paths="**.BudgetLimit.Amount",
-        when=higher,
-        level=Level.MEDIUM,
+        when=increases,
+        level=SeverityLevel.MEDIUM,
         reason="the budget limit was raised",
     ),
-    Rule(
+    BuiltinRule(
         id="D-SCAN",
         types="ECR::Repository",
         paths="**.ScanOnPush",
-        when=off,
-        level=Level.MEDIUM,
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
         reason="image scanning on push is disabled",
         controls="ECR.1",
     ),
-    Rule(
+    BuiltinRule(
         id="D-IMAGE",
         types="ECR::Repository",
         paths="ImageTagMutability",
-        when=leaves("IMMUTABLE"),
-        level=Level.HIGH,
+        when=changes_from("IMMUTABLE"),
+        level=SeverityLevel.HIGH,
         reason="image tags can be overwritten",
         controls="ECR.2",
     ),
-    Rule(
+    BuiltinRule(
         id="D-IMAGE",
         types="ECR::Repository",
         paths="LifecyclePolicy.**",
-        when=changed,
-        level=Level.MEDIUM,
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
         reason="the image lifecycle policy changed",
         controls="ECR.3",
-        both_ways=True,
+        symmetric=True,
     ),
 )

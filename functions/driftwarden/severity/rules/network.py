@@ -4,183 +4,183 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.severity.rule import (
-    Rule,
-    added,
+    BuiltinRule,
     becomes,
-    came,
-    changed,
-    either,
-    gains,
-    gone,
-    leaves,
-    off,
-    on,
-    removed,
-    replaced,
+    becomes_set,
+    becomes_unset,
+    changes_from,
+    gains_substring,
+    is_added,
+    is_changed,
+    is_removed,
+    is_replaced,
+    match_any,
+    turns_off,
+    turns_on,
 )
 
-_ANYWHERE: Final = ("0.0.0.0/0", "::/0")
+_OPEN_CIDRS: Final = ("0.0.0.0/0", "::/0")
 
 RULES: Final = (
-    Rule(
+    BuiltinRule(
         id="P-SUBNET",
         types="EC2::Subnet",
         paths="MapPublicIpOnLaunch",
-        when=on,
-        level=Level.HIGH,
+        when=turns_on,
+        level=SeverityLevel.HIGH,
         reason="new instances get public addresses",
         controls="EC2.15",
     ),
-    Rule(
+    BuiltinRule(
         id="P-EIP",
         types="EC2::Instance EC2::NetworkInterface",
         paths="**.AssociatePublicIpAddress PublicIp PublicIpAddress",
-        when=either(on, came),
-        level=Level.HIGH,
+        when=match_any(turns_on, becomes_set),
+        level=SeverityLevel.HIGH,
         reason="reachable from the internet",
         controls="EC2.9",
     ),
-    Rule(
+    BuiltinRule(
         id="P-IMDS",
         types="EC2::Instance EC2::LaunchTemplate",
         paths="**.HttpTokens",
-        when=leaves("required"),
-        level=Level.HIGH,
+        when=changes_from("required"),
+        level=SeverityLevel.HIGH,
         reason="IMDSv2 is not required: SSRF can expose credentials",
         controls="EC2.8 AutoScaling.3 CIS-5.7",
     ),
-    Rule(
+    BuiltinRule(
         id="P-SRCCHK",
         types="EC2::Instance EC2::NetworkInterface",
         paths="SourceDestCheck",
-        when=off,
-        level=Level.MEDIUM,
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
         reason="the source/destination check is disabled",
     ),
-    Rule(
+    BuiltinRule(
         id="P-PREFIX",
         types="EC2::PrefixList",
         paths="Entries.*.Cidr",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="rules that use this prefix list match new addresses",
     ),
-    Rule(
+    BuiltinRule(
         id="P-NACL",
         types="EC2::NetworkAclEntry",
         paths="RuleAction",
         when=becomes("allow"),
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="the network ACL may allow more traffic",
         controls="EC2.21 CIS-5.2",
     ),
-    Rule(
+    BuiltinRule(
         id="P-NACL",
         types="EC2::NetworkAclEntry",
         paths="CidrBlock Ipv6CidrBlock",
-        when=becomes(*_ANYWHERE),
-        level=Level.HIGH,
+        when=becomes(*_OPEN_CIDRS),
+        level=SeverityLevel.HIGH,
         reason="the network ACL may allow more traffic",
         controls="EC2.21 CIS-5.2",
     ),
-    Rule(
+    BuiltinRule(
         id="P-ROUTE-OUT",
         types="EC2::Route EC2::RouteTable",
         paths="GatewayId **.GatewayId",
-        when=gains("igw-"),
-        level=Level.HIGH,
+        when=gains_substring("igw-"),
+        level=SeverityLevel.HIGH,
         reason="the subnet becomes public",
     ),
-    Rule(
+    BuiltinRule(
         id="P-ROUTE-DIV",
         types="EC2::Route EC2::RouteTable",
         paths=(
             "GatewayId InstanceId NetworkInterfaceId NatGatewayId TransitGatewayId VpcPeeringConnectionId "
             "VpcEndpointId EgressOnlyInternetGatewayId LocalGatewayId CarrierGatewayId"
         ),
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="traffic is diverted",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="P-LB",
         types="ElasticLoadBalancingV2::LoadBalancer ElasticLoadBalancing::LoadBalancer",
         paths="Scheme",
         when=becomes("internet-facing"),
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="reachable from the internet",
     ),
-    Rule(
+    BuiltinRule(
         id="P-ECS-IP",
         types="ECS::Service",
         paths="**.AssignPublicIp",
-        when=on,
-        level=Level.HIGH,
+        when=turns_on,
+        level=SeverityLevel.HIGH,
         reason="tasks get public addresses",
         controls="ECS.2",
     ),
-    Rule(
+    BuiltinRule(
         id="P-WAF-OFF",
         types="*",
         paths="**.WebACLId **.WebAclArn **.WebACLArn",
-        when=gone,
-        level=Level.HIGH,
+        when=becomes_unset,
+        level=SeverityLevel.HIGH,
         reason="WAF protection was removed",
         controls="APIGateway.4 ELB.16 CloudFront.6",
     ),
-    Rule(
+    BuiltinRule(
         id="P-WAF-RULE",
         types="WAFv2::WebACL WAFv2::RuleGroup",
         paths="**.Block.** **.Block Rules.*.Name",
-        when=removed,
-        level=Level.HIGH,
+        when=is_removed,
+        level=SeverityLevel.HIGH,
         reason="WAF blocks fewer requests",
     ),
-    Rule(
+    BuiltinRule(
         id="P-WAF-RULE",
         types="WAFv2::WebACL WAFv2::RuleGroup",
         paths="**.Action.Allow.** **.Action.Count.** DefaultAction.Allow.** **.OverrideAction.Count.**",
-        when=added,
-        level=Level.HIGH,
+        when=is_added,
+        level=SeverityLevel.HIGH,
         reason="WAF blocks fewer requests",
     ),
-    Rule(
+    BuiltinRule(
         id="P-CF-ORIGIN",
         types="CloudFront::Distribution",
         paths="**.Origins.*.DomainName",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="content is served from a different origin",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="P-CF-OAC",
         types="CloudFront::Distribution",
         paths="**.OriginAccessControlId **.OriginAccessIdentity",
-        when=gone,
-        level=Level.HIGH,
+        when=becomes_unset,
+        level=SeverityLevel.HIGH,
         reason="origin access control was removed",
         controls="CloudFront.13",
     ),
-    Rule(
+    BuiltinRule(
         id="P-CF-KEY",
         types="CloudFront::KeyGroup CloudFront::Distribution",
         paths="**.TrustedKeyGroups.* **.TrustedSigners.* KeyGroupConfig.Items.*",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the trusted signers for signed URLs changed",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="P-DNS",
         types="Route53::RecordSet Route53::RecordSetGroup",
         paths="**.ResourceRecords.* **.AliasTarget.** **.Name **.Type",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the DNS record changed: traffic may be redirected",
-        both_ways=True,
+        symmetric=True,
     ),
 )

@@ -4,241 +4,241 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.model import Level
+from driftwarden.model import SeverityLevel
 from driftwarden.severity.rule import (
-    Rule,
+    BuiltinRule,
     becomes,
-    came,
-    changed,
-    either,
-    gains,
-    gone,
-    leaves,
-    off,
-    on,
-    replaced,
+    becomes_set,
+    becomes_unset,
+    changes_from,
+    gains_substring,
+    is_changed,
+    is_replaced,
+    match_any,
+    turns_off,
+    turns_on,
 )
 
-_ANYWHERE: Final = ("0.0.0.0/0", "::/0")
+_OPEN_CIDRS: Final = ("0.0.0.0/0", "::/0")
 
 RULES: Final = (
-    Rule(
+    BuiltinRule(
         id="P-PAB",
         types="S3::Bucket",
         paths="PublicAccessBlockConfiguration.*",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="a Block Public Access setting is disabled",
         controls="S3.8 CIS-2.1.4",
     ),
-    Rule(
+    BuiltinRule(
         id="P-S3-ACL",
         types="S3::Bucket",
         paths="AccessControl **.Grants.** **.URI",
-        when=either(
+        when=match_any(
             becomes("PublicRead", "PublicReadWrite", "AuthenticatedRead"),
-            gains("global/allusers", "global/authenticatedusers"),
+            gains_substring("global/allusers", "global/authenticatedusers"),
         ),
-        level=Level.CRITICAL,
+        level=SeverityLevel.CRITICAL,
         reason="the bucket ACL allows public access",
         controls="S3.2 S3.3",
     ),
-    Rule(
+    BuiltinRule(
         id="P-S3-OWN",
         types="S3::Bucket",
         paths="OwnershipControls.**",
-        when=leaves("BucketOwnerEnforced"),
-        level=Level.HIGH,
+        when=changes_from("BucketOwnerEnforced"),
+        level=SeverityLevel.HIGH,
         reason="bucket ACLs are enabled",
         controls="S3.12",
     ),
-    Rule(
+    BuiltinRule(
         id="P-S3-WEB",
         types="S3::Bucket",
         paths="WebsiteConfiguration.**",
-        when=came,
-        level=Level.HIGH,
+        when=becomes_set,
+        level=SeverityLevel.HIGH,
         reason="static website hosting is enabled",
     ),
-    Rule(
+    BuiltinRule(
         id="P-S3-CORS",
         types="S3::Bucket Lambda::Url ApiGatewayV2::Api",
         paths="**.AllowedOrigins.* **.AllowOrigins.*",
         when=becomes("*"),
-        level=Level.MEDIUM,
+        level=SeverityLevel.MEDIUM,
         reason="CORS allows any origin",
     ),
-    Rule(
+    BuiltinRule(
         id="P-RES-PUB",
         types="Lambda::Permission",
         paths="Principal",
         when=becomes("*"),
-        level=Level.CRITICAL,
+        level=SeverityLevel.CRITICAL,
         reason="anyone can invoke the function",
         controls="Lambda.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-RES-SVC",
         types="Lambda::Permission",
         paths="SourceArn SourceAccount",
-        when=gone,
-        level=Level.HIGH,
+        when=becomes_unset,
+        level=SeverityLevel.HIGH,
         reason="a source restriction was removed (confused deputy risk)",
         controls="Lambda.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-RES-X",
         types="Lambda::Permission",
         paths="Principal SourceArn SourceAccount PrincipalOrgID",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the resource policy grants additional access",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="P-LURL",
         types="Lambda::Url",
         paths="AuthType",
         when=becomes("NONE"),
-        level=Level.CRITICAL,
+        level=SeverityLevel.CRITICAL,
         reason="the function can be called by anyone",
     ),
-    Rule(
+    BuiltinRule(
         id="P-RDS",
         types="RDS::DBInstance RDS::DBCluster DocDB::DBInstance Neptune::DBInstance",
         paths="PubliclyAccessible",
-        when=on,
-        level=Level.CRITICAL,
+        when=turns_on,
+        level=SeverityLevel.CRITICAL,
         reason="the database has a public address",
         controls="RDS.2 CIS-2.2.3",
     ),
-    Rule(
+    BuiltinRule(
         id="P-REDSHIFT",
         types="Redshift::Cluster",
         paths="PubliclyAccessible",
-        when=on,
-        level=Level.CRITICAL,
+        when=turns_on,
+        level=SeverityLevel.CRITICAL,
         reason="the cluster has a public address",
         controls="Redshift.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-DMS",
         types="DMS::ReplicationInstance",
         paths="PubliclyAccessible",
-        when=on,
-        level=Level.CRITICAL,
+        when=turns_on,
+        level=SeverityLevel.CRITICAL,
         reason="the replication instance has a public address",
         controls="DMS.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-APPRUN",
         types="AppRunner::Service",
         paths="**.IsPubliclyAccessible",
-        when=on,
-        level=Level.HIGH,
+        when=turns_on,
+        level=SeverityLevel.HIGH,
         reason="the service has a public address",
     ),
-    Rule(
+    BuiltinRule(
         id="P-EKS",
         types="EKS::Cluster",
         paths="**.EndpointPublicAccess",
-        when=on,
-        level=Level.HIGH,
+        when=turns_on,
+        level=SeverityLevel.HIGH,
         reason="the Kubernetes API endpoint is public",
         controls="EKS.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-EKS",
         types="EKS::Cluster",
         paths="**.PublicAccessCidrs.*",
-        when=becomes(*_ANYWHERE),
-        level=Level.HIGH,
+        when=becomes(*_OPEN_CIDRS),
+        level=SeverityLevel.HIGH,
         reason="the Kubernetes API endpoint is public",
         controls="EKS.1",
     ),
-    Rule(
+    BuiltinRule(
         id="P-MSK",
         types="MSK::Cluster",
         paths="**.Unauthenticated.Enabled",
-        when=on,
-        level=Level.CRITICAL,
+        when=turns_on,
+        level=SeverityLevel.CRITICAL,
         reason="the brokers allow unauthenticated access",
         controls="MSK.4 MSK.6",
     ),
-    Rule(
+    BuiltinRule(
         id="P-API-AUTH",
         types="ApiGatewayV2::Route",
         paths="AuthorizationType",
         when=becomes("NONE"),
-        level=Level.CRITICAL,
+        level=SeverityLevel.CRITICAL,
         reason="requests no longer require authorization",
         controls="APIGateway.8",
     ),
-    Rule(
+    BuiltinRule(
         id="P-API-AUTH",
         types="ApiGateway::Method",
         paths="AuthorizationType",
         when=becomes("NONE"),
-        level=Level.CRITICAL,
+        level=SeverityLevel.CRITICAL,
         reason="requests no longer require authorization",
     ),
-    Rule(
+    BuiltinRule(
         id="P-API-KEYREQ",
         types="ApiGateway::Method ApiGatewayV2::Route",
         paths="ApiKeyRequired",
-        when=off,
-        level=Level.MEDIUM,
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
         reason="requests no longer require an API key",
     ),
-    Rule(
+    BuiltinRule(
         id="P-API-JWT",
         types="ApiGateway::Authorizer ApiGatewayV2::Authorizer",
         paths="**.Audience.** **.Issuer ProviderARNs.** AuthorizerUri IdentitySource.** IdentitySource",
-        when=changed,
-        level=Level.HIGH,
+        when=is_changed,
+        level=SeverityLevel.HIGH,
         reason="the authorizer may accept different tokens",
-        both_ways=True,
+        symmetric=True,
     ),
-    Rule(
+    BuiltinRule(
         id="P-GQL",
         types="AppSync::GraphQLApi",
         paths="**.AuthenticationType",
         when=becomes("API_KEY"),
-        level=Level.HIGH,
+        level=SeverityLevel.HIGH,
         reason="API key authentication is enabled",
         controls="AppSync.5",
     ),
-    Rule(
+    BuiltinRule(
         id="P-COG-OPEN",
         types="Cognito::UserPool",
         paths="**.AllowAdminCreateUserOnly",
-        when=off,
-        level=Level.HIGH,
+        when=turns_off,
+        level=SeverityLevel.HIGH,
         reason="self-service sign-up is enabled",
     ),
-    Rule(
+    BuiltinRule(
         id="P-COG-GUEST",
         types="Cognito::IdentityPool",
         paths="AllowUnauthenticatedIdentities",
-        when=on,
-        level=Level.CRITICAL,
+        when=turns_on,
+        level=SeverityLevel.CRITICAL,
         reason="unauthenticated users can get AWS credentials",
         controls="Cognito.2",
     ),
-    Rule(
+    BuiltinRule(
         id="P-COG-CB",
         types="Cognito::UserPoolClient",
         paths="CallbackURLs.* LogoutURLs.*",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="tokens can be sent to a new redirect URL",
     ),
-    Rule(
+    BuiltinRule(
         id="P-SUB",
         types="SNS::Subscription SNS::Topic",
         paths="Endpoint Protocol Subscription.*.Endpoint Subscription.*.Protocol",
-        when=either(came, replaced),
-        level=Level.HIGH,
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
         reason="messages are delivered to a new endpoint",
     ),
 )

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.delivery.courier import Courier, Delivery
-from driftwarden.delivery.event_bus import EventBus
-from driftwarden.delivery.relay import Relay
-from driftwarden.delivery.security_hub import SecurityHub
+from driftwarden.delivery.courier import PublishResult, ReportPublisher
+from driftwarden.delivery.event_bus import EventBridgeSink
+from driftwarden.delivery.relay import SinkDispatcher
+from driftwarden.delivery.security_hub import SecurityHubSink
 from driftwarden.model import Finding
 from driftwarden.secrets.redact import Redactor
 from tests.unit.report.stories import START
@@ -25,43 +25,49 @@ BUS = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/drift"
 
 
 @dataclass
-class Connected:
+class SinkHarness:
     """Publishes one scan per call, an hour apart by default."""
 
     world: SimpleNamespace
     document: Callable[..., Any]
-    courier: Courier
-    relay: Relay
+    publisher: ReportPublisher
+    dispatcher: SinkDispatcher
     now: datetime = START
 
-    def __call__(self, *findings: Finding, after: timedelta = timedelta(hours=1), **more: Any) -> Delivery:
+    def __call__(
+        self, *findings: Finding, after: timedelta = timedelta(hours=1), **more: Any
+    ) -> PublishResult:
         self.now += after
-        return self.courier.deliver(self.document(*findings, finished=self.now, **more), None, self.relay)
+        return self.publisher.publish(
+            self.document(*findings, finished=self.now, **more), None, self.dispatcher
+        )
 
-    def in_hub(self) -> list[dict[str, Any]]:
-        found: list[dict[str, Any]] = self.world.clients.reader("securityhub").get_findings()["Findings"]
-        return found
+    def get_hub_findings(self) -> list[dict[str, Any]]:
+        items: list[dict[str, Any]] = self.world.clients.retrying_client("securityhub").get_findings()[
+            "Findings"
+        ]
+        return items
 
-    def received(self, name: str) -> list[Any]:
+    def drain_queue(self, name: str) -> list[Any]:
         url = self.world.sqs.get_queue_url(QueueName=name)["QueueUrl"]
-        found = []
+        items = []
         while messages := self.world.sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get(
             "Messages"
         ):
             for message in messages:
                 self.world.sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
-                found.append(json.loads(message["Body"]))
-        return found
+                items.append(json.loads(message["Body"]))
+        return items
 
-    def alerts(self) -> list[dict[str, Any]]:
-        return [json.loads(envelope["Message"]) for envelope in self.received("inbox")]
+    def receive_alerts(self) -> list[dict[str, Any]]:
+        return [json.loads(envelope["Message"]) for envelope in self.drain_queue("inbox")]
 
 
 @pytest.fixture
-def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> Connected:
+def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> SinkHarness:
     """Enable Security Hub, an event bus routed to the queue `events`, and a topic routed to `chat`."""
-    sqs, events = world.sqs, world.clients.reader("events")
-    sns = world.clients.reader("sns")
+    sqs, events = world.sqs, world.clients.retrying_client("events")
+    sns = world.clients.retrying_client("sns")
     arns = {}
     for name in ("events", "chat"):
         url = sqs.create_queue(QueueName=name)["QueueUrl"]
@@ -73,12 +79,12 @@ def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redacto
     events.put_targets(Rule="all", EventBusName="drift", Targets=[{"Id": "1", "Arn": arns["events"]}])
     chat = sns.create_topic(Name="chat")["TopicArn"]
     sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=arns["chat"])
-    relay = Relay(
+    dispatcher = SinkDispatcher(
         clients=world.clients,
         topic_arn=world.topic,
         redactor=redactor,
-        receivers=(SecurityHub(world.clients, REGION), EventBus(world.clients, BUS)),
+        sinks=(SecurityHubSink(world.clients, REGION), EventBridgeSink(world.clients, BUS)),
         chat_topic=chat,
     )
-    courier = Courier(world.clients, world.bucket, world.topic, redactor)
-    return Connected(world=world, document=document, courier=courier, relay=relay)
+    publisher = ReportPublisher(world.clients, world.bucket, world.topic, redactor)
+    return SinkHarness(world=world, document=document, publisher=publisher, dispatcher=dispatcher)

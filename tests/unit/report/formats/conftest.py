@@ -9,55 +9,59 @@ from typing import Any
 import pytest
 
 from driftwarden.model import (
-    Cause,
     Change,
     Finding,
     IgnoredChange,
+    NotComparedCause,
     Outcome,
     StackRef,
     StackReport,
     StateOrigin,
 )
-from driftwarden.report.formats import Scan
+from driftwarden.report.formats import ReportView
 from driftwarden.secrets import Redactor
-from driftwarden.severity import judged
+from driftwarden.severity import classify_report
 
 ACCOUNT = "111122223333"
-MOMENT = datetime(2026, 3, 1, 8, 15, tzinfo=UTC)
-EVIL = "=cmd|'/c calc'!A1</script><img src=x onerror=alert(1)>\u202e\x1b[31m\n\x00{{7*7}}]]>"
+FINISHED = datetime(2026, 3, 1, 8, 15, tzinfo=UTC)
+HOSTILE_TEXT = "=cmd|'/c calc'!A1</script><img src=x onerror=alert(1)>\u202e\x1b[31m\n\x00{{7*7}}]]>"
 
 
-def scan_of(*findings: Finding, stack: str = "Shop", warnings: tuple[str, ...] = ()) -> Scan:
+def make_view(*findings: Finding, stack: str = "Shop", warnings: tuple[str, ...] = ()) -> ReportView:
     report = StackReport(
         ref=StackRef(stack, "eu-west-1"),
         findings=findings,
         origin=StateOrigin(bucket="state", key=f"cdkd/{stack}/eu-west-1/state.json", etag="e"),
         warnings=warnings,
     )
-    report = judged(report, {}, (), date(2026, 3, 1))
-    return Scan.of(Redactor().redact_report(report), ACCOUNT, MOMENT)
+    report = classify_report(report, {}, (), date(2026, 3, 1))
+    return ReportView.from_stack_report(Redactor().redact_report(report), ACCOUNT, FINISHED)
 
 
-def found(outcome: Outcome, logical_id: str, kind: str, **more: Any) -> Finding:
+def make_finding(outcome: Outcome, logical_id: str, kind: str, **more: Any) -> Finding:
     return Finding(logical_id=logical_id, resource_type=kind, outcome=outcome, **more)
 
 
 @pytest.fixture
-def scan() -> Scan:
+def scan() -> ReportView:
     timeout = Change(path=("VisibilityTimeout",), state=30, aws=120)
     tags = Change(path=("Tags",), state=[{"Key": "team", "Value": "shop"}])
     public = Change(path=("AuthType",), state="AWS_IAM", aws="NONE")
-    return scan_of(
-        found(Outcome.DRIFTED, "Orders", "AWS::SQS::Queue", changes=(timeout, tags)),
-        found(Outcome.CLEAN, "Url", "AWS::Lambda::Url", appeared=(public,)),
-        found(Outcome.DELETED, "Topic", "AWS::SNS::Topic"),
-        found(
-            Outcome.NOT_COMPARED, "Db", "AWS::RDS::DBInstance", cause=Cause.READ_FAILED, reason="Grant it."
+    return make_view(
+        make_finding(Outcome.DRIFTED, "Orders", "AWS::SQS::Queue", changes=(timeout, tags)),
+        make_finding(Outcome.CLEAN, "Url", "AWS::Lambda::Url", appeared=(public,)),
+        make_finding(Outcome.DELETED, "Topic", "AWS::SNS::Topic"),
+        make_finding(
+            Outcome.NOT_COMPARED,
+            "Db",
+            "AWS::RDS::DBInstance",
+            cause=NotComparedCause.READ_FAILED,
+            reason="Grant it.",
         ),
-        found(Outcome.NOT_SUPPORTED, "Odd", "AWS::Foo::Bar"),
-        found(Outcome.SKIPPED, "Custom", "Custom::Thing"),
-        found(Outcome.CLEAN, "Quiet", "AWS::SNS::Topic", masked=(("Endpoint",),)),
-        found(
+        make_finding(Outcome.NOT_SUPPORTED, "Odd", "AWS::Foo::Bar"),
+        make_finding(Outcome.SKIPPED, "Custom", "Custom::Thing"),
+        make_finding(Outcome.CLEAN, "Quiet", "AWS::SNS::Topic", masked=(("Endpoint",),)),
+        make_finding(
             Outcome.CLEAN,
             "Tuned",
             "AWS::SQS::Queue",
@@ -68,33 +72,39 @@ def scan() -> Scan:
 
 
 @pytest.fixture
-def hostile() -> Scan:
-    change = Change(path=(EVIL,), state=EVIL, aws={EVIL: [EVIL]})
-    return scan_of(
-        found(Outcome.DRIFTED, EVIL, EVIL, changes=(change,)),
-        found(Outcome.DELETED, f"gone{EVIL}", EVIL),
-        found(Outcome.NOT_COMPARED, f"not{EVIL}", EVIL, cause=Cause.READ_FAILED, reason=EVIL),
-        found(
-            Outcome.CLEAN,
-            f"ignored{EVIL}",
-            EVIL,
-            masked=((EVIL,),),
-            ignored=(IgnoredChange(change=change, reason=EVIL),),
+def hostile() -> ReportView:
+    change = Change(path=(HOSTILE_TEXT,), state=HOSTILE_TEXT, aws={HOSTILE_TEXT: [HOSTILE_TEXT]})
+    return make_view(
+        make_finding(Outcome.DRIFTED, HOSTILE_TEXT, HOSTILE_TEXT, changes=(change,)),
+        make_finding(Outcome.DELETED, f"gone{HOSTILE_TEXT}", HOSTILE_TEXT),
+        make_finding(
+            Outcome.NOT_COMPARED,
+            f"not{HOSTILE_TEXT}",
+            HOSTILE_TEXT,
+            cause=NotComparedCause.READ_FAILED,
+            reason=HOSTILE_TEXT,
         ),
-        stack=EVIL,
-        warnings=(EVIL,),
+        make_finding(
+            Outcome.CLEAN,
+            f"ignored{HOSTILE_TEXT}",
+            HOSTILE_TEXT,
+            masked=((HOSTILE_TEXT,),),
+            ignored=(IgnoredChange(change=change, reason=HOSTILE_TEXT),),
+        ),
+        stack=HOSTILE_TEXT,
+        warnings=(HOSTILE_TEXT,),
     )
 
 
 @pytest.fixture
-def clean() -> Scan:
-    return scan_of(found(Outcome.CLEAN, "Quiet", "AWS::SNS::Topic"))
+def clean() -> ReportView:
+    return make_view(make_finding(Outcome.CLEAN, "Quiet", "AWS::SNS::Topic"))
 
 
 @pytest.fixture
-def many() -> Callable[[int], Scan]:
-    def make(number: int) -> Scan:
+def make_large_view() -> Callable[[int], ReportView]:
+    def make(number: int) -> ReportView:
         changes = tuple(Change(path=("P", str(n)), state=1, aws=2) for n in range(number))
-        return scan_of(found(Outcome.DRIFTED, "Orders", "AWS::SQS::Queue", changes=changes))
+        return make_view(make_finding(Outcome.DRIFTED, "Orders", "AWS::SQS::Queue", changes=changes))
 
     return make

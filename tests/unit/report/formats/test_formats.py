@@ -20,7 +20,7 @@ from botocore.validate import ParamValidator
 from ocsf_json_schema import get_ocsf_schema
 from ocsf_json_schema.embedded import OcsfJsonSchemaEmbedded
 
-from driftwarden.report.formats import FORMATS, Scan
+from driftwarden.report.formats import FORMATS, ReportView
 from driftwarden.report.formats.csv import COLUMNS
 from driftwarden.report.formats.ocsf import VERSION
 
@@ -39,29 +39,29 @@ def request_shape() -> Any:
 
 
 @pytest.fixture(params=["scan", "hostile", "clean"])
-def any_scan(request: pytest.FixtureRequest) -> Scan:
-    scan: Scan = request.getfixturevalue(request.param)
+def any_scan(request: pytest.FixtureRequest) -> ReportView:
+    scan: ReportView = request.getfixturevalue(request.param)
     return scan
 
 
-def made(name: str, *scans: Scan) -> str:
+def render(name: str, *scans: ReportView) -> str:
     return FORMATS[name](scans).decode()
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_control_characters_are_escaped(name: str, hostile: Scan) -> None:
-    text = made(name, hostile).removeprefix("\ufeff")
+def test_control_characters_are_escaped(name: str, hostile: ReportView) -> None:
+    text = render(name, hostile).removeprefix("\ufeff")
     assert not [c for c in text if (c < " " and c not in "\r\n") or c in "\u202e\x7f"]
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_several_stacks_are_in_one_document(name: str, scan: Scan, hostile: Scan) -> None:
-    text = made(name, scan, hostile)
+def test_several_stacks_are_in_one_document(name: str, scan: ReportView, hostile: ReportView) -> None:
+    text = render(name, scan, hostile)
     assert "Orders" in text
     assert "calc" in text
 
 
-def test_long_lists_show_only_added_and_removed_elements(scan: Scan) -> None:
+def test_long_lists_show_only_added_and_removed_elements(scan: ReportView) -> None:
     rules = [{"CidrIp": f"10.0.{number}.0/24", "FromPort": 443} for number in range(20)]
     row = replace(
         scan.rows[0], sides={"stateValue": rules, "awsValue": [*rules[1:], {"CidrIp": "0.0.0.0/0"}]}
@@ -71,12 +71,12 @@ def test_long_lists_show_only_added_and_removed_elements(scan: Scan) -> None:
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_renders_without_stacks(name: str) -> None:
-    assert isinstance(made(name), str)
+    assert isinstance(render(name), str)
 
 
 class TestJsonLines:
-    def test_one_line_per_finding_by_severity(self, scan: Scan) -> None:
-        lines = [json.loads(line) for line in made("jsonl", scan).splitlines()]
+    def test_one_line_per_finding_by_severity(self, scan: ReportView) -> None:
+        lines = [json.loads(line) for line in render("jsonl", scan).splitlines()]
         assert [(e["kind"], e["logicalId"], e.get("path"), e.get("severity")) for e in lines] == [
             ("undeclared", "Url", "AuthType", "critical"),
             ("deleted", "Topic", "", "high"),
@@ -87,21 +87,23 @@ class TestJsonLines:
         assert (lines[2]["stateValue"], lines[2]["awsValue"]) == (30, 120)
         assert "awsValue" not in lines[3]
 
-    def test_finding_keys_are_unique_and_stable(self, scan: Scan, many: Callable[[int], Scan]) -> None:
+    def test_finding_keys_are_unique_and_stable(
+        self, scan: ReportView, make_large_view: Callable[[int], ReportView]
+    ) -> None:
         keys = [row.key for row in scan.rows]
         assert len(set(keys)) == len(keys)
-        assert [row.key for row in many(3).rows] == [row.key for row in many(3).rows]
+        assert [row.key for row in make_large_view(3).rows] == [row.key for row in make_large_view(3).rows]
 
 
 class TestCsv:
-    def test_one_row_per_finding(self, scan: Scan) -> None:
-        rows = list(csv.DictReader(io.StringIO(made("csv", scan).removeprefix("\ufeff"), newline="")))
+    def test_one_row_per_finding(self, scan: ReportView) -> None:
+        rows = list(csv.DictReader(io.StringIO(render("csv", scan).removeprefix("\ufeff"), newline="")))
         assert tuple(rows[0]) == COLUMNS
         assert [row["logicalId"] for row in rows] == ["Url", "Topic", "Orders", "Orders"]
         assert rows[2]["stateValue"] == "30"
 
-    def test_no_cell_is_a_formula(self, hostile: Scan) -> None:
-        text = made("csv", hostile).removeprefix("\ufeff")
+    def test_no_cell_is_a_formula(self, hostile: ReportView) -> None:
+        text = render("csv", hostile).removeprefix("\ufeff")
         rows = list(csv.reader(io.StringIO(text, newline="")))
         assert all(len(row) == len(COLUMNS) for row in rows)
         assert not [cell for row in rows for cell in row if cell[:1] in set("=+-@\t\r\n")]
@@ -109,41 +111,41 @@ class TestCsv:
 
 
 class TestMarkdown:
-    def test_one_row_per_finding_by_severity(self, scan: Scan) -> None:
-        title, _, *table = made("markdown", scan).partition("\n\nWarnings")[0].splitlines()
+    def test_one_row_per_finding_by_severity(self, scan: ReportView) -> None:
+        title, _, *table = render("markdown", scan).partition("\n\nWarnings")[0].splitlines()
         assert title == "### Driftwarden: 4 findings in 1 stack"
         cells = [line.split(" | ") for line in table[2:]]
         assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
         assert cells[1][3] == "was deleted in AWS but is still in state"
         assert cells[2][3] == "`VisibilityTimeout` differs from the recorded state: `30 -> 120`"
 
-    def test_uncompared_resources_are_listed(self, scan: Scan, clean: Scan) -> None:
-        assert "- `Shop` (eu-west-1): `Db` (`AWS::RDS::DBInstance`), readFailed" in made("markdown", scan)
-        assert made("markdown", clean) == "### Driftwarden: no drift in 1 stack\n"
+    def test_uncompared_resources_are_listed(self, scan: ReportView, clean: ReportView) -> None:
+        assert "- `Shop` (eu-west-1): `Db` (`AWS::RDS::DBInstance`), readFailed" in render("markdown", scan)
+        assert render("markdown", clean) == "### Driftwarden: no drift in 1 stack\n"
         unread = replace(clean, stack={**clean.stack, "notCompared": scan.stack["notCompared"]})
-        assert "no drift in the compared resources of 1 stack" in made("markdown", unread)
+        assert "no drift in the compared resources of 1 stack" in render("markdown", unread)
 
-    def test_hostile_text_stays_in_its_cell_and_is_code(self, hostile: Scan) -> None:
-        for line in made("markdown", hostile).splitlines():
+    def test_hostile_text_stays_in_its_cell_and_is_code(self, hostile: ReportView) -> None:
+        for line in render("markdown", hostile).splitlines():
             outside = re.sub(r"(`+)(?!`).*?(?<!`)\1(?!`)", "", line)
             assert not set(outside) & set("<>@[=")
             if line.startswith("| "):
                 assert len(re.findall(r"(?<!\\)\|", line)) == 6
 
-    def test_backticks_do_not_close_code_span(self, scan: Scan) -> None:
+    def test_backticks_do_not_close_code_span(self, scan: ReportView) -> None:
         row = replace(scan.rows[0], logical_id="`a``b`")
         scan.rows[:] = [row]
-        assert "| ``` `a``b` ``` |" in made("markdown", scan)
+        assert "| ``` `a``b` ``` |" in render("markdown", scan)
 
-    def test_fits_github_comment_limit(self, many: Callable[[int], Scan]) -> None:
-        text = made("markdown", many(2000))
+    def test_fits_github_comment_limit(self, make_large_view: Callable[[int], ReportView]) -> None:
+        text = render("markdown", make_large_view(2000))
         assert len(text) < 65_536
         assert "more are omitted" in text
 
 
 class TestJunit:
-    def test_each_resource_is_a_case_with_its_outcome(self, scan: Scan) -> None:
-        (suite,) = ET.fromstring(made("junit", scan))  # noqa: S314 - our own
+    def test_each_resource_is_a_case_with_its_outcome(self, scan: ReportView) -> None:
+        (suite,) = ET.fromstring(render("junit", scan))  # noqa: S314 - our own
         outcomes = {case.get("name"): [child.tag for child in case] for case in suite}
         assert outcomes == {
             "Custom": ["skipped"],
@@ -158,24 +160,24 @@ class TestJunit:
         counted = {name: suite.get(name) for name in ("tests", "failures", "errors", "skipped")}
         assert counted == {"tests": "8", "failures": "3", "errors": "1", "skipped": "3"}
 
-    def test_failure_includes_difference(self, scan: Scan) -> None:
-        root = ET.fromstring(made("junit", scan))  # noqa: S314 - our own
+    def test_failure_includes_difference(self, scan: ReportView) -> None:
+        root = ET.fromstring(render("junit", scan))  # noqa: S314 - our own
         (failure,) = root.findall(".//testcase[@name='Orders']/failure")
         assert failure.get("type") == "medium"
         assert "30 -> 120" in (failure.text or "")
 
-    def test_hostile_text_is_escaped(self, hostile: Scan) -> None:
-        root = ET.fromstring(made("junit", hostile))  # noqa: S314 - our own
+    def test_hostile_text_is_escaped(self, hostile: ReportView) -> None:
+        root = ET.fromstring(render("junit", hostile))  # noqa: S314 - our own
         tags = {element.tag for element in root.iter()}
         assert tags == {"testsuites", "testsuite", "testcase", "failure", "error", "skipped"}
 
 
 class TestSarif:
-    def test_matches_schema(self, any_scan: Scan) -> None:
-        jsonschema.validate(json.loads(made("sarif", any_scan)), SARIF)
+    def test_matches_schema(self, any_scan: ReportView) -> None:
+        jsonschema.validate(json.loads(render("sarif", any_scan)), SARIF)
 
-    def test_results_include_rule_level_and_location(self, scan: Scan) -> None:
-        (run,) = json.loads(made("sarif", scan))["runs"]
+    def test_results_include_rule_level_and_location(self, scan: ReportView) -> None:
+        (run,) = json.loads(render("sarif", scan))["runs"]
         results = run["results"]
         assert [(r["ruleId"], r["level"]) for r in results] == [
             ("P-LURL", "error"),
@@ -185,19 +187,19 @@ class TestSarif:
         ]
         rules = {rule["id"] for rule in run["tool"]["driver"]["rules"]}
         assert rules == {r["ruleId"] for r in results}
-        place = results[0]["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
-        assert place == "cdkd/Shop/eu-west-1/state.json"
+        uri = results[0]["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
+        assert uri == "cdkd/Shop/eu-west-1/state.json"
 
-    def test_uncompared_resources_become_notifications(self, scan: Scan) -> None:
-        (run,) = json.loads(made("sarif", scan))["runs"]
+    def test_uncompared_resources_become_notifications(self, scan: ReportView) -> None:
+        (run,) = json.loads(render("sarif", scan))["runs"]
         notes = [n["message"]["text"] for n in run["invocations"][0]["toolExecutionNotifications"]]
         assert any("Db (AWS::RDS::DBInstance) was not" in note for note in notes)
 
     def test_excess_results_are_omitted_with_notification(
-        self, many: Callable[[int], Scan], monkeypatch: pytest.MonkeyPatch
+        self, make_large_view: Callable[[int], ReportView], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("driftwarden.report.formats.sarif.MOST_RESULTS", 5)
-        (run,) = json.loads(made("sarif", many(8)))["runs"]
+        monkeypatch.setattr("driftwarden.report.formats.sarif.MAX_RESULTS", 5)
+        (run,) = json.loads(render("sarif", make_large_view(8)))["runs"]
         assert len(run["results"]) == 5
         notes = run["invocations"][0]["toolExecutionNotifications"]
         assert notes[0]["message"]["text"] == "3 lower-severity findings are omitted"
@@ -208,18 +210,18 @@ class TestOcsf:
         ("name", "kind"), [("ocsf", "detection_finding"), ("ocsf-compliance", "compliance_finding")]
     )
     def test_matches_schema(
-        self, schemas: OcsfJsonSchemaEmbedded, scan: Scan, hostile: Scan, name: str, kind: str
+        self, schemas: OcsfJsonSchemaEmbedded, scan: ReportView, hostile: ReportView, name: str, kind: str
     ) -> None:
         # Skip validating the third-party schema itself, which takes seconds.
         schema = schemas.get_class_schema(kind, ["cloud"])
         validator = jsonschema.validators.validator_for(schema)(schema)
-        events = json.loads(made(name, scan, hostile))
+        events = json.loads(render(name, scan, hostile))
         assert len(events) == 6
         for event in events:
             validator.validate(event)
 
-    def test_levels_keys_and_times(self, scan: Scan) -> None:
-        events = json.loads(made("ocsf", scan))
+    def test_levels_keys_and_times(self, scan: ReportView) -> None:
+        events = json.loads(render("ocsf", scan))
         assert [event["severity_id"] for event in events] == [5, 4, 3, 2]
         assert events[0]["finding_info"]["uid"] == scan.rows[0].key
         assert events[0]["time"] == 1772352900000
@@ -227,8 +229,8 @@ class TestOcsf:
 
 
 class TestAsff:
-    def test_request_is_valid_for_security_hub(self, any_scan: Scan, request_shape: Any) -> None:
-        request = json.loads(made("asff", any_scan))
+    def test_request_is_valid_for_security_hub(self, any_scan: ReportView, request_shape: Any) -> None:
+        request = json.loads(render("asff", any_scan))
         if not any_scan.rows:
             assert request == {"Findings": []}
             return
@@ -243,9 +245,9 @@ class TestAsff:
             # These fields belong to Security Hub users.
             assert not {"Note", "Workflow", "VerificationState", "UserDefinedFields"} & finding.keys()
 
-    def test_uses_stable_id_and_default_product(self, scan: Scan) -> None:
-        finding = json.loads(made("asff", scan))["Findings"][0]
+    def test_uses_stable_id_and_default_product(self, scan: ReportView) -> None:
+        finding = json.loads(render("asff", scan))["Findings"][0]
         assert finding["Id"] == f"driftwarden/{scan.rows[0].key}"
-        own = "arn:aws:securityhub:eu-west-1:111122223333:product/111122223333/default"
-        assert finding["ProductArn"] == own
+        product_arn = "arn:aws:securityhub:eu-west-1:111122223333:product/111122223333/default"
+        assert finding["ProductArn"] == product_arn
         assert finding["Severity"]["Label"] == "CRITICAL"
