@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.errors import UsageError
-from driftwarden.frozen import dataclass
 from driftwarden.ignore import parse_property_path
 from driftwarden.model import Change, Finding, IgnoredChange, Outcome, Path
 from driftwarden.wording.paths import format_path

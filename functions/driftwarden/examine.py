@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeAlias
 
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.compare.unanswered import find_unreturned
 from driftwarden.errors import log_internal_error
-from driftwarden.frozen import dataclass
 from driftwarden.model import (
     UNKNOWN,
     DeletedResource,

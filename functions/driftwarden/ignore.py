@@ -21,21 +21,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import date, datetime
 from fnmatch import fnmatchcase
 from typing import Any
 
 from driftwarden.errors import ConfigurationError
-from driftwarden.frozen import dataclass
 from driftwarden.model import Change, Finding, IgnoredChange, Outcome, Path, SeverityLevel, StackReport
-from driftwarden.regex import regex
 from driftwarden.wording.plain_text import has_readable_text
 
 IGNORE_KEYS = ("stack", "logical_id", "type", "path", "reason", "owner", "expires")
 SEVERITY_KEYS = (*IGNORE_KEYS, "rule", "level")
 RULE_KINDS = ("ignore", "severity")
-PATH_SEGMENT = regex(
+PATH_SEGMENT = re.compile(
     r"""(?:^|\.)(?:"((?:[^"\\]|\\.)*)"|([^."\[\]]+))|\[(?:(\d+)|"((?:[^"\\]|\\.)*)"|(\*))\]"""
 )
 

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from enum import Enum, StrEnum
 from typing import Any, Final, TypeAlias
-
-from driftwarden.frozen import dataclass
 
 Path: TypeAlias = tuple[str | int, ...]
 """A property path, as map keys and list indexes."""

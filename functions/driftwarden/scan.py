@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Final, TypeAlias, TypeVar
@@ -13,7 +13,6 @@ from driftwarden.choice import ResourceSelector
 from driftwarden.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.examine import ResourceScanner, ResourceScanResult, UndeclaredMode
-from driftwarden.frozen import dataclass
 from driftwarden.ignore import FileRule, RuleUsage, apply_rules
 from driftwarden.model import (
     Finding,

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
-from driftwarden.frozen import dataclass
 from driftwarden.gate.witness import EXECUTE_STATES, ExecutionVerifier
 
 MAX_BATCH_MILLISECONDS: Final = 540_000

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from pydantic import ValidationError
 
 from driftwarden.examine import UndeclaredMode
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackId
 from driftwarden.watching.names import ResourceIndex
 from driftwarden.watching.queue import POSTPONED_KEY

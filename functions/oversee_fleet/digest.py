@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Any, Final
@@ -13,7 +14,6 @@ from driftwarden.clients import get_default_clients
 from driftwarden.delivery.topic import publish_to_owner
 from driftwarden.errors import PublishError, RoleNotAssumed
 from driftwarden.fleet.report import FleetReport, StackRow
-from driftwarden.frozen import dataclass
 from driftwarden.life import store
 from driftwarden.life.waiting import PendingFindings, find_pending_findings, mark_digest_sent
 from driftwarden.model import StackId

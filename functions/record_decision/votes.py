@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from driftwarden.errors import UnverifiedInvocationError, UsageError
-from driftwarden.frozen import dataclass
 from driftwarden.gate.documents import Decision
 from driftwarden.gate.rules import matches_execution_input
 from driftwarden.gate.witness import ExecutionInfo

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, ConfigDict, Field
 
-from driftwarden.frozen import dataclass
 from driftwarden.gate.archive import AuditStore, compute_decision_digest
 from driftwarden.gate.documents import PLAN_ID_PATTERN, SCHEMA_VERSION, ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.gate.rules import determine_run_status

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from driftwarden.choice import ResourceSelector
-from driftwarden.frozen import dataclass
 from driftwarden.life.news import MAX_DEFERRAL
 from driftwarden.model import StackState
 from driftwarden.watching.queue import POSTPONE_DELAY

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from driftwarden.attribution.inquiry import Attributor
 from driftwarden.clients import Clients
-from driftwarden.frozen import dataclass
 from driftwarden.memory import SnapshotStore
 from driftwarden.model import StackReport, StackState
 from driftwarden.scan import ScanSettings, scan_stacks

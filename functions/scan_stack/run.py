@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
@@ -14,7 +14,6 @@ from driftwarden.clients import get_default_clients
 from driftwarden.delivery.courier import MuteMode, PublishResult, ReportPublisher
 from driftwarden.errors import DriftwardenError, PublishError, RoleNotAssumed
 from driftwarden.fleet.owners import get_owner_from_tag
-from driftwarden.frozen import dataclass
 from driftwarden.memory import SnapshotStore
 from driftwarden.model import StackId, StackRef, StackState
 from driftwarden.report.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report

@@ -6,7 +6,7 @@ import json
 import logging
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
@@ -17,7 +17,6 @@ from driftwarden.attribution.inquiry import Attributor
 from driftwarden.choice import ResourceSelector
 from driftwarden.clients import Clients
 from driftwarden.errors import DriftwardenError
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackReport, StackState
 from driftwarden.report.document import ScanMetadata, ScanReport, build_scan_report
 from driftwarden.report.merge import merge_reports

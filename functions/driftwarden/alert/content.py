@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import shlex
+from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
 from driftwarden.alert.advice import explain_outcome, list_next_steps
 from driftwarden.alert.judgements import SeverityIndex
 from driftwarden.exit_status import CLEAN, DRIFTED, INCOMPLETE
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import TrackedFinding
 from driftwarden.life.news import AlertableChanges
 from driftwarden.report.document import ChangeEntry, ResourceEntry, ScanReport

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.alert.content import AlertContext, build_alert_content
 from driftwarden.alert.text import format_alert_text, format_counts
 from driftwarden.exit_status import CLEAN
-from driftwarden.frozen import dataclass
 from driftwarden.report.document import ScanReport
 from driftwarden.wording.plain_json import dumps
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import Change
 
 Certainty: TypeAlias = Literal["exact", "operation", "resource only"]

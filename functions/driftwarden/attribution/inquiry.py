@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
 from driftwarden.clients import Clients
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackReport, StackState
 
 if TYPE_CHECKING:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -18,7 +19,6 @@ from driftwarden.attribution.events import (
     get_resource_names,
 )
 from driftwarden.clients import Clients
-from driftwarden.frozen import dataclass
 from driftwarden.model import Change, ResourceState
 from driftwarden.refusals import get_error_code
 

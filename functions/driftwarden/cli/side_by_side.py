@@ -8,12 +8,11 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from itertools import islice
 from queue import SimpleQueue
 from threading import Event, Semaphore
 from typing import Generic, TypeVar
-
-from driftwarden.frozen import dataclass
 
 T = TypeVar("T")
 

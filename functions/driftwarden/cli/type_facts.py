@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.errors import UsageError
-from driftwarden.frozen import dataclass
 from driftwarden.permissions import list_batch_actions, list_read_actions, list_write_actions
 from driftwarden.remedy.update import list_write_operations
 from driftwarden.resources.registry import get_declaration, list_types

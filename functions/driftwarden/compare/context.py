@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import chain
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import Change, ResourceState
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare import siblings
@@ -26,7 +26,6 @@ from driftwarden.compare.values import (
     is_inactive_setting,
 )
 from driftwarden.compare.why import trace_rule
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
 from driftwarden.resources.tagging import is_aws_managed_tag
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
+
 from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.regex import regex
 
-ALIAS = regex(r"(?:arn:aws[\w-]*:kms:[^:]*:[^:]*:)?(alias/.+)")
-KEY_ID = regex(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
+ALIAS = re.compile(r"(?:arn:aws[\w-]*:kms:[^:]*:[^:]*:)?(alias/.+)")
+KEY_ID = re.compile(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
 
 
 def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Hashable, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.compare import names
@@ -11,12 +13,10 @@ from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import is_disabled
 from driftwarden.compare.why import trace_rule
-from driftwarden.frozen import dataclass
 from driftwarden.model import UNKNOWN
-from driftwarden.regex import regex
 from driftwarden.resources.comparing import ComparisonKind, KeyedList
 
-EC2_ID = regex(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
+EC2_ID = re.compile(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
 ID_LIST_FORMATS = frozenset(
     {"AWS::EC2::SecurityGroup.Ids", "AWS::EC2::Subnet.Ids", "AWS::EC2::SecurityGroup.Names"}
 )

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from driftwarden.regex import regex
 from driftwarden.resources.comparing import ComparisonKind
 
 ORDERED_LISTS = frozenset({
@@ -21,7 +20,7 @@ ORDERED_LISTS = frozenset({
 })  # fmt: skip
 """Lists whose order is significant, even if a schema marks them as unordered."""
 
-POSSIBLY_ORDERED_LIST = regex(
+POSSIBLY_ORDERED_LIST = re.compile(
     r"(Order|Priorit(y|ies)|Hierarch(y|ies)|Gradient|Colors|Coordinates|Columns?|Column(Names|Types)|Fields?"
     r"|FieldNames|Layers?|LayerIds|Rules?|RuleList|RecipeList|Header|Setup|Configure|Deploy|Undeploy|Shutdown|Args?"
     r"|Arguments|Entry[Pp]oints?|Commands?|Scripts?|Sqls|Statements?|Steps|Stages|Phases|Actions?|Processors?"
@@ -64,7 +63,7 @@ Add a name here if it occurs in at least four resource types, or at arbitrary de
 lists with their resource type.
 """
 
-ARN_LIST = regex(r"[a-z](Arns|ARNs|ArnList)$")
+ARN_LIST = re.compile(r"[a-z](Arns|ARNs|ArnList)$")
 """Names of ARN lists, which are unordered."""
 
 HEADER_LISTS = frozenset({
@@ -80,30 +79,30 @@ HEADER_NAMES = frozenset({("SingleHeader", "Name"), ("SingleQueryArgument", "Nam
 LOWER_CASING_SERVICES = (
     *(["RDS"], ["DocDB"], ["Neptune"], ["Redshift"], ["ElastiCache"], ["MemoryDB"], ["DAX"], ["DMS"]),
 )
-DATABASE_NAME = regex(
+DATABASE_NAME = re.compile(
     r"(Identifiers?|(Group|Cluster|Cache|Snapshot|ACL)Name|GroupId|ClusterId|UserId|SourceIds|StaticMembers)$"
 )
 """Identifiers that the database services store in lowercase."""
 
-FILTER = regex(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
+FILTER = re.compile(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
 """Names of filter objects, whose `Values` are unordered alternatives."""
 
-IAM_ACTION = regex(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
+IAM_ACTION = re.compile(r"[a-z][a-z0-9-]*:([A-Z][A-Za-z0-9]*\*?|\*)")
 """An IAM action, such as `quicksight:DescribeDashboard`. Lists of actions are unordered."""
 
-ENUM_VALUE = regex(r"[A-Z][A-Z0-9_]*")
+ENUM_VALUE = re.compile(r"[A-Z][A-Z0-9_]*")
 """An uppercase enum value. Services fill in default lists of these."""
 
-PLACEMENT = regex(
+PLACEMENT = re.compile(
     r"((Subnets?|AvailabilityZones?|SecurityGroups?|Networks?|Volumes?|Addresses|Regions|Accounts)(Ids|Mappings)?"
     r"|GroupSet|NetworkInterfaces|(IpAddress|Storage)Types|BlockDeviceMappings|Attributes|Versions)$"
 )
 """Placement and platform lists that services fill in when the template omits them."""
 
-AWS_MANAGED_KEY = regex(r"(^|:)alias/aws/")
+AWS_MANAGED_KEY = re.compile(r"(^|:)alias/aws/")
 """Alias of an AWS managed KMS key, which services use by default."""
 
-OPT_IN_FLAG = regex(
+OPT_IN_FLAG = re.compile(
     r"^((Enable|Disable)[A-Z]|Privileged|PubliclyAccessible|Use[A-Z]\w+Credentials)"
     r"|(Protection(Enabled)?|[a-z]Disabled)$"
 )
@@ -113,19 +112,19 @@ TOGGLE_VALUES = frozenset({"enabled", "disabled", "enable", "disable", "active",
 """On/off values that services accept in any case and return in their own."""
 
 KINDS_BY_NAME: tuple[tuple[re.Pattern[str], ComparisonKind], ...] = (
-    (regex(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"), ComparisonKind.RESOURCE),
-    (regex(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$"), ComparisonKind.RESOURCE),
-    (regex(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$"), ComparisonKind.RESOURCE),
-    (regex(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$"), ComparisonKind.RESOURCE),
-    (regex(r"(HostedZoneId|Identifiers?)$"), ComparisonKind.RESOURCE),
-    (regex(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$"), ComparisonKind.NETWORK),
-    (regex(r"(?<!Mail)(?<!mail)Address(es)?$"), ComparisonKind.NETWORK),
-    (regex(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$"), ComparisonKind.DNS_NAME),
-    (regex(r"(Date|Time|Timestamp|[a-z]At)$"), ComparisonKind.INSTANT),
-    (regex(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$"), ComparisonKind.PEM),
-    (regex(r"Thumbprint(s|List)?$"), ComparisonKind.CASELESS),
-    (regex(r"Schedule\.?Expression$"), ComparisonKind.SCHEDULE),
-    (regex(r"\.Principal$"), ComparisonKind.PRINCIPAL),
+    (re.compile(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"), ComparisonKind.RESOURCE),
+    (re.compile(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$"), ComparisonKind.RESOURCE),
+    (re.compile(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$"), ComparisonKind.RESOURCE),
+    (re.compile(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$"), ComparisonKind.RESOURCE),
+    (re.compile(r"(HostedZoneId|Identifiers?)$"), ComparisonKind.RESOURCE),
+    (re.compile(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$"), ComparisonKind.NETWORK),
+    (re.compile(r"(?<!Mail)(?<!mail)Address(es)?$"), ComparisonKind.NETWORK),
+    (re.compile(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$"), ComparisonKind.DNS_NAME),
+    (re.compile(r"(Date|Time|Timestamp|[a-z]At)$"), ComparisonKind.INSTANT),
+    (re.compile(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$"), ComparisonKind.PEM),
+    (re.compile(r"Thumbprint(s|List)?$"), ComparisonKind.CASELESS),
+    (re.compile(r"Schedule\.?Expression$"), ComparisonKind.SCHEDULE),
+    (re.compile(r"\.Principal$"), ComparisonKind.PRINCIPAL),
 )  # fmt: skip
 """Comparison kinds by dotted path suffix, used when neither the declaration nor the schema gives one."""
 
@@ -140,23 +139,23 @@ KINDS_BY_FORMAT: Mapping[str, ComparisonKind] = {
 RANK_FIELDS = ("Priority", "Order", "RunOrder", "rulePriority")
 """Fields that rank list elements explicitly, making the list's order irrelevant."""
 
-WINDOW = regex(r"(Maintenance|Backup|Snapshot)Window$")
+WINDOW = re.compile(r"(Maintenance|Backup|Snapshot)Window$")
 """Time windows such as `Mon:03:00-Mon:04:00`, which the database services store in lowercase."""
 
-CREDENTIAL = regex(
+CREDENTIAL = re.compile(
     r"(Password|AuthToken|OAuthToken|AccessToken|SecretToken|HECToken|AccessKey|ClientSecret|PrivateKey|SharedSecret)$",
     re.IGNORECASE,
 )
 """Credential fields that AWS never returns, even if the schema does not mark them as write-only."""
 
-DOCUMENT = regex(
+DOCUMENT = re.compile(
     r"(?<!Redrive)(?<!RedriveAllow)(?<!Delivery)(?<!Archive)(?<!Replay)(Policy|PolicyDocument"
     r"|PolicyText|Policies"
     r"|Pattern|Definition|DefinitionString|Body|Schema|J(son|SON))$"
 )
 """User-authored JSON documents. AWS adds no keys to them and distinguishes 5 from "5"."""
 
-EVENT_PATTERN = regex(r"(Pattern|FilterPolicy)$")
+EVENT_PATTERN = re.compile(r"(Pattern|FilterPolicy)$")
 """Event and message filters, whose lists are unordered alternatives.
 
 See Amazon EventBridge, "Event patterns", and Amazon SNS, "Subscription filter policies".
@@ -165,14 +164,14 @@ See Amazon EventBridge, "Event patterns", and Amazon SNS, "Subscription filter p
 ORDERED_OPERATORS = frozenset({"numeric"})
 """Event pattern operators whose list is ordered, such as `[">", 0, "<=", 5]`."""
 
-ENABLED_FLAG = regex(r"^(Enabled?|IsEnabled|enabled?)$")
-IP_VERSION = regex(r"([Ii][Pp]AddressType|NetworkType|IpDiscovery|IpFamily)$")
+ENABLED_FLAG = re.compile(r"^(Enabled?|IsEnabled|enabled?)$")
+IP_VERSION = re.compile(r"([Ii][Pp]AddressType|NetworkType|IpDiscovery|IpFamily)$")
 """Fields that select the IP version. They default to IPv4."""
 
 STATUS_FIELDS, DISABLED_VALUES = frozenset({"Status", "State"}), frozenset({"disabled", "off"})
 """Status fields, and the values that disable the object containing them."""
 
-RESOURCE_STATUS = regex(r"(.*?)(?:Desired)?(?:State|Status)")
+RESOURCE_STATUS = re.compile(r"(.*?)(?:Desired)?(?:State|Status)")
 STOPPED_VALUES = DISABLED_VALUES | {"inactive", "paused", "stopped", "suspended"}
 """Status values of a stopped resource. None of them is a default."""
 
@@ -190,7 +189,7 @@ FIELD_ALIASES |= {new: old for old, new in FIELD_ALIASES.items()}
 SERVICE_RESOLVED_VALUES = frozenset({"LATEST", "INTELLIGENT-TIERING"})
 """Values that the service replaces with a concrete choice."""
 
-OPAQUE = regex(
+OPAQUE = re.compile(
     r"(Values?|Variables|Commands?|Args|Arguments|EntryPoint|Input|Templates?|Content|Description|Comment"
     r"|Message|MessageBody|(?<!Policy)Text|Code|BuildSpec|Script|UserData|SecretString|ZipFile|InlineCode|Payload"
     r"|Format|Query"

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from typing import Any, Final
 
 from driftwarden.compare import names
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path
 from driftwarden.resources.comparing import ComparisonKind, ComparisonMode
 from driftwarden.resources.registry import get_declaration

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.compare.rules import WILDCARD, PropertyContext
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN
 from driftwarden.schema import SchemaPath
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -26,7 +27,6 @@ from driftwarden.compare.kms import is_same_key
 from driftwarden.compare.principals import get_principal_aliases
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.why import trace_rule
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.resources.comparing import ComparisonKind
 from driftwarden.resources.convert import normalize_ip_protocol

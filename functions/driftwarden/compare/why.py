@@ -9,11 +9,11 @@ import inspect
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
+from dataclasses import dataclass
 from functools import wraps
 from typing import Any, Final, ParamSpec
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, Change, Path
 from driftwarden.resources.comparing import ComparisonKind, KeyedList
 from driftwarden.resources.registry import find_source_file, get_declaration

@@ -5,6 +5,7 @@ A conditional write to the reports bucket decides which of several concurrent sc
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -14,7 +15,6 @@ from driftwarden.alert.message import Alert
 from driftwarden.clients import Clients
 from driftwarden.delivery.topic import publish_alert
 from driftwarden.errors import PublishError
-from driftwarden.frozen import dataclass
 from driftwarden.reports_bucket.bucket import ReportBucket
 from driftwarden.reports_bucket.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
 from driftwarden.reports_bucket.keys import build_account_key

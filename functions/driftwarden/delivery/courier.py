@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal, TypeAlias, TypeVar
 
 from driftwarden.clients import Clients
 from driftwarden.errors import DriftwardenError, PublishError
-from driftwarden.frozen import dataclass
 from driftwarden.life import store as history_store
 from driftwarden.life.findings import (
     SCAN_FAILURE_ID,

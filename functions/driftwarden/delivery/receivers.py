@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import islice
 from typing import Final, Protocol
 
 from driftwarden.delivery.updates import FindingUpdate, iter_pending_updates
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import FindingHistory
 from driftwarden.refusals import format_aws_error
 from driftwarden.report.document import ScanReport

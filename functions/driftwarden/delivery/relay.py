@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.alert.message import Alert
@@ -19,7 +19,6 @@ from driftwarden.delivery.undelivered import (
 )
 from driftwarden.delivery.updates import mark_delivered
 from driftwarden.errors import DriftwardenError
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import FindingHistory
 from driftwarden.report.document import ScanReport
 from driftwarden.reports_bucket.location import ReportLocation

@@ -7,9 +7,9 @@ successful ones are not repeated.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 from driftwarden.report.document import HistoryEntry, ScanReport
 from driftwarden.report.formats import ReportView

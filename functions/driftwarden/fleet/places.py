@@ -24,6 +24,7 @@ Only the name, region, role and state location are read from `[[stacks]]` tables
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from itertools import product
 from pathlib import Path
@@ -32,7 +33,6 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from driftwarden.fleet.toml_file import read_toml
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef
 
 EXAMPLE_PATH: Final = "infra/examples/fleets.toml"

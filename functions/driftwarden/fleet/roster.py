@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from functools import partial
 from itertools import chain, zip_longest
 from typing import Final, TypeAlias
@@ -12,7 +13,6 @@ from pydantic import Field
 
 from driftwarden.errors import DriftwardenError
 from driftwarden.fleet.places import StateSource
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
 from driftwarden.wording.json_model import LenientModel
 from driftwarden.wording.plain_json import dumps

@@ -6,14 +6,13 @@ import json
 import time
 import uuid
 from collections.abc import Callable, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, GateError
-from driftwarden.frozen import dataclass
 from driftwarden.gate.archive import AuditStore
 from driftwarden.gate.chosen import RemovalSelection
 from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, RunOutcome, SelectionEntry

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from driftwarden.errors import GateError, PlanMismatch
-from driftwarden.frozen import dataclass
 from driftwarden.gate.archive import AuditStore, is_final
 from driftwarden.gate.chosen import build_removal_selector, build_revert_selector, get_logical_id
 from driftwarden.gate.documents import (

@@ -5,6 +5,7 @@ from __future__ import annotations
 import fnmatch
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -12,7 +13,6 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import IdentityUnknown, NotAllowed
-from driftwarden.frozen import dataclass
 from driftwarden.gate.documents import Decision
 from driftwarden.gate.witness import ExecutionInfo, ExecutionVerifier
 from driftwarden.refusals import format_aws_error

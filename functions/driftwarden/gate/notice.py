@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.alert.message import MAX_SUBJECT_LENGTH, Alert
-from driftwarden.frozen import dataclass
 from driftwarden.gate.chosen import get_removable_paths, get_revertible_paths
 from driftwarden.gate.console import build_execution_url, build_state_machine_url
 from driftwarden.gate.documents import (

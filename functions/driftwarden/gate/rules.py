@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, TypeAlias
 
@@ -14,7 +15,6 @@ from driftwarden.errors import (
     UnknownPlan,
     UsageError,
 )
-from driftwarden.frozen import dataclass
 from driftwarden.gate.chosen import (
     ALL,
     ApprovedSelection,

@@ -10,23 +10,22 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 import driftwarden.resources
 from driftwarden.errors import GateError
-from driftwarden.frozen import dataclass
 from driftwarden.model import ResourceState
 from driftwarden.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
-from driftwarden.regex import regex
 
 WILDCARD: Final = "*"
 _MAX_ARN_KINDS: Final = 6
 _MAX_FALLBACK_FORMATS: Final = 2
 _PASS_ROLE: Final = "iam:PassRole"  # noqa: S105
-_ROLE_ARN: Final = regex(r"arn:[^:]+:iam::\d{12}:role/[^*?]+")
-_IAM_SPECIAL_CHARS: Final = regex(r"[*?$]")
+_ROLE_ARN: Final = re.compile(r"arn:[^:]+:iam::\d{12}:role/[^*?]+")
+_IAM_SPECIAL_CHARS: Final = re.compile(r"[*?$]")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,13 +5,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.clients import Clients, build_session_name, get_default_clients
 from driftwarden.errors import StateError
 from driftwarden.examine import UndeclaredMode
-from driftwarden.frozen import dataclass
 from driftwarden.gate.session_policy import ArnScope, build_sessions
 from driftwarden.model import Properties, ResourceState, StackRef, StackState
 from driftwarden.permissions import list_cloud_control_read_types

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final, TypeVar
 
@@ -18,7 +18,6 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ServiceUnavailableError, UnverifiedInvocationError
-from driftwarden.frozen import dataclass
 from driftwarden.refusals import format_aws_error, get_error_code
 
 OPEN_STATE: Final = "Open"

@@ -5,6 +5,7 @@ compared, its state becomes unknown, never resolved.
 """
 
 import hashlib
+import re
 from collections.abc import Collection, Iterator, Mapping
 from datetime import timedelta
 from enum import StrEnum
@@ -13,7 +14,6 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from driftwarden.model import SeverityLevel
-from driftwarden.regex import regex
 from driftwarden.report.document import ChangeActor, HistoryEntry, ScanReport, StackObject
 from driftwarden.report.formats.rows import compute_finding_key, iter_finding_rows
 from driftwarden.wording.json_model import LenientModel
@@ -32,7 +32,7 @@ COVERAGE_GAP_ID: Final = "(what was compared)"
 """Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
 
 # The hash after a masked value uses a new key in every scan, so digests must exclude it.
-_MASK_WITH_HASH: Final = regex(rb"\*\*\* \(#[0-9a-f]+\)")
+_MASK_WITH_HASH: Final = re.compile(rb"\*\*\* \(#[0-9a-f]+\)")
 
 
 class FindingState(StrEnum):

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
 from driftwarden.model import SeverityLevel
 from driftwarden.wording.moments import parse_timestamp

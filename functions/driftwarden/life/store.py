@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from pydantic import ValidationError
 
-from driftwarden.frozen import dataclass
 from driftwarden.life.findings import FindingHistory
 from driftwarden.model import StackId
 from driftwarden.reports_bucket.bucket import ReportBucket, ReportSource

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.frozen import dataclass
+from dataclasses import dataclass
+
 from driftwarden.life.findings import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
 from driftwarden.life.news import REMINDER_INTERVALS
 from driftwarden.model import SeverityLevel

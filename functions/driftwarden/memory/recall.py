@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.examine import ResourceScanResult, UndeclaredMode
-from driftwarden.frozen import dataclass
 from driftwarden.memory.document import ResourceSnapshot, StackSnapshot
 from driftwarden.memory.sealing import SecretHasher, to_display_value, to_stored_value
 from driftwarden.memory.unrecorded import find_unrecorded_values

@@ -8,12 +8,12 @@ from __future__ import annotations
 import logging
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeAlias
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
 from driftwarden.read.hearsay import PrefetchedResponses
 from driftwarden.read.reading import ReadAccess, ReadContext

@@ -10,9 +10,9 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.frozen import dataclass
 from driftwarden.read.pace import TokenBucket
 
 DEFAULT_CONCURRENCY: Final = 8

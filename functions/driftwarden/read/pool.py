@@ -11,11 +11,11 @@ import time
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass
 from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, Final, Generic, TypeVar
 
-from driftwarden.frozen import dataclass
 from driftwarden.read.limits import CONCURRENCY, DEFAULT_CONCURRENCY
 from driftwarden.read.width import SPAN, Width
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from botocore import xform_name
@@ -12,7 +13,6 @@ from botocore.paginate import Paginator
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ReadError
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Properties, ResourceState
 from driftwarden.read.hearsay import PrefetchCache
 from driftwarden.read.limits import RateLimiter
@@ -24,7 +24,6 @@ from driftwarden.refusals import (
     get_error_code,
     get_error_message,
 )
-from driftwarden.regex import regex
 from driftwarden.resources.actions import get_iam_action
 from driftwarden.resources.answers import (
     InconsistentNotFoundError,
@@ -36,7 +35,7 @@ from driftwarden.resources.partition import get_partition
 from driftwarden.resources.spec import Call, ResourceType
 from driftwarden.trust import MalformedResponseError
 
-_PLACEHOLDER = regex(r"\{([^{}]+)\}")
+_PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 
 
 _THROTTLE_RETRIES: Final = 6

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any
 
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.errors import StateConflict, StateUnreadable
 from driftwarden.examine import ResourceScanner, ResourceScanResult
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Change, Finding, Outcome, StackRef, StateOrigin
 from driftwarden.remedy.revert import format_unreadable_state
 from driftwarden.scan import StackScanDetails

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
@@ -18,7 +18,6 @@ from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings import remove_sibling_values
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, Path, Properties, ResourceState, SecretText
 from driftwarden.remedy.scope import limit_to_paths
 from driftwarden.resources.comparing import KeyedList

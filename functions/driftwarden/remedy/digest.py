@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -13,11 +14,10 @@ from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.siblings import get_autoscaled_paths
 from driftwarden.model import Change, Properties, ResourceState
-from driftwarden.regex import regex
 from driftwarden.secrets import MASK, ResolvedBaseline, mask_changes
 from driftwarden.wording.plain_json import to_json_value
 
-_FINGERPRINTED_MASK: Final = regex(r"\*\*\* \(#[0-9a-f]+\)")
+_FINGERPRINTED_MASK: Final = re.compile(r"\*\*\* \(#[0-9a-f]+\)")
 """Each process fingerprints masked values with its own key, so digests must exclude the fingerprint."""
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.errors import log_internal_error
 from driftwarden.examine import ResourceScanner, ResourceScanResult
-from driftwarden.frozen import dataclass
 from driftwarden.model import (
     Change,
     Finding,

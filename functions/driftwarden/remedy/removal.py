@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from driftwarden.choice import ResourceSelector
@@ -18,7 +18,6 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.errors import log_internal_error
 from driftwarden.examine import ResourceScanner, ResourceScanResult
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Change, Finding, Outcome, Path, Properties, ResourceState
 from driftwarden.remedy.desired import DesiredProperties, build_desired
 from driftwarden.remedy.digest import compute_live_digest

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from driftwarden.choice import SELECT_ALL, ResourceSelector
@@ -19,7 +19,6 @@ from driftwarden.errors import (
     log_internal_error,
 )
 from driftwarden.examine import ResourceScanner, ResourceScanResult
-from driftwarden.frozen import dataclass
 from driftwarden.model import (
     Change,
     DeletedResource,

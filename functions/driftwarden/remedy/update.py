@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import time
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any, Final
 
 from botocore import xform_name
@@ -13,7 +14,6 @@ from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 from driftwarden.clients import Clients
 from driftwarden.compare.rules import get_type_rules
 from driftwarden.errors import UpdateFailed, UpdateWithheld
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Properties, ResourceState
 from driftwarden.read.engine import refresh_main_response
 from driftwarden.read.reading import ReadContext

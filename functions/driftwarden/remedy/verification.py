@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.frozen import dataclass
 from driftwarden.model import Change, Path, Properties, ResourceState
 from driftwarden.remedy.scope import find_side_effects, list_written_paths, mask_path, overlaps
 from driftwarden.secrets import ResolvedBaseline, mask_changes

@@ -4,6 +4,7 @@ Run this module to regenerate `report.schema.json` from the models.
 """
 
 from collections import Counter
+from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -12,7 +13,6 @@ from pydantic import Field
 
 from driftwarden.errors import summarize_error
 from driftwarden.exit_status import DRIFTED, compute_exit_code, get_not_compared_cause
-from driftwarden.frozen import dataclass
 from driftwarden.model import (
     NotComparedCause,
     Outcome,

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from driftwarden.errors import PublishError
-from driftwarden.frozen import dataclass
 from driftwarden.refusals import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
 from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket, ReportSource
 

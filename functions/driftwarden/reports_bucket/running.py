@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
 from driftwarden.errors import PublishError
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackId
 from driftwarden.refusals import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, format_aws_error, get_error_code
 from driftwarden.reports_bucket.bucket import AWS_ERRORS, ReportBucket

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
 
 ConvertFunction = Callable[[Any], Any]

@@ -17,11 +17,10 @@ value's type; otherwise the value is interpolated. Writes can refer to the respo
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import KW_ONLY, field
+from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum
 from typing import Any, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
 from driftwarden.resources.caution import RevertWarning
 from driftwarden.resources.comparing import ComparisonMode

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, UNKNOWN, NotComparedCause, Path, ResourceState, SecretText, StackState
 from driftwarden.secrets.aliases import (
     casefold_path,

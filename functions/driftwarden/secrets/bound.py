@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import NotComparedCause, Path, Properties
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.stencil import SecretMask

@@ -15,8 +15,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from driftwarden.regex import regex
-
 MIN_SECRET_LENGTH: Final = 8
 """Minimum number of characters for redaction by value."""
 
@@ -26,17 +24,17 @@ _SAMPLE_LENGTH: Final = 128
 
 _LETTER_BITS, _DIGIT_BITS, _SEPARATOR_BITS, _SYMBOL_BITS = 4.7, 2.5, 2.0, 5.0
 _WORD_BITS, _MAX_WORD_LENGTH, _MIN_WORD_LENGTH = 11.0, 12, 3
-_RUN: Final = regex(r"[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^A-Za-z0-9]")
+_RUN: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^A-Za-z0-9]")
 _MIN_DISTINCT_CHARS: Final = 4
-_IDENTIFIER: Final = regex(
+_IDENTIFIER: Final = re.compile(
     r"arn:aws[a-z-]*:[a-z0-9-]+:\S+|[0-9]{12}|[a-z]{2}(?:-[a-z]+){1,3}-[0-9][a-z]?"
     r"|[0-9]{1,3}(?:\.[0-9]{1,3}){3}(?:/[0-9]{1,2})?"
 )
 
-_USER_NAME: Final = regex(r"(?:user|username|userid|login|loginname|usr|uid|email|emailaddress)s?")
-_HOST_NAME: Final = regex(r"(?:host|hostname|endpoint|server|address|domain)s?")
-_HOST: Final = regex(r"(?:[a-z0-9-]+\.)+[a-z]{2,24}(?::[0-9]{1,5})?", re.IGNORECASE)
-_WORDS: Final = regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
+_USER_NAME: Final = re.compile(r"(?:user|username|userid|login|loginname|usr|uid|email|emailaddress)s?")
+_HOST_NAME: Final = re.compile(r"(?:host|hostname|endpoint|server|address|domain)s?")
+_HOST: Final = re.compile(r"(?:[a-z0-9-]+\.)+[a-z]{2,24}(?::[0-9]{1,5})?", re.IGNORECASE)
+_WORDS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 
 
 def is_distinctive(text: str) -> bool:

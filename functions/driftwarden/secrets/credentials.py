@@ -7,12 +7,12 @@ embedded JSON and Base64.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
 from driftwarden.model import Path
-from driftwarden.regex import regex
 from driftwarden.secrets.embedded import iter_base64_texts, parse_embedded_json
 from driftwarden.secrets.looks import MAPPING_EXPRESSION, mask_text_credentials, mask_yaml_credentials
 from driftwarden.secrets.names import (
@@ -44,8 +44,8 @@ CREDENTIAL_PROPERTIES: Final = frozenset(
     {("AWS::ApiGateway::ApiKey", "Value"), ("AWS::AppSync::ApiKey", "ApiKeyId")}
 )
 
-_ARN: Final = regex(r"arn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:\d*:\S+")
-_OPTION: Final = regex(r"--?[A-Za-z][\w\-]*")
+_ARN: Final = re.compile(r"arn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:\d*:\S+")
+_OPTION: Final = re.compile(r"--?[A-Za-z][\w\-]*")
 _USER_OPTIONS: Final = frozenset({"-u", "--user", "--proxy-user"})
 _MAX_DEPTH: Final = 8
 """Nesting limit for embedded documents. Deeper ones are searched as plain text."""

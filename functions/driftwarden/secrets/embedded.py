@@ -10,7 +10,6 @@ import zlib
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.regex import regex
 from driftwarden.secrets.needles import Span
 
 MAX_DOCUMENT_LENGTH: Final = 1 << 18
@@ -22,10 +21,10 @@ _MIN_BASE64_LENGTH: Final = 24
 _MAX_BASE64_RUNS: Final = 64
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 # Line-wrapped Base64 (MIME, the `base64` command), or one unbroken run.
-_BASE64_RUN: Final = regex(
+_BASE64_RUN: Final = re.compile(
     r"(?<![\w+/\-.:=])(?:(?>(?:[A-Za-z0-9+/]{60,80}\r?\n){1,8192})[A-Za-z0-9+/]{0,80}+|[A-Za-z0-9+/_\-]{24,}+)={0,2}(?![\w+/\-.:])"
 )
-_CONTROL_CHARS: Final = regex(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
+_CONTROL_CHARS: Final = re.compile(r"[\x00-\x08\x0b\x0e-\x1f\x7f]")
 
 
 def parse_embedded_json(text: str) -> dict[str, Any] | list[Any] | None:

@@ -7,16 +7,16 @@ combinations to enumerate, so the text is unescaped before it is searched.
 from __future__ import annotations
 
 import html
+import re
 from bisect import bisect_right
 from collections.abc import Iterator
 from typing import Final
 from urllib.parse import unquote
 
-from driftwarden.regex import regex
 from driftwarden.secrets.needles import Span
 
 _MAX_LAYERS: Final = 3
-_ESCAPE: Final = regex(
+_ESCAPE: Final = re.compile(
     r"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z][A-Za-z0-9]{1,31});"
     r"|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}|\\x[0-9a-fA-F]{2}"
     r"|\\[\"'\\/bfnrt]|(?:%[0-9a-fA-F]{2})+"

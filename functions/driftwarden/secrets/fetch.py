@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import field
+from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any, Final, TypeAlias
 
 from driftwarden.clients import Clients
-from driftwarden.frozen import dataclass
 from driftwarden.refusals import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.secrets.references import PARAMETER_STORE, SECRETS_MANAGER
 

@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import apply_substitutions
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.regex import regex
 from driftwarden.secrets.aliases import casefold_path, get_ignoring_case, get_substitution_sources
 from driftwarden.secrets.placeholders import REFERENCE_PREFIX
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.stencil import parse_json_document
 
-_ANY_VARIABLE: Final = regex(r"\$\{[^}]+\}")
+_ANY_VARIABLE: Final = re.compile(r"\$\{[^}]+\}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.model import Properties, ResourceState
-from driftwarden.regex import regex
 from driftwarden.secrets.bound import ResolvedBaseline
 from driftwarden.secrets.commonplace import MIN_SECRET_LENGTH, is_username_or_host
 from driftwarden.secrets.credentials import (
@@ -36,7 +36,7 @@ _MAX_SECRET_LENGTH: Final = 4096
 """Longer values are unlikely to be embedded in other text."""
 
 _NAME_SUFFIXES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
-_SEPARATORS: Final = regex(r"[/:|]")
+_SEPARATORS: Final = re.compile(r"[/:|]")
 
 
 def collect_recorded_credentials(record: ResourceState) -> list[str]:

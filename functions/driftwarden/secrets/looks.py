@@ -11,14 +11,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from driftwarden.regex import regex
 from driftwarden.secrets.names import is_assigned_secret
 from driftwarden.secrets.needles import Span, merge_spans, replace_spans
 from driftwarden.secrets.references import MASK
 
 # Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
 # Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
-_VENDOR_TOKEN: Final = regex(
+_VENDOR_TOKEN: Final = re.compile(
     r"(?:A(?:KIA|SIA)[A-Z0-9]{16}(?![A-Za-z0-9])|gh[pousr]_[A-Za-z0-9]{20,255}|github_pat_\w{20,255}"
     r"|glpat-[\w-]{20,100}|xox[abeprs]-[\w-]{10,255}|xapp-[\w-]{20,255}|[sr]k_(?:live|test)_\w{10,255}"
     r"|whsec_\w{16,128}|npm_[A-Za-z0-9]{36}|pypi-AgE[\w-]{40,255}|SG\.[\w-]{16,32}\.[\w-]{16,64}"
@@ -26,19 +25,19 @@ _VENDOR_TOKEN: Final = regex(
     r"|shp(?:at|ca|pa|ss)_[a-fA-F0-9]{32}|hf_[A-Za-z0-9]{30,64}|da2-[a-z0-9]{26}(?![a-z0-9])"
     r"|AGE-SECRET-KEY-1[A-Z0-9]{58}|[0-9]{8,10}:AA[\w-]{33}(?![\w-]))"
 )
-_JSON_WEB_TOKEN: Final = regex(r"(?<![\w-])eyJ[\w-]{8,4096}+\.eyJ[\w-]{8,8192}+\.[\w-]{1,2048}")
-_PRIVATE_KEY: Final = regex(
+_JSON_WEB_TOKEN: Final = re.compile(r"(?<![\w-])eyJ[\w-]{8,4096}+\.eyJ[\w-]{8,8192}+\.[\w-]{1,2048}")
+_PRIVATE_KEY: Final = re.compile(
     r"-----BEGIN [A-Z0-9 ]{0,40}PRIVATE KEY(?: BLOCK)?-----.*?"
     r"(?:-----END [A-Z0-9 ]{0,40}PRIVATE KEY(?: BLOCK)?-----|\Z)",
     re.DOTALL,
 )
 
-_URL: Final = regex(r"://([^\s\"'<>`\\]{3,4096})")
-_USER: Final = regex(r"(?>(?:\{\{resolve:[^}]+\}\}|\$\{[^}]*\}|[^/@:{}?#]|\{(?!\{))*):")
-_PORT: Final = regex(r"[0-9]{2,5}(?:[/?#,]|$)")
-_HOST_AFTER: Final = regex(r"@(?=\[?[\w.\-:{}$*%]+\]?(?:[/,;?#&)]|$))")
-_NEXT_URL: Final = regex(r"[,;|]\w[\w+.-]{1,20}://")
-_QUERY: Final = regex(r"\?[\w.\-]+=")
+_URL: Final = re.compile(r"://([^\s\"'<>`\\]{3,4096})")
+_USER: Final = re.compile(r"(?>(?:\{\{resolve:[^}]+\}\}|\$\{[^}]*\}|[^/@:{}?#]|\{(?!\{))*):")
+_PORT: Final = re.compile(r"[0-9]{2,5}(?:[/?#,]|$)")
+_HOST_AFTER: Final = re.compile(r"@(?=\[?[\w.\-:{}$*%]+\]?(?:[/,;?#&)]|$))")
+_NEXT_URL: Final = re.compile(r"[,;|]\w[\w+.-]{1,20}://")
+_QUERY: Final = re.compile(r"\?[\w.\-]+=")
 
 # Must not start within a longer name. A `$.` JSONPath prefix is allowed.
 _NAME: Final = r"(?<![\w\-])(?<!(?<!\$)\.)(?P<name>-{0,2}[A-Za-z_][\w.\-]{0,79}+)"
@@ -48,37 +47,37 @@ _BARE: Final = (
     r"(?P<bare>(?>(?:\$\{[^}\s]{1,256}\}|\$\([^)]{1,256}\)|\{\{[^}\s]{1,512}\}\}|[^\s;&\"'<>,)}\]\\]|[,)}\]](?=[^\s\"',;&)}\]\\])(?![\w.\-]+\s?[=:])"
     r"|\\(?![\"'n\\])){1,4096}))"
 )
-_VALUE: Final = regex(rf"(?:{_QUOTED}|{_BARE})", re.DOTALL)
-_ASSIGNMENT: Final = regex(
+_VALUE: Final = re.compile(rf"(?:{_QUOTED}|{_BARE})", re.DOTALL)
+_ASSIGNMENT: Final = re.compile(
     rf"{_NAME}(?:\\{{0,7}}[\"']\s{{0,4}}(?:=>|:)|\s{{0,4}}(?::=|=>|==?))(?P<space>\s{{0,4}})"
 )
-_ARGUMENT: Final = regex(r"(?<![\w\-])(?P<name>--?[A-Za-z][\w\-]{1,60}+)(?P<space>\s{1,4})(?!-)")
-_USER_ARGUMENT: Final = regex(
+_ARGUMENT: Final = re.compile(r"(?<![\w\-])(?P<name>--?[A-Za-z][\w\-]{1,60}+)(?P<space>\s{1,4})(?!-)")
+_USER_ARGUMENT: Final = re.compile(
     r"(?<![\w\-])(?:-u|--user|--proxy-user)[\s=]{1,4}[\"']?[^\s:\"'/]{1,128}:([^\s\"']{1,512})"
 )
-_HEADER: Final = regex(
+_HEADER: Final = re.compile(
     r"(?i)(?<![\w\-])(?:proxy-)?authorization\\{0,7}[\"']?\s{0,4}[:=]\s{0,4}+\\{0,7}+[\"']?+"
     r"(?>(?:(?:bearer|basic|digest|token|apikey|negotiate|splunk|aws4-hmac-sha256)\s{1,4}+)?)"
     r"([^\s\"'\\]{4,4096}[^\"'\\\n]{0,4096})"
 )
-_COOKIE: Final = regex(r"(?i)(?<![\w\-])(?:set-)?cookie:\s{0,4}+([^\"'\\\n]{4,4096})")
-_BEARER: Final = regex(r"(?i)(?<![\w\-])(?:bearer|basic)\s{1,4}([A-Za-z0-9._~+/\-]{16,4096}={0,2})")
-_SIGNATURE: Final = regex(
+_COOKIE: Final = re.compile(r"(?i)(?<![\w\-])(?:set-)?cookie:\s{0,4}+([^\"'\\\n]{4,4096})")
+_BEARER: Final = re.compile(r"(?i)(?<![\w\-])(?:bearer|basic)\s{1,4}([A-Za-z0-9._~+/\-]{16,4096}={0,2})")
+_SIGNATURE: Final = re.compile(
     r"(?<=[?&])(?:sig|X-Amz-Signature|X-Amz-Credential|Signature)=([\w%+/=.\-]{16,2048})"
 )
-_YAML_LINE: Final = regex(
+_YAML_LINE: Final = re.compile(
     rf"^[ \t]{{0,64}}(?:- )?(?P<key>[\"']?){_NAME}(?P=key)[ \t]{{0,16}}:[ \t]{{1,16}}"
     r"(?P<line>[^\s|>&\[{#][^\n]{0,4096})$",
     re.MULTILINE,
 )
 
-MAPPING_EXPRESSION: Final = regex(
+MAPPING_EXPRESSION: Final = re.compile(
     r"\$?(?:method|integration|context|stageVariables|request|response)\.[\w.\-]+"
 )
 """An API Gateway or EventBridge mapping expression, such as `method.request.header.Authorization`."""
 
 # Variables, placeholders, masks, ARNs and keywords.
-_PLACEHOLDER: Final = regex(
+_PLACEHOLDER: Final = re.compile(
     r"(?:\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_][A-Z0-9_]*|\{\{[^}]*\}\}|%\(\w+\)s|%s)+"
     r"|<[^<>]*>|\*+(?: \(#.*)?|arn:aws.*"
     r"|!(?:Ref|Sub|GetAtt|ImportValue|FindInMap|Join|Select)\b.*"
@@ -86,7 +85,7 @@ _PLACEHOLDER: Final = regex(
     re.DOTALL,
 )
 # Function calls, subscripts and attribute lookups in source code.
-_CODE_EXPRESSION: Final = regex(
+_CODE_EXPRESSION: Final = re.compile(
     r"[A-Za-z_][\w.]*[(\[]|(?:self|os|event|process|context|args|config|request|req|env|var|local|data|module"
     r"|settings|secrets)\."
 )

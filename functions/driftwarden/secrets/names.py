@@ -10,8 +10,6 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from driftwarden.regex import regex
-
 _CREDENTIAL_SUFFIXES: Final = (
     "password", "passwd", "pwd", "passphrase", "passcode", "secret", "token", "tokenvalue", "apikey",
     "apikeyvalue", "authkey", "secretkey", "accesskey", "privatekey", "presharedkey", "sharedkey", "keytab",
@@ -26,27 +24,27 @@ _NON_SECRET_NAMES: Final = frozenset(
     {"httptoken", "servicetoken", "dkimdnstokenvalue", "clienttoken", "clientrequesttoken",
      "idempotencytoken", "nexttoken", "continuationtoken", "starttoken", "nextpagetoken"}
 )  # fmt: skip
-_TOKEN_COUNT: Final = regex(r"(?:max|min|total|num|count|budget|limit)[a-z]*tokens?")
+_TOKEN_COUNT: Final = re.compile(r"(?:max|min|total|num|count|budget|limit)[a-z]*tokens?")
 NON_SECRET_PARENTS: Final = frozenset({"TokenValidityUnits"})
 
-_VARIABLE_PARTS: Final = regex(
+_VARIABLE_PARTS: Final = re.compile(
     r"passw|passphrase|secret|token|credential|connection_?string|dsn\b|api_?key|key$|(?<!by)(?<!com)pass$"
 )
 _LAST_WORDS: Final = frozenset({"pass", "pwd", "pw", "key", "keys", "auth", "pin"})
-_NON_SECRET_KEYS: Final = regex(
+_NON_SECRET_KEYS: Final = re.compile(
     r"(?:public|partition|sort|hash|range|primary|foreign|object|bucket|s3|kms|cmk|routing|cache|row|index"
     r"|group|dedup|deduplication|idempotency|translation|message|queue|topic|tag|config|registry)[_-]?keys?$"
 )
 # Suffixes of variables that describe a credential without containing it.
-_METADATA_SUFFIX: Final = regex(
+_METADATA_SUFFIX: Final = re.compile(
     r"[_-](?:name|arn|id|path|file|dir|prefix|type|ttl|length|expiry|expiration|expires|expires_in|enabled"
     r"|version|region|count|policy|algorithm|endpoint|issuer|audience|uri|host|port|days|hours|minutes|seconds"
     r"|ms|source|stage|alias|header|field|column|parameter|param|rotation|required|max|min|size|limit)s?$"
 )
-_WORD: Final = regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
-_CAMEL_CASE_BOUNDARY: Final = regex(r"(?<=[a-z0-9])(?=[A-Z])")
+_WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
+_CAMEL_CASE_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
-_HEADERS: Final = regex(r"authorization|cookie|verify|secret|token|key|password|auth")
+_HEADERS: Final = re.compile(r"authorization|cookie|verify|secret|token|key|password|auth")
 _SECRET_HEADERS: Final = frozenset(
     {
         "authorization",

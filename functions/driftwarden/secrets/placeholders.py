@@ -11,13 +11,13 @@ from __future__ import annotations
 
 import base64
 import binascii
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import unquote_plus
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Marker, Path, SecretText
-from driftwarden.regex import regex
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.stencil import parse_json_document
 
@@ -26,9 +26,9 @@ REFERENCE_PREFIX: Final = "{{resolve:"
 _MAX_DEPTH: Final = 8
 """Nesting limit for embedded documents."""
 
-_BASE64: Final = regex(r"[A-Za-z0-9+/_-]{4,}={0,2}")
-_LINE_BREAKS: Final = regex(r"\s+")
-_NON_ALPHANUMERIC: Final = regex(r"[^A-Za-z0-9]+")
+_BASE64: Final = re.compile(r"[A-Za-z0-9+/_-]{4,}={0,2}")
+_LINE_BREAKS: Final = re.compile(r"\s+")
+_NON_ALPHANUMERIC: Final = re.compile(r"[^A-Za-z0-9]+")
 _TAG_KEY_FIELDS: Final = frozenset({"key", "keys", "tagkey", "tagkeys"})
 _PAIR_NAMES: Final = ("name", "key", "path", "id")
 

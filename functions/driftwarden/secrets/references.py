@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Final
 
 import orjson
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ResourceState, StackState
-from driftwarden.regex import regex
 
 MASK: Final = "***"
 """Replaces a secret in cdkd's state and in all output."""
 
-REFERENCE_PATTERN: Final = regex(r"\{\{resolve:[^}]+\}\}")
+REFERENCE_PATTERN: Final = re.compile(r"\{\{resolve:[^}]+\}\}")
 
 SECRETS_MANAGER: Final = "secretsmanager"
 PARAMETER_STORE: Final = "ssm"
 
-_FIELD: Final = regex(r":(?:SecretString|SecretBinary):|:SecretString$")
-_REGION: Final = regex(r"[a-z]{2}(?:-[a-z]+)+-\d{1,2}")
+_FIELD: Final = re.compile(r":(?:SecretString|SecretBinary):|:SecretString$")
+_REGION: Final = re.compile(r"[a-z]{2}(?:-[a-z]+)+-\d{1,2}")
 _ARN_FIELDS: Final = 6
 _MAX_SELECTORS: Final = 3
 

@@ -6,11 +6,10 @@ import json
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final, Protocol, TypeAlias
 
 from driftwarden.clients import Clients
-from driftwarden.frozen import dataclass
 from driftwarden.model import NotComparedCause, ResourceState, StackRef, StackState
 from driftwarden.secrets.fetch import (
     FetchedValue,

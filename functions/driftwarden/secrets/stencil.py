@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any, Final
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path
 from driftwarden.secrets.references import MASK
 

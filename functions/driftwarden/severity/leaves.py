@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from itertools import zip_longest
 from operator import eq
 from typing import Any, Final
 
 from driftwarden.compare.canonical.bag import find_unmatched
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Change, Path
 
 _MAX_DEPTH: Final = 40

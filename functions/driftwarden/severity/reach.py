@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import Severity, SeverityLevel
 from driftwarden.severity.rule import parse_control_ids, parse_number
 

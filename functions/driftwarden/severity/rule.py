@@ -7,11 +7,11 @@ is ABSENT.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Any, Final, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT, Path, Severity, SeverityLevel
 
 ChangePredicate: TypeAlias = Callable[[Any, Any], bool]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
@@ -15,7 +16,6 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.clients import Clients
 from driftwarden.errors import StateBucketError, StateConflict
-from driftwarden.frozen import dataclass
 from driftwarden.refusals import NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.state.failures import (
     BUCKET_OPTION_HINT,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
 from botocore.exceptions import (
@@ -18,7 +19,6 @@ from botocore.exceptions import (
 from botocore.exceptions import ConnectionError as NoConnectionError
 
 from driftwarden.errors import StateBucketError, StateConflict, StateError
-from driftwarden.frozen import dataclass
 from driftwarden.refusals import ACCESS_DENIED_CODES, THROTTLING_CODES, WRITE_CONFLICT_CODES, get_error_code
 from driftwarden.trust import MalformedResponseError
 from driftwarden.wording.names import format_s3_uri, format_untrusted

@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
 from types import TracebackType
@@ -22,7 +23,6 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 
 from driftwarden.errors import LockHeld, StateConflict, StateError
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef
 from driftwarden.state.bucket import ObjectVersion, StateBucket
 from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted

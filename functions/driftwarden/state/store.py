@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
@@ -13,10 +15,8 @@ import orjson
 
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, StateConflict, StateError, StateNotFound, StateUnreadable
-from driftwarden.frozen import dataclass
 from driftwarden.ignore import FileRule, parse_rules
 from driftwarden.model import StackRef, StackState, StateOrigin
-from driftwarden.regex import regex
 from driftwarden.secrets import Redactor
 from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
 from driftwarden.state.guard import find_secret_leaks
@@ -27,7 +27,7 @@ from driftwarden.state.schema import choose_write_version, decode_document, read
 from driftwarden.state.selection import is_pattern, select_stacks
 from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
-_REGION: Final = regex(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
+_REGION: Final = re.compile(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,6 +6,7 @@ Identifiers are hashed so that physical ids never leave the scanner.
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final, Literal
 
@@ -18,7 +19,6 @@ from driftwarden.attribution.events import (
     walk_strings,
 )
 from driftwarden.model import ResourceState, StackId, StackState
-from driftwarden.regex import regex
 from driftwarden.resources.skipped import should_read
 from driftwarden.wording.json_model import LenientModel
 from driftwarden.wording.plain_json import dumps
@@ -26,7 +26,7 @@ from driftwarden.wording.plain_json import dumps
 _HASH_LENGTH: Final = 16
 _MAX_NAME_LENGTH: Final = 2048
 """Maximum length of an ARN. Longer strings cannot be identifiers."""
-_SEPARATORS: Final = regex(r"[:/]")
+_SEPARATORS: Final = re.compile(r"[:/]")
 
 HashedName = frozenset[str]
 """Hashes that must all occur in an event for it to match."""

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
 from driftwarden.attribution.events import get_resource_references, is_successful_write
-from driftwarden.frozen import dataclass
 from driftwarden.watching.names import ResourceIndex, hash_mentioned_identifiers
 
 

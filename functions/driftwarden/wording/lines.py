@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import ABSENT
 from driftwarden.wording.lists import diff_lists
 from driftwarden.wording.plain_json import dumps

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
@@ -15,7 +15,6 @@ from driftwarden.cli.commands.sweep import AccountStacks
 from driftwarden.errors import DriftwardenError, StateNotFound
 from driftwarden.exit_status import CLEAN
 from driftwarden.fleet.places import StateSource, find_unmatched_patterns
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
 from driftwarden.read.limits import RateLimiter
 from driftwarden.scan import ScanSettings

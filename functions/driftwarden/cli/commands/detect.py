@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -19,7 +19,6 @@ from driftwarden.cli.commands.session import (
 )
 from driftwarden.cli.commands.sweep import AccountStacks, StackScanResult, scan_accounts
 from driftwarden.exit_status import compute_exit_code
-from driftwarden.frozen import dataclass
 from driftwarden.ignore import RuleUsage
 from driftwarden.model import SeverityLevel
 from driftwarden.report.formats import FORMATS, ReportView, render_chunks

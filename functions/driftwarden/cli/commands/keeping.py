@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -17,7 +17,6 @@ from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.commands.sweep import AccountStacks, StackScanResult
 from driftwarden.errors import StateError, UsageError
 from driftwarden.exit_status import DRIFTED, INCOMPLETE, combine_exit_codes
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackId, StackRef
 from driftwarden.wording.moments import format_timestamp
 from driftwarden.wording.names import format_untrusted

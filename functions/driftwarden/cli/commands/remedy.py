@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from itertools import count
 from typing import Final, Literal, TypeAlias
 
@@ -17,7 +18,6 @@ from driftwarden.cli.commands.session import (
     warn_unmatched_paths,
 )
 from driftwarden.errors import DriftwardenError, StateUnreadable
-from driftwarden.frozen import dataclass
 from driftwarden.model import Outcome, StackReport, StackState
 from driftwarden.remedy import text
 from driftwarden.remedy.accept import accept, plan_accept

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import field
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -12,7 +12,6 @@ from driftwarden.choice import ResourceSelector
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.clients import Clients
 from driftwarden.errors import ConfigurationError, StateBucketError, StateError, UsageError
-from driftwarden.frozen import dataclass
 from driftwarden.ignore import FileRule, parse_rules
 from driftwarden.model import Finding, NotComparedCause, Outcome, StackRef, StackReport, StackState
 from driftwarden.read.limits import RateLimiter

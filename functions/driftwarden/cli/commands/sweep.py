@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -15,7 +15,6 @@ from driftwarden.cli.commands.session import (
     load_states,
 )
 from driftwarden.cli.side_by_side import chain_concurrently
-from driftwarden.frozen import dataclass
 from driftwarden.model import StackRef, StackReport, StackState
 from driftwarden.scan import ProgressCallback, ScanSettings, scan_stacks
 from driftwarden.state.settled import rescan_if_deployed

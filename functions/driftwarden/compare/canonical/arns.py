@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import re
 
-from driftwarden.regex import regex
-
-ARN = regex(
+ARN = re.compile(
     r"arn:aws[\w-]*:(?P<service>[^:]*):(?P<region>[^:]*):(?P<account>[^:]*):(?P<resource>.+)", re.DOTALL
 )
-LOG_GROUP = regex(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
-SECRET = regex(r"secret:(.+)-[A-Za-z0-9]{6}")
-SECRET_SUFFIX = regex(r"-[A-Za-z0-9]{6}$")
+LOG_GROUP = re.compile(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
+SECRET = re.compile(r"secret:(.+)-[A-Za-z0-9]{6}")
+SECRET_SUFFIX = re.compile(r"-[A-Za-z0-9]{6}$")
 """Random suffix that Secrets Manager appends to a secret's name. A partial ARN omits it."""
-NAME_SUFFIX = regex(r".+:\w+Name/(.+)")
-TASK_DEFINITION = regex(r"task-definition/(.+):\d+")
-ACCOUNT_ROOT = regex(r"arn:aws[\w-]*:iam::(\d{12}):root")
-HOSTED_ZONE = regex(r"/?hostedzone/(Z[A-Z0-9]+)")
+NAME_SUFFIX = re.compile(r".+:\w+Name/(.+)")
+TASK_DEFINITION = re.compile(r"task-definition/(.+):\d+")
+ACCOUNT_ROOT = re.compile(r"arn:aws[\w-]*:iam::(\d{12}):root")
+HOSTED_ZONE = re.compile(r"/?hostedzone/(Z[A-Z0-9]+)")
 
 
 def normalize_log_group_arn(text: str) -> str:

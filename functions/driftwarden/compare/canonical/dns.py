@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from driftwarden.regex import regex
+import re
 
-OCTAL = regex(r"\\([0-3][0-7]{2})")
+OCTAL = re.compile(r"\\([0-3][0-7]{2})")
 
 
 def normalize_dns_name(text: str) -> str:

@@ -9,20 +9,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.canonical.arns import normalize_account_principal
-from driftwarden.frozen import dataclass
 from driftwarden.model import Marker, SecretText
-from driftwarden.regex import regex
 
 SET_ELEMENTS = ("Action", "NotAction", "Resource", "NotResource")
 PRINCIPAL_ELEMENTS = ("Principal", "NotPrincipal")
 DEFAULT_VERSION = "2008-10-17"
 """The version that IAM assumes when a policy omits `Version`."""
-GENERATED_SID = regex(r"\d+")
+GENERATED_SID = re.compile(r"\d+")
 """Sids that services assign to statements without one."""
 
 RELATIVE_API_PREFIX = "execute-api:/"

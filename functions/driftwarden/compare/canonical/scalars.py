@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import struct
 from decimal import Decimal, InvalidOperation
 from typing import Any
 
-from driftwarden.regex import regex
-
-SEPARATOR = regex(r"(?<=[A-Za-z0-9])[-_](?=[A-Za-z])")
+SEPARATOR = re.compile(r"(?<=[A-Za-z0-9])[-_](?=[A-Za-z])")
 NUMERIC_TYPES = frozenset({"number", "integer"})
 
 

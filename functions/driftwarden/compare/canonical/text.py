@@ -5,14 +5,12 @@ from __future__ import annotations
 import re
 from datetime import UTC, datetime
 
-from driftwarden.regex import regex
-
-UNITS = regex(r"(\d*\.?\d+)\s*(vcpu|gb)", re.IGNORECASE)
-EPOCH = regex(r"1\d{9}(?:\.0+|000)?")
-MASK = regex(r"\*{4,}")
-QUESTION_MARKS, NON_ASCII = regex(r"\?{3,}"), regex(r"[^\x00-\x7f]+")
-RATE = regex(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
-ISO = regex(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
+UNITS = re.compile(r"(\d*\.?\d+)\s*(vcpu|gb)", re.IGNORECASE)
+EPOCH = re.compile(r"1\d{9}(?:\.0+|000)?")
+MASK = re.compile(r"\*{4,}")
+QUESTION_MARKS, NON_ASCII = re.compile(r"\?{3,}"), re.compile(r"[^\x00-\x7f]+")
+RATE = re.compile(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
+ISO = re.compile(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
 MINUTES = {"minute": 1, "hour": 60, "day": 1440}
 
 

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Final
 
-from driftwarden.regex import regex
 from driftwarden.report.formats.rows import FindingRow, ReportView
 from driftwarden.wording.excerpt import shorten
 from driftwarden.wording.plain_text import escape_controls
@@ -18,8 +17,8 @@ MAX_NOTES_LENGTH: Final = 10_000
 
 _MAX_TEXT_LENGTH: Final = 300
 _TABLE_HEADER: Final = ("| level | stack | resource | what | why |", "| --- | --- | --- | --- | --- |")
-_SAFE_TEXT: Final = regex(r"(?:[\w ,;:'()%-]|\.(?= |$))*", re.ASCII)
-_BACKTICKS: Final = regex("`+")
+_SAFE_TEXT: Final = re.compile(r"(?:[\w ,;:'()%-]|\.(?= |$))*", re.ASCII)
+_BACKTICKS: Final = re.compile("`+")
 
 
 def render(scans: Sequence[ReportView]) -> bytes:

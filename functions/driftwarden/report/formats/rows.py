@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
 
-from driftwarden.frozen import dataclass
 from driftwarden.model import SeverityLevel, StackId, StackReport
 from driftwarden.report.stack import build_stack_object
 from driftwarden.wording.message_change import format_change_summary, summarize_change

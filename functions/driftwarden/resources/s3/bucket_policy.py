@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.model import ABSENT
-from driftwarden.regex import regex
 from driftwarden.resources.answers import get_path
 from driftwarden.resources.contexts import ResourceRead
 from driftwarden.resources.convert import json_document
 from driftwarden.resources.spec import Call, Prop, ResourceType, Write
 
-_ORIGIN_ACCESS_IDENTITY: Final = regex(
+_ORIGIN_ACCESS_IDENTITY: Final = re.compile(
     r"arn:aws[a-z-]*:iam::cloudfront:user/CloudFront Origin Access Identity (\w+)"
 )
-_UNIQUE_ID: Final = regex(r"A[A-Z0-9]{15,}")
+_UNIQUE_ID: Final = re.compile(r"A[A-Z0-9]{15,}")
 
 
 def _read_document(context: ResourceRead) -> Any:

@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.model import SeverityLevel
-from driftwarden.regex import regex
 from driftwarden.severity.rule import (
     BuiltinRule,
     becomes,
@@ -20,7 +19,7 @@ from driftwarden.severity.rule import (
     turns_off,
 )
 
-_AWS_KEY: Final = regex(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
+_AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
 _KEY_PATHS: Final = (
     "**.KmsKeyId **.KMSKeyId **.KmsMasterKeyId **.KMSMasterKeyId **.KMSMasterKeyID **.KmsKeyArn **.KmsKey "
     "**.KMSKeyArn **.KmsKeyIdentifier **.SSEKMSKeyId"
