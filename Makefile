@@ -68,10 +68,10 @@ setup: .venv/.stamp .emulator/.stamp .tools/.stamp .build/.stamp
 	@touch $@
 
 # The emulator runs the functions with this machine's Python: its layer is made once, so that tests need no network.
-.build/.stamp: .venv/.stamp functions/requirements.txt infra/bundling.py infra/trimming.py \
+.build/.stamp: .venv/.stamp functions/requirements.txt infra/assets/bundling.py infra/assets/trimming.py \
 		$(shell find functions/driftwarden/resources -name '*.py')
 	@echo 'Bundling the dependencies of the functions for this machine ...'
-	@$(PY) -m infra.bundling
+	@$(PY) -m infra.assets.bundling
 	@touch $@
 
 demo: setup
@@ -113,13 +113,13 @@ invoke: .venv/.stamp
 	@$(PY) .ci/invoke.py $(EVENT) $(ARGS)
 
 schemas: .venv/.stamp
-	@$(PY) .ci/distil_schemas.py
-	@$(PY) .ci/distil_iam.py
-	@$(PY) .ci/type_page.py
-	@$(PY) -m driftwarden.report.document
-	@$(PY) -m driftwarden.delivery.event_bus
+	@$(PY) .ci/generate_schemas.py
+	@$(PY) .ci/generate_iam_arns.py
+	@$(PY) .ci/generate_type_reference.py
+	@$(PY) -m driftwarden.reports.document
+	@$(PY) -m driftwarden.notifications.sinks.eventbridge
 	@$(PY) -m driftwarden.fleet.report
-	@$(PY) -m driftwarden.gate.documents
+	@$(PY) -m driftwarden.remediation.approval.documents
 
 lock: .venv/.stamp
 	@$(LOCK) $(ARGS) --group pyproject.toml:functions --output-file functions/requirements.txt

@@ -44,13 +44,13 @@ def find_related_tests(module: Path, tests: dict[Path, str]) -> Iterator[Path]:
     dotted = ".".join(part for part in relative_path.with_suffix("").parts if part != "__init__")
     imports = re.compile(rf"^\s*(?:from|import) {re.escape(dotted)}\b", re.MULTILINE)
     packages = relative_path.parts[:-1]
-    service = packages[2:3] or (module.stem,) if packages[1:2] == ("resources",) else ()
+    service = packages[3:4] or (module.stem,) if packages[1:3] == ("resources", "services") else ()
     for test, text in tests.items():
         folders = test.relative_to(TESTS).parts[:-1]
         named = any(item.strip("_") in (*folders, *test.stem.split("_")) for item in service)
         if (
             named
-            or folders == ("unit", *packages[1:2])
+            or folders == ("unit", *packages[1:])
             or test.parent == module.parent
             or imports.search(text)
         ):

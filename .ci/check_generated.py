@@ -7,18 +7,18 @@ import sys
 import zlib
 from pathlib import Path
 
-import distil_iam
-import distil_schemas
-import type_page
+import generate_iam_arns
+import generate_schemas
+import generate_type_reference
 
 from driftwarden.cli import type_facts
-from driftwarden.delivery import event_bus
 from driftwarden.fleet import report as fleet_report
-from driftwarden.gate import documents
-from driftwarden.report import document
+from driftwarden.notifications.sinks import eventbridge
+from driftwarden.remediation.approval import documents
+from driftwarden.reports import document
 
 REPORT_SCHEMA = Path(document.__file__).with_name("report.schema.json")
-EVENT_SCHEMA = Path(event_bus.__file__).with_name("finding.schema.json")
+EVENT_SCHEMA = Path(eventbridge.__file__).with_name("finding.schema.json")
 FLEET_SCHEMA = Path(fleet_report.__file__).with_name("fleet.schema.json")
 GATE_SCHEMAS = Path(documents.__file__).with_name("schemas")
 
@@ -35,15 +35,15 @@ def unpack(packed: bytes) -> dict[str, bytes]:
 
 
 def main() -> int:
-    fresh = distil_schemas.pack(
-        {n: distil_schemas.extract_type(s) for n, s in distil_schemas.load_schemas().items()}
+    fresh = generate_schemas.pack(
+        {n: generate_schemas.extract_type(s) for n, s in generate_schemas.load_schemas().items()}
     )
     stale = []
-    if unpack(fresh) != unpack(distil_schemas.TARGET.read_bytes()):
-        stale.append(f"{distil_schemas.TARGET}: run `make schemas`")
+    if unpack(fresh) != unpack(generate_schemas.TARGET.read_bytes()):
+        stale.append(f"{generate_schemas.TARGET}: run `make schemas`")
     for path, text in (
         (REPORT_SCHEMA, document.render_schema()),
-        (EVENT_SCHEMA, event_bus.render_schema()),
+        (EVENT_SCHEMA, eventbridge.render_schema()),
         (FLEET_SCHEMA, fleet_report.render_schema()),
     ):
         if text != path.read_text(encoding="utf-8"):
@@ -52,10 +52,10 @@ def main() -> int:
         path = GATE_SCHEMAS / f"{name}.schema.json"
         if documents.render_schema(name) != path.read_text(encoding="utf-8"):
             stale.append(f"{path}: run `make schemas`")
-    if distil_iam.render_document() != distil_iam.TARGET.read_text(encoding="utf-8"):
-        stale.append(f"{distil_iam.TARGET}: run `make schemas`")
-    if type_facts.render_types_page() != type_page.TARGET.read_text(encoding="utf-8"):
-        stale.append(f"{type_page.TARGET}: run `make schemas`")
+    if generate_iam_arns.render_document() != generate_iam_arns.TARGET.read_text(encoding="utf-8"):
+        stale.append(f"{generate_iam_arns.TARGET}: run `make schemas`")
+    if type_facts.render_types_page() != generate_type_reference.TARGET.read_text(encoding="utf-8"):
+        stale.append(f"{generate_type_reference.TARGET}: run `make schemas`")
     for line in stale:
         sys.stderr.write(f"out of date: {line}\n")
     return 1 if stale else 0

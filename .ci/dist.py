@@ -47,10 +47,13 @@ def stage(folder: Path) -> None:
         shutil.copy(ROOT / name, folder)
     functions, cdk = folder / "functions", folder / "functions" / "driftwarden_cdk"
     shutil.copytree(ROOT / "functions" / "driftwarden", functions / "driftwarden", ignore=_UNWANTED)
-    cdk.mkdir()
-    for source in sorted((ROOT / "infra").glob("*.py")):
+    infra = ROOT / "infra"
+    packages = [infra, *(marker.parent for marker in infra.glob("*/__init__.py"))]
+    for source in (module for package in packages for module in package.glob("*.py")):
+        target = cdk / source.relative_to(infra)
+        target.parent.mkdir(parents=True, exist_ok=True)
         text = source.read_text(encoding="utf-8")
-        (cdk / source.name).write_text(_INFRA_IMPORT.sub(r"\1driftwarden_cdk", text), encoding="utf-8")
+        target.write_text(_INFRA_IMPORT.sub(r"\1driftwarden_cdk", text), encoding="utf-8")
     shutil.copy(ROOT / "infra" / "watched-stacks.example.toml", cdk)
     shutil.copytree(ROOT / "infra" / "examples", cdk / "examples", ignore=_UNWANTED)
     for handler in sorted((ROOT / "functions").glob("*/__init__.py")):

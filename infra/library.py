@@ -10,17 +10,17 @@ from collections.abc import Sequence
 import aws_cdk as cdk
 from constructs import Construct
 
-from driftwarden.errors import ConfigurationError
-from infra.alerts import ChatTopic
-from infra.base import add_code_assets, apply_tags_and_boundary
-from infra.bundling import LAMBDA_TARGET
-from infra.changes import ChangeEventPipeline
-from infra.config import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
-from infra.fleets import FleetInfrastructure
-from infra.gate import ApprovalWorkflow
-from infra.scanner import ScannerFunction
-from infra.scanners import ScannerGroup
-from infra.stack import create_deployment_resources
+from driftwarden.core.errors import ConfigurationError
+from infra.approval.construct import ApprovalWorkflow
+from infra.assets.bundling import LAMBDA_TARGET
+from infra.config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from infra.scanner.change_events import ChangeEventPipeline
+from infra.scanner.function import ScannerFunction
+from infra.shared.topics import ChatTopic
+from infra.stacks.base import add_code_assets, apply_tags_and_boundary
+from infra.stacks.fleets import FleetInfrastructure
+from infra.stacks.main import create_deployment_resources
+from infra.stacks.scanners import ScannerGroup
 
 __all__ = [
     "ApprovalGate",

@@ -18,10 +18,10 @@ from urllib.parse import unquote_plus
 import botocore.endpoint
 import pytest
 
-from driftwarden.read import limits, pool
-from tests.emulated import emulate_sooner
-from tests.once import work_out_once
-from tests.shared import compile_a_part
+from driftwarden.scan.read import quotas, scheduler
+from tests.support.emulated import emulate_sooner
+from tests.support.once import work_out_once
+from tests.support.workers import compile_a_part
 
 BASE64_RUN = re.compile(r"[A-Za-z0-9+/_-]{8,}")
 JSON_ESCAPE = re.compile(r"\\(?:u([0-9a-fA-F]{4})|([\"\\\\/bfnrt']))")
@@ -56,8 +56,8 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
     if not REAL_ENDPOINTS & {*request.path.parts}:
         clock = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
         monkeypatch.setattr(botocore.endpoint, "time", clock)
-        monkeypatch.setattr(limits, "time", clock)
-        monkeypatch.setattr(pool, "time", clock)
+        monkeypatch.setattr(quotas, "time", clock)
+        monkeypatch.setattr(scheduler, "time", clock)
 
 
 def unescape(text: str) -> Iterator[str]:

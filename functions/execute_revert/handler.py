@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.errors import UnverifiedInvocationError
-from driftwarden.gate.documents import Decision, PlanDocument
-from driftwarden.gate.execution import PlanExecutor
-from driftwarden.gate.rules import matches_approved_selection, matches_execution_input
-from driftwarden.gate.witness import EXECUTE_STATES
-from execute_revert.watch import BatchGuard
+from driftwarden.core.errors import UnverifiedInvocationError
+from driftwarden.remediation.approval.documents import Decision, PlanDocument
+from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES
+from driftwarden.remediation.approval.executor import PlanExecutor
+from driftwarden.remediation.approval.rules import matches_approved_selection, matches_execution_input
+from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, get_current_time
 

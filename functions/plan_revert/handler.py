@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.gate.chosen import get_removable_paths
-from driftwarden.gate.documents import SCHEMA_VERSION, Verification, VerificationStatus
-from driftwarden.gate.rules import build_plan_document, verify_resources
-from driftwarden.gate.watched import RevertibleStack
-from driftwarden.gate.witness import VERIFY_STATE
-from driftwarden.remedy.steps import PlanContent
-from driftwarden.wording.moments import format_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.remediation.approval.documents import SCHEMA_VERSION, Verification, VerificationStatus
+from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
+from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
+from driftwarden.remediation.approval.selection import get_removable_paths
+from driftwarden.remediation.approval.stack_settings import RevertibleStack
+from driftwarden.remediation.plan_models import PlanContent
 from plan_revert.runs import find_next_run
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RevertRequest, dispatch_step, get_current_time, parse_input

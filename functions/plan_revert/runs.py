@@ -7,11 +7,11 @@ from typing import Any
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from driftwarden.clients import Clients
-from driftwarden.errors import GateError
-from driftwarden.gate.archive import AuditStore
-from driftwarden.gate.keys import build_run_name
-from driftwarden.refusals import format_aws_error
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import GateError
+from driftwarden.remediation.approval.audit_store import AuditStore
+from driftwarden.remediation.approval.keys import build_run_name
 
 
 def find_next_run(

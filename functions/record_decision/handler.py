@@ -4,21 +4,26 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
-from driftwarden.gate.archive import AuditStore
-from driftwarden.gate.documents import ApprovalRequest, Decision
-from driftwarden.gate.keys import build_run_name
-from driftwarden.gate.rules import (
+from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
+from driftwarden.remediation.approval.audit_store import AuditStore
+from driftwarden.remediation.approval.documents import ApprovalRequest, Decision
+from driftwarden.remediation.approval.execution_verifier import (
+    APPROVAL_STATE,
+    IDENTIFY_STATE,
+    RUNNING,
+    ExecutionInfo,
+)
+from driftwarden.remediation.approval.keys import build_run_name
+from driftwarden.remediation.approval.rules import (
     DecisionRequest,
     build_already_decided_error,
     build_decision,
     is_same_decision,
     matches_execution_input,
 )
-from driftwarden.gate.witness import APPROVAL_STATE, IDENTIFY_STATE, RUNNING, ExecutionInfo
 from record_decision.inputs import CancellationInput, DecisionInput
+from record_decision.task_token import resume_execution
 from record_decision.votes import VoteCounter
-from record_decision.waiting import resume_execution
 from runtime.function import logger
 from runtime.gate import (
     GateEnvironment,

@@ -6,9 +6,9 @@ from typing import Literal
 
 from pydantic import Field
 
-from driftwarden.gate.chosen import ApprovedSelection
-from driftwarden.gate.documents import PLAN_ID_PATTERN, SelectionEntry
-from driftwarden.gate.rules import DecisionRequest
+from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, SelectionEntry
+from driftwarden.remediation.approval.rules import DecisionRequest
+from driftwarden.remediation.approval.selection import ApprovedSelection
 from runtime.function import redactor
 from runtime.gate import GateEvent, Reason
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from driftwarden.errors import UnverifiedInvocationError, UsageError
-from driftwarden.gate.documents import Decision
-from driftwarden.gate.rules import matches_execution_input
-from driftwarden.gate.witness import ExecutionInfo
+from driftwarden.core.errors import UnverifiedInvocationError, UsageError
+from driftwarden.remediation.approval.documents import Decision
+from driftwarden.remediation.approval.execution_verifier import ExecutionInfo
+from driftwarden.remediation.approval.rules import matches_execution_input
 from runtime.gate import GateEnvironment
 
 

@@ -10,11 +10,17 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, ConfigDict, Field
 
-from driftwarden.gate.archive import AuditStore, compute_decision_digest
-from driftwarden.gate.documents import PLAN_ID_PATTERN, SCHEMA_VERSION, ApprovalRequest, RunOutcome, RunStatus
-from driftwarden.gate.rules import determine_run_status
-from driftwarden.model import StackRef
-from driftwarden.wording.moments import format_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import StackRef
+from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
+from driftwarden.remediation.approval.documents import (
+    PLAN_ID_PATTERN,
+    SCHEMA_VERSION,
+    ApprovalRequest,
+    RunOutcome,
+    RunStatus,
+)
+from driftwarden.remediation.approval.rules import determine_run_status
 from runtime.function import redactor
 from runtime.gate import GateEvent, RunInput, get_current_time
 

@@ -4,12 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from driftwarden.delivery.topic import publish_alert
-from driftwarden.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
-from driftwarden.gate.documents import PlanDocument, RunStatus
-from driftwarden.gate.identity import lookup_execution_caller, parse_identity
-from driftwarden.gate.keys import build_plan_key, build_request_name, build_run_name
-from driftwarden.gate.notice import (
+from driftwarden.core.errors import IdentityUnknown, ServiceUnavailableError, UnverifiedInvocationError
+from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.remediation.approval.documents import PlanDocument, RunStatus
+from driftwarden.remediation.approval.execution_verifier import (
+    APPROVAL_STATE,
+    RUNNING,
+    STOPPED_STATUSES,
+    ExecutionInfo,
+)
+from driftwarden.remediation.approval.identity import lookup_execution_caller, parse_identity
+from driftwarden.remediation.approval.keys import build_plan_key, build_request_name, build_run_name
+from driftwarden.remediation.approval.notification import (
     NotificationLinks,
     build_approval_notification,
     build_outcome_notification,
@@ -17,8 +23,7 @@ from driftwarden.gate.notice import (
     build_waiting_notification,
     count_hidden_warnings,
 )
-from driftwarden.gate.notice_text import render_cause
-from driftwarden.gate.witness import APPROVAL_STATE, RUNNING, STOPPED_STATUSES, ExecutionInfo
+from driftwarden.remediation.approval.notification_text import render_cause
 from request_approval.events import (
     ApprovalRequestEvent,
     OutcomeEvent,
@@ -26,14 +31,14 @@ from request_approval.events import (
     build_approval_request,
     format_execution_error,
 )
-from request_approval.lives import record_reverted_findings
+from request_approval.finding_history import record_reverted_findings
 from runtime.function import emit_approval_metric, logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
-    from driftwarden.alert.message import Alert
+    from driftwarden.notifications.alert.message import Alert
 
 _STATUS_BY_STATE: Final = {
     "NotifyOutcome": "executed",

@@ -12,11 +12,11 @@ from aws_lambda_powertools.logging.formatter import LambdaPowertoolsFormatter
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from driftwarden.clients import close_default_connections
-from driftwarden.errors import ConfigurationError, DriftwardenError, summarize_error
-from driftwarden.report.document import ScanReport
+from driftwarden.aws.clients import close_default_connections
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.redact import Redactor
-from driftwarden.wording.plain_json import dumps, to_json_value
 
 SERVICE: Final = "driftwarden-lambda"
 NAMESPACE: Final = "Driftwarden"

@@ -12,20 +12,24 @@ from typing import Annotated, Any, TypeAlias, TypeVar
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, Json, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.clients import Clients, get_default_clients
-from driftwarden.delivery.topic import publish_alert
-from driftwarden.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
-from driftwarden.examine import UndeclaredMode
-from driftwarden.gate.archive import AuditStore, compute_decision_digest
-from driftwarden.gate.documents import PLAN_ID_PATTERN, Decision, DecisionType
-from driftwarden.gate.identity import ApproverPolicy
-from driftwarden.gate.keys import build_run_name
-from driftwarden.gate.notice import build_rejected_invocation_notification
-from driftwarden.gate.watched import RevertibleStack, StackRevertSettings
-from driftwarden.gate.witness import EnteredState, ExecutionVerifier, StateMachineArns
-from driftwarden.model import StackRef
+from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError, UsageError
+from driftwarden.core.formatting.sanitize import has_readable_text
+from driftwarden.core.model import StackRef
+from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
+from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType
+from driftwarden.remediation.approval.execution_verifier import (
+    EnteredState,
+    ExecutionVerifier,
+    StateMachineArns,
+)
+from driftwarden.remediation.approval.identity import ApproverPolicy
+from driftwarden.remediation.approval.keys import build_run_name
+from driftwarden.remediation.approval.notification import build_rejected_invocation_notification
+from driftwarden.remediation.approval.stack_settings import RevertibleStack, StackRevertSettings
+from driftwarden.scan.resource import UndeclaredMode
 from driftwarden.state.keys import DEFAULT_PREFIX
-from driftwarden.wording.plain_text import has_readable_text
 from runtime.function import (
     FunctionEnvironment,
     emit_refused_metric,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from driftwarden.start import pause_gc_for_imports
+from driftwarden.core.gc_tuning import pause_gc_for_imports
 
 with pause_gc_for_imports():
     from runtime.function import ScannerEnvironment, logger, run_with_redaction

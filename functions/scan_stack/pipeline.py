@@ -5,17 +5,17 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
-from driftwarden.attribution.inquiry import Attributor
-from driftwarden.clients import Clients
-from driftwarden.memory import SnapshotStore
-from driftwarden.model import StackReport, StackState
-from driftwarden.scan import ScanSettings, scan_stacks
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import StackReport, StackState
+from driftwarden.scan.attribution.attributor import Attributor
+from driftwarden.scan.snapshots import SnapshotStore
+from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor
+from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
-from driftwarden.state.settled import rescan_if_deployed
 from driftwarden.state.store import StateStore
-from scan_stack.event import ScanEvent
-from scan_stack.part import SkippedScan, postpone_if_deploying, select_resources
+from runtime.scan_event import ScanEvent
+from scan_stack.partial import SkippedScan, postpone_if_deploying, select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 from scan_stack.shards import ShardPlan, needs_sharding, select_shard_resources
 

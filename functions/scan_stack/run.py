@@ -9,22 +9,20 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from driftwarden.attribution.inquiry import Attributor
-from driftwarden.clients import get_default_clients
-from driftwarden.delivery.courier import MuteMode, PublishResult, ReportPublisher
-from driftwarden.errors import DriftwardenError, PublishError, RoleNotAssumed
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssumed
+from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
-from driftwarden.memory import SnapshotStore
-from driftwarden.model import StackId, StackRef, StackState
-from driftwarden.report.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
-from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.reports_bucket.keys import build_resource_index_key
-from driftwarden.reports_bucket.running import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
-from driftwarden.watching.queue import postpone_scan
+from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
+from driftwarden.reports.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
+from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
+from driftwarden.scan.attribution.attributor import Attributor
+from driftwarden.scan.change_events.queue import postpone_scan
+from driftwarden.scan.snapshots import SnapshotStore
 from runtime.function import ScannerEnvironment, emit_scan_metrics, logger, redactor
-from scan_stack import pipeline
-from scan_stack.connected import build_dispatcher
-from scan_stack.event import (
+from runtime.scan_event import (
     ResourceWriteEntry,
     ScanEvent,
     extract_stack_ref,
@@ -33,8 +31,10 @@ from scan_stack.event import (
     parse_event,
     parse_role_account,
 )
-from scan_stack.part import MAX_POSTPONEMENTS, SkippedScan
+from scan_stack import pipeline
+from scan_stack.partial import MAX_POSTPONEMENTS, SkippedScan
 from scan_stack.shards import ShardCoordinator, ShardPlan
+from scan_stack.sinks import build_dispatcher
 
 _LEASE_GRACE: Final = timedelta(seconds=5)
 _TIMEOUT_ALERT_MARGIN: Final = timedelta(seconds=20)
@@ -210,7 +210,7 @@ class ScanRunner:
 
     def _report_account_access(self, role_arn: str, document: ScanReport) -> None:
         # Imported lazily: role failures are rare.
-        from driftwarden.delivery.closed import AccountAccessTracker
+        from driftwarden.notifications.account_access import AccountAccessTracker
 
         topic = self._environment.alerts_topic_arn
         tracker = AccountAccessTracker(
@@ -244,7 +244,7 @@ class ScanRunner:
         if self._environment.changes_queue is None or self._attributor is None:
             return
         # Imported lazily: most stacks are only scanned on a schedule.
-        from driftwarden.watching.names import build_resource_index
+        from driftwarden.scan.change_events.resource_index import build_resource_index
 
         index = build_resource_index(
             self._attributor.state, account=self._scan.account, scanner=self._invocation.function

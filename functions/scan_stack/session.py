@@ -6,14 +6,14 @@ import json
 from collections.abc import Collection
 from typing import Final
 
-from driftwarden.clients import Clients, build_session_name
-from driftwarden.errors import ConfigurationError
-from driftwarden.model import ResourceState
-from driftwarden.refusals import get_error_code
+from driftwarden.aws.clients import Clients, build_session_name
+from driftwarden.aws.error_codes import get_error_code
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.model import ResourceState
 from driftwarden.resources.cloud_control import SERVICE
 from driftwarden.resources.registry import select_reader
 from driftwarden.resources.skipped import should_read
-from scan_stack.event import ScanEvent
+from runtime.scan_event import ScanEvent
 
 _STATE_READ_POLICY: Final = json.dumps(
     {
@@ -56,7 +56,7 @@ def create_resource_clients(
     if event.role_arn is None:
         return state_clients
     # Imported lazily: only assumed roles need a session policy.
-    from driftwarden.permissions import build_read_session_policy
+    from driftwarden.remediation.permissions import build_read_session_policy
 
     readable = [resource for resource in records if should_read(resource.resource_type)]
     types = {resource.resource_type for resource in readable}

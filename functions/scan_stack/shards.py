@@ -13,17 +13,17 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 from pydantic import ValidationError
 
-from driftwarden.attribution.inquiry import Attributor
-from driftwarden.choice import ResourceSelector
-from driftwarden.clients import Clients
-from driftwarden.errors import DriftwardenError
-from driftwarden.model import StackReport, StackState
-from driftwarden.report.document import ScanMetadata, ScanReport, build_scan_report
-from driftwarden.report.merge import merge_reports
-from driftwarden.scan import PARTIAL_SCAN_WARNING, ScanSettings, build_unscanned_report, scan_stacks
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import StackReport, StackState
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.reports.document import ScanMetadata, ScanReport, build_scan_report
+from driftwarden.reports.merge import merge_reports
+from driftwarden.scan.attribution.attributor import Attributor
+from driftwarden.scan.stack import PARTIAL_SCAN_WARNING, ScanSettings, build_unscanned_report, scan_stacks
 from driftwarden.secrets.redact import Redactor
 from driftwarden.state.store import StateStore
-from scan_stack.event import ScanEvent, Shard
+from runtime.scan_event import ScanEvent, Shard
 
 log = logging.getLogger(__name__)
 

@@ -9,9 +9,9 @@ from dataclasses import asdict, dataclass
 from functools import cache
 from typing import Final, TypeAlias
 
-from driftwarden.clients import Clients
-from driftwarden.read.limits import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
-from driftwarden.read.pool import MAX_ACTIVE_THREADS
+from driftwarden.aws.clients import Clients
+from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
+from driftwarden.scan.read.scheduler import MAX_ACTIVE_THREADS
 from tests.benchmarks.history import append_history
 from tests.e2e.emulator import REGION
 

@@ -10,11 +10,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.clients import Clients
-from driftwarden.model import LiveResource, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
 from tests.e2e.emulator import REGION
 
 _TRUST: Final = json.dumps(

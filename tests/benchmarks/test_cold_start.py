@@ -12,7 +12,7 @@ from typing import Any
 import boto3
 import pytest
 
-from infra.bundling import LOCAL_TARGET, SourceBundler, build_dependency_layer
+from infra.assets.bundling import LOCAL_TARGET, SourceBundler, build_dependency_layer
 from tests.benchmarks.history import append_history
 
 ROUNDS = 10

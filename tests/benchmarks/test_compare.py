@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 
 RESOURCES = 5_000
 PROPERTIES = 40

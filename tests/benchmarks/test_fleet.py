@@ -17,14 +17,14 @@ from typing import Any, Final
 import botocore.endpoint
 import pytest
 
-from driftwarden.clients import Clients
-from driftwarden.delivery.courier import ReportPublisher
-from driftwarden.memory import SnapshotStore
-from driftwarden.read import limits
-from driftwarden.report.document import ScanMetadata, ScanReport, build_scan_report
-from driftwarden.reports_bucket.bucket import ReportBucket
+from driftwarden.aws.clients import Clients
+from driftwarden.notifications.publisher import ReportPublisher
+from driftwarden.reports.document import ScanMetadata, ScanReport, build_scan_report
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.read import quotas
+from driftwarden.scan.snapshots import SnapshotStore
 from driftwarden.secrets import Redactor
-from scan_stack.event import ScanEvent
+from runtime.scan_event import ScanEvent
 from scan_stack.pipeline import CompletedScan, run_scan
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.faults.proxy import FaultProxy
@@ -108,7 +108,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> VirtualClock:
     """Use simulated time for scans and quotas."""
     simulated = VirtualClock(per_second=500)
     monkeypatch.setattr(botocore.endpoint, "time", simulated)
-    monkeypatch.setattr(limits, "time", simulated)
+    monkeypatch.setattr(quotas, "time", simulated)
     return simulated
 
 

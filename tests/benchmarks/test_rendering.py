@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.model import Change, Finding, Outcome, StackRef, StackReport, StateOrigin
-from driftwarden.report.formats import FORMATS, ReportView
+from driftwarden.core.model import Change, Finding, Outcome, StackRef, StackReport, StateOrigin
+from driftwarden.reports.formats import FORMATS, ReportView
 from driftwarden.secrets import Redactor
 
 RESOURCES = 1_000

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Outcome, StackReport, StackState
-from driftwarden.scan import scan_stacks
+from driftwarden.core.model import Outcome, StackReport, StackState
+from driftwarden.scan.stack import scan_stacks
 from tests.benchmarks.floor import Floor, measure_cpu_per_call, record_result
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import Emulator

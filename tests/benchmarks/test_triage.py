@@ -13,17 +13,17 @@ from typing import Any, Final
 
 import pytest
 
-import driftwarden.scan
-from driftwarden.attribution.inquiry import Attributor
-from driftwarden.delivery import courier
-from driftwarden.delivery.courier import ReportPublisher
-from driftwarden.delivery.event_bus import EventBridgeSink
-from driftwarden.delivery.relay import SinkDispatcher
-from driftwarden.life import store as life_store
-from driftwarden.memory import SnapshotStore
-from driftwarden.report.document import ScanMetadata, build_scan_report
-from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.scan import scan_stacks
+import driftwarden.scan.stack
+from driftwarden.notifications import publisher
+from driftwarden.notifications.dispatcher import SinkDispatcher
+from driftwarden.notifications.publisher import ReportPublisher
+from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
+from driftwarden.reports.document import ScanMetadata, build_scan_report
+from driftwarden.reports.history import store as life_store
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.attribution.attributor import Attributor
+from driftwarden.scan.snapshots import SnapshotStore
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.secrets.redact import Redactor
 from tests.benchmarks.mixed_stack import DelayedClients, build
 from tests.e2e.emulator import ACCOUNT, Emulator
@@ -32,17 +32,17 @@ DELAY: Final = 0.04
 TARGET_OVERHEAD: Final = "5 % at the most"
 ROUNDS: Final = 5
 PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
-    ("severity", driftwarden.scan, "classify_report"),
+    ("severity", driftwarden.scan.stack, "classify_report"),
     ("memory", SnapshotStore, "recalled"),
     ("memory", SnapshotStore, "remember"),
     ("life", life_store, "load"),
-    ("life", courier, "advanced"),
-    ("life", courier, "news"),
-    ("life", courier, "_with_lives"),
+    ("life", publisher, "advanced"),
+    ("life", publisher, "news"),
+    ("life", publisher, "_with_lives"),
     ("life", ReportPublisher, "_remember"),
     ("attribution", ReportPublisher, "_who"),
     ("delivery", SinkDispatcher, "tell"),
-    ("page", courier, "_page"),
+    ("page", publisher, "_page"),
 )
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from tests.e2e.deployment import Deployment
 from tests.e2e.emulator import Emulator
-from tests.shared import build_once
+from tests.support.workers import build_once
 
 
 @pytest.fixture(scope="session")

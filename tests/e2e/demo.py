@@ -13,12 +13,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from driftwarden.alert.text import format_alert_text, format_counts
+from driftwarden.notifications.alert.text import format_alert_text, format_counts
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.e2e.gate import GateDriver
-from tests.e2e.world import SampleStacks
+from tests.e2e.sample_stacks import SampleStacks
 
 
 class ProgressPrinter:

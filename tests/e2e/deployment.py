@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.model import StackId
-from driftwarden.reports_bucket.keys import build_latest_key
+from driftwarden.core.model import StackId
+from driftwarden.reports.storage.keys import build_latest_key
 from tests.e2e.assembly import install, pack
 from tests.e2e.emulator import ACCOUNT, REGION, ROOT, Emulator
 

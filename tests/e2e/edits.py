@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import SampleStacks
+from tests.e2e.sample_stacks import SampleStacks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

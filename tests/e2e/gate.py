@@ -8,10 +8,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
-from driftwarden.gate.notice_text import render_approval_text, render_outcome_text
-from tests.caller import CliResult, invoke_cli_without_capsys
+from driftwarden.remediation.approval.notification_text import render_approval_text, render_outcome_text
 from tests.e2e.deployment import Deployment, Notification
 from tests.e2e.emulator import REGION, Emulator
+from tests.support.cli import CliResult, invoke_cli_without_capsys
 
 _TIMEOUT_SECONDS: Final = 120.0
 RUNNING: Final = "RUNNING"

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import Stack, build_worker_code
+from tests.e2e.sample_stacks import Stack, build_worker_code
 
 REFUSALS: Final[Mapping[str, tuple[str, str]]] = {
     "Receipts": ("deleted", "the resource was deleted"),

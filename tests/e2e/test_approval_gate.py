@@ -15,7 +15,7 @@ from tests.e2e.edits import EDITS
 from tests.e2e.emulator import REGION, Emulator
 from tests.e2e.gate import GateDriver, PendingRun
 from tests.e2e.refusals import REFUSALS, build_archive, edit_archive
-from tests.e2e.world import DATABASE_PASSWORD, SampleStacks
+from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = pytest.mark.e2e
 

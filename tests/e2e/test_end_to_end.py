@@ -14,7 +14,7 @@ import pytest
 from tests.e2e.deployment import Alert, Deployment
 from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import Emulator
-from tests.e2e.world import DATABASE_PASSWORD, SampleStacks
+from tests.e2e.sample_stacks import DATABASE_PASSWORD, SampleStacks
 
 pytestmark = pytest.mark.e2e
 

@@ -18,7 +18,7 @@ import pytest
 from tests.e2e.deployment import Deployment
 from tests.e2e.edits import EDITS, apply_edits
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
-from tests.e2e.world import SampleStacks
+from tests.e2e.sample_stacks import SampleStacks
 
 pytestmark = pytest.mark.e2e
 

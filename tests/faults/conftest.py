@@ -13,18 +13,18 @@ import pytest
 from botocore.config import Config
 from botocore.session import Session
 
-from driftwarden import clients as clients_module
-from driftwarden.clients import Clients
-from driftwarden.model import LiveResource, ResourceState, StackRef, StackReport
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
-from driftwarden.scan import scan_stacks
+from driftwarden.aws import clients as clients_module
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackReport
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.state import StateStore
-from tests.caller import invoke_cli
 from tests.e2e.emulator import ACCOUNT, REGION, Emulator
 from tests.faults.kinds import READ_TIMEOUT
 from tests.faults.proxy import FaultProxy
+from tests.support.cli import invoke_cli
 
 BUCKET = f"cdkd-state-{ACCOUNT}"
 ATTEMPTS = 3

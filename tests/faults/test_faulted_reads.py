@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import DriftwardenError
-from driftwarden.model import Finding, Outcome, StackReport
-from driftwarden.read import pool
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import Finding, Outcome, StackReport
+from driftwarden.scan.read import scheduler
 from tests.faults.conftest import BUCKET, FaultHarness
 from tests.faults.kinds import KINDS, inject_always, inject_at, inject_randomly
 from tests.faults.proxy import Exchange, ProxyResponse
@@ -153,7 +153,7 @@ def test_reads_before_an_outage_are_kept(
     name: str, expected_report: StackReport, harness: FaultHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Read sequentially, so that some resources finish before the outage.
-    monkeypatch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+    monkeypatch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
     harness.proxy.set_plan(inject_at(KINDS[name], *range(25, 1000), matches=is_resource_read))
     report = harness.scan(STACK)
     assert find_wrong_findings(report, expected_report) == []

@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import botocore.endpoint
 import pytest
 
-from driftwarden.model import Outcome
-from driftwarden.read import limits, pool
+from driftwarden.core.model import Outcome
+from driftwarden.scan.read import quotas, scheduler
 from tests.faults.conftest import FaultHarness
 from tests.faults.quotas import AccountThrottler, VirtualClock
 
@@ -25,8 +25,8 @@ def account(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> It
     """Enforce quotas, with the scans and the throttler on one virtual clock."""
     clock = VirtualClock(per_second=500)
     monkeypatch.setattr(botocore.endpoint, "time", clock)
-    monkeypatch.setattr(limits, "time", clock)
-    monkeypatch.setattr(pool, "time", clock)
+    monkeypatch.setattr(quotas, "time", clock)
+    monkeypatch.setattr(scheduler, "time", clock)
     throttler = AccountThrottler(clock=clock.tick)
     with shared_harness.emulator.as_environment():
         os.environ["AWS_ENDPOINT_URL"] = shared_harness.proxy.endpoint

@@ -17,10 +17,10 @@ from botocore.exceptions import ClientError
 from moto import mock_aws
 
 import scan_stack.pipeline
-from driftwarden.model import Finding, StackRef, StackReport
+from driftwarden.core.model import Finding, StackRef, StackReport
 from driftwarden.secrets.redact import Redactor
 from runtime import function as runtime
-from scan_stack.event import ScanEvent
+from runtime.scan_event import ScanEvent
 from scan_stack.handler import handler
 from scan_stack.pipeline import CompletedScan
 

@@ -18,21 +18,21 @@ FUNCTIONS = Path(__file__).parents[2] / "functions"
 EAGER_MODULES: Final = {
     "botocore.session": "every scan calls AWS",
     "driftwarden.compare": "every scan compares",
-    "driftwarden.report.document": "every scan leaves a report",
+    "driftwarden.reports.document": "every scan leaves a report",
 }
 LAZY_MODULES: Final = {
     "boto3": "the clients are botocore's",
     "difflib": "a clean stack has no diffs to show",
-    "driftwarden.alert.message": "most scans send no alert",
-    "driftwarden.attribution.lookup": "most scans find no drift",
+    "driftwarden.notifications.alert.message": "most scans send no alert",
+    "driftwarden.scan.attribution.lookup": "most scans find no drift",
     "driftwarden.cli": "the scanner does not use the CLI",
     "driftwarden.compare.differ": "unchanged resources need no diff",
-    "driftwarden.delivery.relay": "most stacks have no sinks",
-    "driftwarden.permissions": "only assumed roles need a session policy",
-    "driftwarden.resources.s3": "service modules are imported on first use",
-    "driftwarden.report.formats.csv": "one format is written",
-    "driftwarden.severity.judge": "clean resources need no severity",
-    "driftwarden.watching.names": "most stacks are only scanned on a schedule",
+    "driftwarden.notifications.dispatcher": "most stacks have no sinks",
+    "driftwarden.remediation.permissions": "only assumed roles need a session policy",
+    "driftwarden.resources.services.s3": "service modules are imported on first use",
+    "driftwarden.reports.formats.csv": "one format is written",
+    "driftwarden.compare.severity.classify": "clean resources need no severity",
+    "driftwarden.scan.change_events.resource_index": "most stacks are only scanned on a schedule",
     "graphql": "few stacks have a GraphQL schema",
     "jinja2": "the page is rendered after the scan",
     "jsonata": "few resource types need their properties transformed",
@@ -68,7 +68,7 @@ def test_models_avoid_string_annotations(loaded: frozenset[str]) -> None:
     packages = ("driftwarden.", "runtime.", "scan_stack.")
     modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded
     project_modules = {name for name in modules if name.startswith(packages)}
-    assert "driftwarden.report.document" in project_modules
+    assert "driftwarden.reports.document" in project_modules
     assert [name for name in project_modules if "annotations" in vars(sys.modules[name])] == []
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from runtime.function import ScannerEnvironment
-from scan_stack.event import parse_event
+from runtime.scan_event import parse_event
 
 EVENTS = Path(__file__).parents[2] / "events"
 ENVIRONMENT = ScannerEnvironment.load(

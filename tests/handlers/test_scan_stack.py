@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 import scan_stack.pipeline
-from driftwarden.delivery.courier import ReportPublisher
-from driftwarden.errors import ConfigurationError, DriftwardenError, PublishError, StateNotFound
-from driftwarden.model import Change, Finding, NotComparedCause, Outcome
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, StateNotFound
+from driftwarden.core.model import Change, Finding, NotComparedCause, Outcome
+from driftwarden.notifications.publisher import ReportPublisher
 
 Factory = Callable[..., None]
 LATEST = "latest/123456789012/us-east-1/Shop.json"
@@ -420,7 +420,9 @@ class TestSecrets:
         assert "no ***" in outputs
         assert self.CANARY not in outputs
 
-    @pytest.mark.parametrize("library", ["driftwarden.scan", "botocore.retries", "urllib3.connectionpool"])
+    @pytest.mark.parametrize(
+        "library", ["driftwarden.scan.stack", "botocore.retries", "urllib3.connectionpool"]
+    )
     def test_redacted_in_library_logs(
         self,
         world: Any,

@@ -8,7 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.errors import DriftwardenError
+from driftwarden.core.errors import DriftwardenError
 
 SECRET = "correct-horse/battery+staple"
 ACCOUNT = "123456789012"

@@ -10,11 +10,15 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from driftwarden.clients import EXTERNAL_ID_ENV_VAR, Clients
-from driftwarden.errors import ConfigurationError
-from driftwarden.model import ResourceState
-from driftwarden.permissions import MAX_SESSION_POLICY_CHARS, build_read_session_policy, list_read_actions
-from scan_stack.event import ScanEvent
+from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR, Clients
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.permissions import (
+    MAX_SESSION_POLICY_CHARS,
+    build_read_session_policy,
+    list_read_actions,
+)
+from runtime.scan_event import ScanEvent
 from scan_stack.session import create_resource_clients, create_state_clients
 
 ROLE = "arn:aws:iam::444455556666:role/driftwarden-reader"

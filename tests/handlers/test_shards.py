@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.attribution.events import Attribution, WriteEvent
-from driftwarden.attribution.lookup import LookupResult
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
+from driftwarden.scan.attribution.events import Attribution, WriteEvent
+from driftwarden.scan.attribution.lookup import LookupResult
 
 COUNT = 23
 
@@ -158,7 +158,7 @@ def test_repeated_deploys_mark_report_during_deployment(sharded: ShardedStack) -
 
 def test_attribution_covers_all_shards(sharded: ShardedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ATTRIBUTION", "true")
-    monkeypatch.setattr("driftwarden.attribution.lookup.look_up_attribution", sharded.fake_lookup)
+    monkeypatch.setattr("driftwarden.scan.attribution.lookup.look_up_attribution", sharded.fake_lookup)
     sharded.edit(2, 22)
     _, document = sharded.scan(10, "split")
     assert {row["logicalId"]: row["who"]["person"] for row in document["lives"]} == {

@@ -12,7 +12,7 @@ import pytest
 
 # Import before the CDK: this selects the Node.js binary.
 import infra
-from tests.shared import build_once
+from tests.support.workers import build_once
 
 ROOT = Path(infra.__file__).parent
 EXAMPLE = ROOT / "watched-stacks.example.toml"
@@ -94,7 +94,7 @@ def synthesize(
     import aws_cdk as cdk
 
     from infra.app import build_app
-    from infra.limits import check_quotas
+    from infra.stacks.quotas import check_quotas
 
     flags = json.loads((ROOT / "cdk.json").read_text())["context"]
     context = {**flags, "config": str(config), "target": target, "aws:cdk:bundling-stacks": []}

@@ -7,10 +7,10 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
-from infra.limits import render_with_placeholders
+from infra.stacks.quotas import render_with_placeholders
 from tests.infra.conftest import ROOT, SynthesizedApp, synthesize
 
-PAGE: Final = ROOT / "README.md"
+PAGE: Final = ROOT.parent / "docs" / "deployment.md"
 STACKS: Final = (1, 20, 60, 300)
 REGIONS: Final = ("eu-central-1", "us-east-1", "eu-west-1")
 _ROW: Final = re.compile(r"^\| ([\d,]+) \|" + r" ([\d,]+) \|" * 5 + "$", re.MULTILINE)

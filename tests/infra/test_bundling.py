@@ -18,7 +18,7 @@ import pytest
 from botocore.loaders import Loader
 from botocore.regions import EndpointResolver
 
-from infra.bundling import (
+from infra.assets.bundling import (
     FUNCTIONS_DIR,
     LAMBDA_TARGET,
     LOCAL_TARGET,
@@ -29,7 +29,7 @@ from infra.bundling import (
     finalize_bundle,
     install_wheels,
 )
-from infra.trimming import list_required_services
+from infra.assets.trimming import list_required_services
 
 
 @pytest.fixture(autouse=True)

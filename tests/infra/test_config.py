@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from driftwarden.errors import ConfigurationError
-from infra.config import load_config
-from infra.recorded import read_state_file
+from driftwarden.core.errors import ConfigurationError
+from infra.config.models import load_config
+from infra.config.state_file import read_state_file
 
 ConfigWriter = Callable[[str], Path]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from infra.cron import compute_max_interval
+from infra.config.cron import compute_max_interval
 
 HOUR, DAY = 60, 24 * 60
 

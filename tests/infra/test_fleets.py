@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
-from driftwarden.delivery.topic import get_owner_topic_name
-from driftwarden.errors import ConfigurationError
+from coordinate_fleet.metrics import compute_metrics
+from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.report import build_fleet_report
-from infra.config import load_config
-from infra.fleet_machine import FleetMachineProps, build_fleet_definition
-from infra.fleets import DASHBOARD_METRICS
-from oversee_fleet.metrics import compute_metrics
+from driftwarden.notifications.sinks.sns import get_owner_topic_name
+from infra.config.models import load_config
+from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
+from infra.stacks.fleets import DASHBOARD_METRICS
 from tests.infra.conftest import SynthesizedApp, synthesize
 
 ConfigWriter = Callable[[str], Path]

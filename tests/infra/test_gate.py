@@ -11,12 +11,11 @@ from typing import Any, ClassVar, Final
 import pytest
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.errors import ConfigurationError, DriftwardenError
-from driftwarden.gate.documents import RunStatus
-from driftwarden.model import StackRef
-from driftwarden.permissions import CLOUD_CONTROL_WRITES, list_write_actions
-from infra.config import load_config
-from infra.revert_machines import (
+from driftwarden.core.errors import ConfigurationError, DriftwardenError
+from driftwarden.core.model import StackRef
+from driftwarden.remediation.approval.documents import RunStatus
+from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from infra.approval.definitions import (
     INVALID_REQUEST_ERRORS,
     NON_RETRYABLE_ERRORS,
     SERVICE_UNAVAILABLE,
@@ -26,7 +25,8 @@ from infra.revert_machines import (
     build_revert_definition,
     build_run_definition,
 )
-from infra.states import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
+from infra.config.models import load_config
+from infra.shared.asl import CRASH_ERRORS, EXECUTION_EXISTS_ERRORS, LAMBDA_SERVICE_ERRORS
 from runtime.gate import GateEnvironment
 from tests.infra.conftest import SynthesizedApp, synthesize
 from tests.infra.test_permissions import UNLISTED_ACTIONS, collect_actions, get_access_level, to_list

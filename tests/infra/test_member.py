@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 import infra
-from infra.config import DeploymentDefaults
-from infra.limits import (
+from infra.config.models import DeploymentDefaults
+from infra.stacks.quotas import (
     MAX_INLINE_POLICY_CHARS,
     MAX_MANAGED_POLICY_CHARS,
     MAX_POLICIES_PER_ROLE,
@@ -30,7 +30,7 @@ def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Path:
     import aws_cdk as cdk
     from cdk_nag import AwsSolutionsChecks
 
-    from infra.member import add_member_template
+    from infra.stacks.member_account import add_member_template
 
     flags = json.loads((Path(infra.__file__).parent / "cdk.json").read_text())["context"]
     app = cdk.App(outdir=str(tmp_path_factory.mktemp("assembly")), context=flags)

@@ -14,7 +14,7 @@ import pytest
 
 # Import before the CDK: this selects the Node.js binary.
 import infra  # noqa: F401
-from driftwarden.errors import ConfigurationError
+from driftwarden.core.errors import ConfigurationError
 
 DIST = Path(__file__).resolve().parents[2] / ".ci" / "dist.py"
 
@@ -60,7 +60,7 @@ def test_example_app_synthesizes(sources: Path, tmp_path: Path) -> None:
     assert {m["Properties"]["StateMachineName"] for m in machines} == {
         f"Operations-{name}" for name in ("revert", "run", "remind", "decide", "fleets-previews")
     }
-    (watcher,) = (f for f in functions if f["Handler"] == "notice_changes.handler.handler")
+    (watcher,) = (f for f in functions if f["Handler"] == "process_change_events.handler.handler")
     assert "WriterRole" in json.dumps(watcher["Environment"]["Variables"]["OWN_ROLES"]), "ignores reverts"
     tagged = {tag["Value"] for f in functions for tag in f["Tags"] if tag["Key"] == "application"}
     assert tagged == {"driftwarden"}

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from infra.config import load_config
-from infra.monitoring import compute_evaluation_periods, compute_scan_interval
+from infra.config.models import load_config
+from infra.scanner.monitoring import compute_evaluation_periods, compute_scan_interval
 from tests.infra.conftest import SynthesizedApp, synthesize
 
 STACKS = ("Shop", "Billing", "Partner")

@@ -13,8 +13,8 @@ from botocore.exceptions import ClientError
 from moto import mock_aws
 
 from driftwarden.cli.main import main
-from tests.caller import use_fake_credentials
 from tests.interleavings.steps import SteppedProgram, enable_stepping
+from tests.support.cli import use_fake_credentials
 
 REGION = "us-east-1"
 BUCKET = "cdkd-state-123456789012"

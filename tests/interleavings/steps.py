@@ -14,9 +14,9 @@ from typing import Any, Final
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.clients import Clients
-from driftwarden.read import pool
-from driftwarden.remedy import revert
+from driftwarden.aws.clients import Clients
+from driftwarden.remediation import revert
+from driftwarden.scan.read import scheduler
 
 _TIMEOUT_SECONDS: Final = 60.0
 
@@ -144,7 +144,7 @@ def enable_stepping() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(BaseClient, "_make_api_call", intercept)
         patch.setattr(threading.Thread, "start", start_owned)
-        patch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+        patch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
         patch.setattr(revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None)
         # A cached property's lock would make programs wait for each other, unlike real processes.
         patch.setattr(Clients, "account_id", "123456789012")

@@ -7,8 +7,8 @@ import json
 from typing import Any, Final
 from urllib.parse import quote
 
-from tests.leaks.looks import CANARY_MARKER, format_canary, plant_pattern_canaries
-from tests.leaks.world import LeakHarness, build_client_error
+from tests.leaks.harness import LeakHarness, build_client_error
+from tests.leaks.pattern_canaries import CANARY_MARKER, format_canary, plant_pattern_canaries
 
 
 def make_canary(name: str) -> str:

@@ -14,13 +14,13 @@ from botocore.client import BaseClient
 from botocore.session import Session, get_session
 from moto import mock_aws
 
-import driftwarden.remedy.revert
-from driftwarden.clients import Clients
+import driftwarden.remediation.revert
+from driftwarden.aws.clients import Clients
 from driftwarden.secrets.encodings import generate_variants
 from runtime import function as runtime
-from tests.leaks.looks import CANARY_MARKER
-from tests.leaks.world import REGION, REPORTS_BUCKET, LeakHarness, build_api_interceptor
-from tests.step_functions import ACCOUNT, MACHINES
+from tests.leaks.harness import REGION, REPORTS_BUCKET, LeakHarness, build_api_interceptor
+from tests.leaks.pattern_canaries import CANARY_MARKER
+from tests.support.step_functions import ACCOUNT, MACHINES
 
 LIBRARIES = ("", "driftwarden", "botocore", "boto3", "urllib3")
 CACHED_VARIANTS = cache(generate_variants)
@@ -63,12 +63,12 @@ def harness(
     monkeypatch.setattr(runtime.logger.registered_handler, "stream", log)
     monkeypatch.setattr(Clients, "_create_session", lambda clients: session)
     # Simulate a cold start and keep these clients out of other tests.
-    monkeypatch.setattr("driftwarden.clients._default_clients", {})
+    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     monkeypatch.setattr("driftwarden.secrets.redact.generate_variants", CACHED_VARIANTS)
     monkeypatch.setattr(
-        driftwarden.remedy.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
+        driftwarden.remediation.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
     )
-    monkeypatch.setattr("driftwarden.gate.witness._RETRY_DELAYS", ())
+    monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
     for name in LIBRARIES:
         library = logging.getLogger(name)
         for attribute in ("handlers", "level", "propagate"):

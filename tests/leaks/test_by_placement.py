@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import Change
-from driftwarden.report.formats import FORMATS
+from driftwarden.core.model import Change
+from driftwarden.reports.formats import FORMATS
 from tests.conftest import list_decodings
 from tests.leaks.canaries import ENCODINGS, make_canary, plant_canaries
-from tests.leaks.looks import ENCODED_PARTS, PATTERN_CASES, format_canary
-from tests.leaks.test_the_harness import disable_redaction
-from tests.leaks.world import STACK, LeakHarness, Outputs
+from tests.leaks.harness import STACK, LeakHarness, Outputs
+from tests.leaks.pattern_canaries import ENCODED_PARTS, PATTERN_CASES, format_canary
+from tests.leaks.test_redaction_layers import disable_redaction
 
 Leaks = Callable[[str, str], bool]
 
@@ -91,8 +91,8 @@ def test_every_placement_would_show_without_masking(
     planted: LeakHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     disable_redaction(monkeypatch, frozenset({"*"}))
-    monkeypatch.setattr("driftwarden.examine.mask_changes", skip_masking)
-    monkeypatch.setattr("driftwarden.remedy.plan.mask_changes", skip_masking)
+    monkeypatch.setattr("driftwarden.scan.resource.mask_changes", skip_masking)
+    monkeypatch.setattr("driftwarden.remediation.planner.mask_changes", skip_masking)
     counts = count_occurrences(collect_outputs(planted), PLACEMENTS.values())
     assert {name for name, value in PLACEMENTS.items() if not counts[value]} == set()
 

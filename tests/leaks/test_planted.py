@@ -12,10 +12,10 @@ from urllib.parse import quote
 import pytest
 
 from driftwarden.compare import compare
-from driftwarden.report.formats import FORMATS
+from driftwarden.reports.formats import FORMATS
 from tests.leaks.canaries import MEMBER, SECURE, WHOLE, build_offline_cases, make_canary, plant_canaries
-from tests.leaks.looks import CANARY_MARKER
-from tests.leaks.world import REPORTS_BUCKET, STACK, Fault, LeakHarness, build_client_error
+from tests.leaks.harness import REPORTS_BUCKET, STACK, Fault, LeakHarness, build_client_error
+from tests.leaks.pattern_canaries import CANARY_MARKER
 
 Check = Callable[[Mapping[str, str]], None]
 
@@ -137,7 +137,7 @@ class TestCli:
             logging.getLogger("botocore.hooks").warning("sent password=%s", make_canary("logged"))
             return compare(*arguments)
 
-        monkeypatch.setattr("driftwarden.examine.compare", noisy)
+        monkeypatch.setattr("driftwarden.scan.resource.compare", noisy)
         printed = planted.run_cli("drift", STACK, "--verbose")
         assert "sent password=***" in printed
         assert_no_leaks({"drift": printed})

@@ -9,7 +9,7 @@ from typing import Any
 
 import boto3
 
-from driftwarden.scan import ScanSettings
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
 
 ACCOUNT = "123456789012"

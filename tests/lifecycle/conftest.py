@@ -12,22 +12,22 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from moto import mock_aws
 
-from driftwarden.choice import SELECT_ALL
-from driftwarden.clients import Clients
-from driftwarden.model import LiveResource, Outcome, ResourceState, StackRef, StackReport, StackState
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
-from driftwarden.remedy.accept import AcceptPlan, accept, plan_accept
-from driftwarden.remedy.plan import plan_stack
-from driftwarden.remedy.revert import Reverter, RevertResult
-from driftwarden.remedy.steps import PlanContent, RevertStatus
-from driftwarden.remedy.update import RevertTimeouts
-from driftwarden.scan import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
+from driftwarden.aws.clients import Clients
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import LiveResource, Outcome, ResourceState, StackRef, StackReport, StackState
+from driftwarden.core.selector import SELECT_ALL
+from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
+from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.revert import Reverter, RevertResult
+from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import StateStore
-from driftwarden.wording.paths import format_path
-from tests.caller import use_fake_credentials
+from tests.support.cli import use_fake_credentials
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"

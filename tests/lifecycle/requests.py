@@ -12,16 +12,16 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
-from driftwarden.clients import Clients
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ABSENT, LiveResource, ResourceState
-from driftwarden.read.api import create_read_context, run_read
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
-from driftwarden.remedy.update import RevertTimeouts, UpdateContext
-from driftwarden.remedy.writes import apply_update
-from driftwarden.resources.answers import get_path
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, LiveResource, ResourceState
+from driftwarden.remediation.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.scan.read.api import create_read_context, run_read
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
 
 REGION = "us-east-1"
 Requests = list[tuple[str, dict[str, Any]]]

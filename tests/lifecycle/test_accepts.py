@@ -8,10 +8,10 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.errors import StateConflict
-from driftwarden.remedy.accept import AcceptPlan, accept
+from driftwarden.core.errors import StateConflict
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.remediation.accept import AcceptPlan, accept
 from driftwarden.state import LockOperation
-from driftwarden.wording.paths import format_path
 from tests.lifecycle.conftest import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox
 
 REFERENCE = "{{resolve:secretsmanager:db}}"

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.scan import ScanSettings
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state
 

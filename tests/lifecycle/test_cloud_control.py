@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed, UpdateNotSupported
-from driftwarden.model import ABSENT
+from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
-from driftwarden.schema import get_schema
+from driftwarden.resources.schema import get_schema
 from tests.lifecycle.requests import Requests, capture_writes, make_client_error, make_resource_state
 
 SOURCE = make_resource_state("AWS::AppSync::DataSource", "a1b2|orders")

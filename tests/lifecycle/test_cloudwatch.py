@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.writes import get_written_properties
-from driftwarden.resources.cloudwatch import ALARM
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.remediation.writes import get_written_properties
+from driftwarden.resources.services.cloudwatch import ALARM
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 from tests.registry.service_models import get_operation_model

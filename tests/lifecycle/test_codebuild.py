@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT
-from driftwarden.remedy.writes import find_unwritable_reason
-from driftwarden.resources.caution import RevertWarning
-from driftwarden.resources.codebuild import PROJECT
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.writes import find_unwritable_reason
+from driftwarden.resources.services.codebuild import PROJECT
+from driftwarden.resources.spec.warnings import RevertWarning
 from tests.lifecycle.requests import Requests, capture_writes, get_request_field, make_resource_state
 
 ARN = "arn:aws:codebuild:us-east-1:123456789012:project/shop"

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from moto.backends import get_backend
 
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.remedy.writes import get_written_properties
-from driftwarden.resources.cognito import _POOL, _PRESERVED_FIELDS, USER_POOL
-from driftwarden.scan import ScanSettings
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.writes import get_written_properties
+from driftwarden.resources.services.cognito import _POOL, _PRESERVED_FIELDS, USER_POOL
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ResourceState
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ResourceState
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

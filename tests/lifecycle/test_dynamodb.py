@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state

@@ -7,9 +7,9 @@ from unittest import mock
 
 import pytest
 
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.remedy.update import UpdateContext
-from driftwarden.scan import ScanSettings
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.update import UpdateContext
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state

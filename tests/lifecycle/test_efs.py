@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ResourceState
-from driftwarden.remedy.steps import RefusalKind
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.plan_models import RefusalKind
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

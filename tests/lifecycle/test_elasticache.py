@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ResourceState
-from driftwarden.resources.caution import RevertWarning
-from driftwarden.resources.elasticache import CACHE_CLUSTER
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.services.elasticache import CACHE_CLUSTER
+from driftwarden.resources.spec.warnings import RevertWarning
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ResourceState
-from driftwarden.remedy.steps import RefusalKind, RevertStatus
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

@@ -9,10 +9,10 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.remedy.writes import apply_update
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.writes import apply_update
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
 from tests.lifecycle.requests import make_client_error, make_resource_state, stub_update
 from tests.lifecycle.test_iam import TRUST, build_document

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

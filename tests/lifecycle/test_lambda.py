@@ -10,8 +10,8 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.scan import ScanSettings
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle import gaps
 from tests.lifecycle.conftest import REGION, Sandbox
 

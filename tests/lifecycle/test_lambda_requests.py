@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ABSENT
-from driftwarden.remedy.writes import apply_update, find_unwritable_reason
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.writes import apply_update, find_unwritable_reason
 from driftwarden.resources.registry import find_service_reader
 from tests.lifecycle.requests import (
     Requests,

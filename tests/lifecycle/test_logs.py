@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.scan import ScanSettings
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UpdateFailed
-from driftwarden.model import ABSENT, ResourceState
-from driftwarden.remedy.steps import RefusalKind
-from driftwarden.resources.caution import RevertWarning
-from driftwarden.resources.rds.instance import DB_INSTANCE
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.remediation.plan_models import RefusalKind
 from driftwarden.resources.registry import list_types
+from driftwarden.resources.services.rds.instance import DB_INSTANCE
+from driftwarden.resources.spec.warnings import RevertWarning
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

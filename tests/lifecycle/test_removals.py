@@ -8,8 +8,8 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.choice import SELECT_ALL, ResourceSelector
-from driftwarden.remedy.steps import RevertStatus
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.plan_models import RevertStatus
 from tests.lifecycle.conftest import REGION, Sandbox
 from tests.lifecycle.test_iam import TRUST, build_document
 

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from driftwarden.choice import ResourceSelector
-from driftwarden.ignore import parse_rules
-from driftwarden.remedy import desired, revert
-from driftwarden.remedy.steps import RevertStatus
-from driftwarden.remedy.text import render_result
-from driftwarden.remedy.update import UpdateContext
-from driftwarden.remedy.writes import apply_update
-from driftwarden.scan import ScanSettings
+from driftwarden.core.ignore_rules import parse_rules
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation import desired, revert
+from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.text import render_result
+from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.writes import apply_update
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle import gaps
 from tests.lifecycle.conftest import REF, Sandbox
 

@@ -12,9 +12,9 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError, ConnectionClosedError
 
-from driftwarden.choice import ResourceSelector
-from driftwarden.errors import LockHeld, StateUnreadable
-from driftwarden.remedy.steps import RefusalKind, RevertStatus
+from driftwarden.core.errors import LockHeld, StateUnreadable
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
 from driftwarden.state import LockOperation
 from tests.lifecycle.conftest import BUCKET, KEY, REF, REGION, Sandbox
 

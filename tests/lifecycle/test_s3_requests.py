@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 from tests.lifecycle.buckets import (
     ACCOUNT,
     BUCKET,

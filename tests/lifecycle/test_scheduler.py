@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.scan import ScanSettings
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

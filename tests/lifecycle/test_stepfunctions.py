@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import NotComparedCause, Outcome
-from driftwarden.remedy.steps import RefusalKind, RevertStatus
-from driftwarden.scan import ScanSettings
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

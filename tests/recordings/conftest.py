@@ -11,12 +11,12 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError, ConnectionClosedError
 from botocore.validate import ParamValidator
 
-from driftwarden.clients import Clients
-from driftwarden.model import LiveResource, ReadFailure, ReadResult, ResourceState
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
-from tests.caller import use_fake_credentials
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import LiveResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.cli import use_fake_credentials
 
 REGION = "eu-central-1"
 

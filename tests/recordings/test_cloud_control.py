@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from driftwarden.clients import Clients
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ReadResult, UnsupportedResource
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
 from tests.recordings.conftest import REGION, StubResponses, make_record
 
 GET = "cloudcontrol:GetResource"

@@ -23,15 +23,15 @@ from botocore.model import OperationModel, ServiceModel
 from moto.core.model import ServiceModel as MotoModel
 from moto.core.serialize import get_serializer_class
 
-from driftwarden import clients as clients_module
-from driftwarden.clients import Clients
-from driftwarden.model import DeletedResource, ReadFailure, ReadResult, ResourceState
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
+from driftwarden.aws import clients as clients_module
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, ResourceState
 from driftwarden.resources import registry
-from driftwarden.resources.spec import Call, ResourceType
-from tests.caller import use_fake_credentials
+from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.cli import use_fake_credentials
 
 BESIDE = Path(__file__).parents[3] / "shared" / "golden" / "readers"
 OWN = Path(__file__).parent / "answers"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.read.limits import RateLimiter
+from driftwarden.scan.read.quotas import RateLimiter
 from tests.recordings.conftest import ResourceReader, StubResponses, assert_live
 
 ROLE = "AWS::IAM::Role"

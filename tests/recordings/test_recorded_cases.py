@@ -21,9 +21,9 @@ import pytest
 
 import driftwarden
 from driftwarden import read_back
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
-from tests.caller import invoke_cli, use_fake_credentials
+from tests.support.cli import invoke_cli, use_fake_credentials
 
 ROOT = Path(__file__).parents[2]
 SHARED = ROOT.parent / "shared"

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.model import Change
-from driftwarden.resources.autoscaling import AUTO_SCALING_GROUP
-from driftwarden.resources.s3.bucket import BUCKET
+from driftwarden.core.model import Change
+from driftwarden.resources.services.autoscaling import AUTO_SCALING_GROUP
+from driftwarden.resources.services.s3.bucket import BUCKET
 from tests.recordings.conftest import assert_live, make_record
 
 BACKUP = {"RoleARN": "r", "BucketARN": "arn:aws:s3:::backup", "CompressionFormat": "GZIP"}

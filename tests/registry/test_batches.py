@@ -8,12 +8,12 @@ from typing import Any
 
 from botocore.model import ListShape, Shape, StructureShape
 
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 from driftwarden.resources import registry
-from driftwarden.resources.actions import get_iam_action
-from driftwarden.resources.answers import get_path
-from driftwarden.resources.spec import ResourceType
-from driftwarden.resources.together import BatchRead
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import ResourceType
 from tests.checks import Checks
 from tests.registry.service_models import build_full_response, find_shape, get_operation_model
 from tests.registry.test_declarations import find_unknown_fields, get_result_shape, load_iam_actions

@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 from driftwarden.resources import registry
-from driftwarden.resources.spec import ResourceType
-from driftwarden.schema import SchemaPath, Shape, get_schema
+from driftwarden.resources.schema import SchemaPath, Shape, get_schema
+from driftwarden.resources.spec.types import ResourceType
 from tests.registry.service_models import build_random_response
 from tests.registry.test_failures import build_physical_id, build_properties, read_with_stub
 

@@ -13,11 +13,11 @@ import pytest
 from botocore.model import ListShape, Shape, StructureShape
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources import registry
-from driftwarden.resources.actions import get_iam_action
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
-from driftwarden.resources.spec import Call, Prop, ResourceType, Unset, as_is
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Unset, as_is
 from tests.checks import Checks
 from tests.registry.service_models import find_shape, get_operation_model, load_paginators
 
@@ -121,7 +121,7 @@ def test_module_table_is_complete() -> None:
 
 @pytest.mark.parametrize("module", sorted(registry.list_service_modules()))
 def test_every_module_declares_types(module: str) -> None:
-    declared = vars(import_module(f"driftwarden.resources.{module}"))
+    declared = vars(import_module(f"driftwarden.resources.services.{module}"))
     assert declared["TYPES"]
 
 

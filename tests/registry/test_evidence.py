@@ -9,10 +9,10 @@ from typing import Final
 
 from botocore.model import ListShape, MapShape, Shape, StructureShape
 
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.sources import UNDOCUMENTED
-from driftwarden.resources.spec import Prop, ResourceType
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType
 from tests.checks import Checks
 from tests.registry.service_models import get_operation_model, load_service_model
 

@@ -12,13 +12,13 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError, ReadTimeoutError
 
-from driftwarden.clients import Clients
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ReadResult, ResourceState
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, ReadResult, ResourceState
 from driftwarden.resources import registry
-from driftwarden.resources.spec import ResourceType
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
 from tests.checks import Checks
 from tests.registry.service_models import build_full_response
 

@@ -8,17 +8,17 @@ from collections.abc import Iterator, Mapping
 from botocore.model import Shape, StructureShape
 
 from driftwarden.compare.rules import get_type_rules
-from driftwarden.remedy.update import list_write_operations
-from driftwarden.remedy.writes import (
+from driftwarden.remediation.update import list_write_operations
+from driftwarden.remediation.writes import (
     get_removed_paths,
     get_written_properties,
     has_value_placeholder,
     map_request_fields,
 )
 from driftwarden.resources import registry
-from driftwarden.resources.actions import get_iam_action
-from driftwarden.resources.spec import CustomWrite, ListWrite, ResourceType, TagWrite, Write
-from driftwarden.schema import get_schema
+from driftwarden.resources.schema import get_schema
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.types import CustomWrite, ListWrite, ResourceType, TagWrite, Write
 from tests.checks import Checks
 from tests.registry.service_models import find_shape, get_operation_model
 from tests.registry.test_declarations import (

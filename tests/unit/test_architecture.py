@@ -10,8 +10,7 @@ SOURCES = {
     str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
     for path in sorted((ROOT / "functions").rglob("*.py"))
 }
-MAX_LINES = 450
-"""The guideline is about 400 lines. The margin allows for parameter documentation."""
+MAX_LINES = 400
 
 
 def test_regular_expressions_use_atomic_groups_instead_of_possessive_groups() -> None:

@@ -18,13 +18,13 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from driftwarden.errors import UsageError
-from driftwarden.model import StackReport
-from driftwarden.report.stack import build_stack_object
-from driftwarden.report.text import format_report
+from driftwarden.core.errors import UsageError
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.safe_json import dumps, stream_json_array
+from driftwarden.core.model import StackReport
+from driftwarden.reports.stack import build_stack_object
+from driftwarden.reports.text import format_report
 from driftwarden.secrets import Redactor
-from driftwarden.wording.lines import StyledLine
-from driftwarden.wording.plain_json import dumps, stream_json_array
 
 if TYPE_CHECKING:
     from rich.progress import Progress

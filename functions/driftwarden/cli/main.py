@@ -13,7 +13,6 @@ from typing import Any, Final, cast
 
 import click
 
-from driftwarden.choice import ResourceSelector
 from driftwarden.cli.commands.session import FAILED, StackSelection, load_ignore_rules
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.examples import add_help_examples, completion
@@ -30,13 +29,14 @@ from driftwarden.cli.options import (
 from driftwarden.cli.revert import revert
 from driftwarden.cli.triage import explain, history, index
 from driftwarden.cli.types import types
-from driftwarden.errors import DriftwardenError, UsageError, summarize_error
-from driftwarden.examine import UndeclaredMode
-from driftwarden.model import SeverityLevel
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.scan.resource import UndeclaredMode
+from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import Redactor
 from driftwarden.version import __version__
-from driftwarden.wording.plain_json import dumps
 
 INTERRUPTED: Final = 130
 
@@ -151,8 +151,8 @@ def drift(
         raise UsageError("--remove-undeclared requires --revert.")
     if options["why"]:
         return _run_why(redactor, stacks, stack_region, as_json=as_json, **options)
+    from driftwarden.cli.commands.checkpoint import CheckpointOptions
     from driftwarden.cli.commands.detect import ReportOptions, detect
-    from driftwarden.cli.commands.keeping import CheckpointOptions
 
     output_format, fail_on = options["output_format"], options["fail_on"]
     detection_flags = ("fail_on", "output_format", "output_file", "keep", "resume", "since")
@@ -195,7 +195,7 @@ def drift(
     selection = StackSelection(names=stacks, all_stacks=every, region=stack_region)
     if not (options["accept"] or options["revert"]):
         return detect(session, selection, settings, presentation, ignore_file=ignore_file)
-    from driftwarden.cli.commands.remedy import RemediationOptions, remediate_stacks
+    from driftwarden.cli.commands.remediate import RemediationOptions, remediate_stacks
 
     settings = replace(settings, ignore=load_ignore_rules(session, ignore_file))
     remediation = RemediationOptions(
@@ -285,7 +285,7 @@ def permissions(
 @click.option("--why", is_flag=True, help="Include the rule applied to each differing path.")
 def compare(*, jsonl: bool, why: bool) -> int:
     """Compare recorded and live properties offline."""
-    from driftwarden.cli.compare_lines import compare_lines
+    from driftwarden.cli.offline_compare import compare_lines
 
     for verdict in compare_lines(sys.stdin.buffer, why=why):
         sys.stdout.buffer.write(dumps(verdict) + b"\n")

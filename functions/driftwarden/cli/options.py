@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
+from driftwarden.aws.clients import Clients, build_session_name
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.clients import Clients, build_session_name
-from driftwarden.model import SeverityLevel
-from driftwarden.report.formats import FORMATS
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.formats import FORMATS
 from driftwarden.secrets import Redactor
 from driftwarden.state.store import StateStore
 
@@ -136,7 +136,7 @@ remediation_options = _combine_options(
 def load_fleet(file: Path, options: dict[str, Any], session: CommandSession) -> FleetContext:
     """Load a fleet file. Sources without a profile or role use those from the command line."""
     from driftwarden.cli.commands.accounts import FleetContext
-    from driftwarden.fleet.places import StateSource, read_sources
+    from driftwarden.fleet.sources import StateSource, read_sources
 
     def create_source_session(source: StateSource) -> CommandSession:
         clients = Clients(

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
+from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.clients import Clients
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
-    from driftwarden.gate.desk import ApprovalClient
+    from driftwarden.remediation.approval.client import ApprovalClient
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -73,7 +73,7 @@ def request(
 @click.pass_obj
 def show(redactor: Redactor, /, *, plan_id: str, **options: Any) -> int:
     """Print a plan and its status."""
-    from driftwarden.gate.record_text import render_plan_record, serialize_plan_record
+    from driftwarden.remediation.approval.record_text import render_plan_record, serialize_plan_record
 
     client, out = _create_approval_client(options), ConsoleOutput(json=options["as_json"], redactor=redactor)
     plan_status = client.get_plan_record(plan_id)
@@ -121,7 +121,7 @@ def approve(
     **options: Any,
 ) -> int:
     """Approve all or part of a plan. Undeclared values are removed only with --remove or --remove-all."""
-    from driftwarden.gate.chosen import ALL, parse_selection
+    from driftwarden.remediation.approval.selection import ALL, parse_selection
 
     if only_removals and resources:
         raise click.UsageError("--only-removals cannot be combined with --resource.")
@@ -179,6 +179,6 @@ def reject(redactor: Redactor, /, *, plan_id: str, reason: str, **options: Any) 
 
 def _create_approval_client(options: dict[str, Any]) -> ApprovalClient:
     # Imported lazily: it is slow to load and only these commands need it.
-    from driftwarden.gate.desk import ApprovalClient
+    from driftwarden.remediation.approval.client import ApprovalClient
 
     return ApprovalClient.from_deployment(Clients(profile=options["profile"]), options["deployment"])

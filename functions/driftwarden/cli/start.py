@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.start import pause_gc_for_imports
+from driftwarden.core.gc_tuning import pause_gc_for_imports
 
 
 def start() -> None:

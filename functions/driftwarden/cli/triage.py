@@ -18,8 +18,8 @@ from driftwarden.cli.options import (
     reports_option,
     stack_region_option,
 )
-from driftwarden.errors import UsageError
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import UsageError
+from driftwarden.scan.stack import ScanSettings
 
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor
@@ -120,8 +120,8 @@ def index(
     if kept is None and reports_bucket is None:
         raise UsageError("Specify --reports-bucket, or --kept for reports saved by drift --keep.")
     from driftwarden.cli.commands import overview
-    from driftwarden.reports_bucket.bucket import ReportBucket
-    from driftwarden.reports_bucket.folder import ReportFolder
+    from driftwarden.reports.storage.local import ReportFolder
+    from driftwarden.reports.storage.s3 import ReportBucket
 
     reports = ReportFolder(kept) if kept else ReportBucket(session.clients, str(reports_bucket))
     fleet = load_fleet(fleet_file, options, session) if fleet_file else None

@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.errors import UsageError
-from driftwarden.permissions import list_batch_actions, list_read_actions, list_write_actions
-from driftwarden.remedy.update import list_write_operations
+from driftwarden.core.errors import UsageError
+from driftwarden.remediation.permissions import list_batch_actions, list_read_actions, list_write_actions
+from driftwarden.remediation.update import list_write_operations
 from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.resources.schema import get_schema
 from driftwarden.resources.skipped import is_skipped
-from driftwarden.resources.spec import Prop, ResourceType
-from driftwarden.schema import get_schema
+from driftwarden.resources.spec.types import Prop, ResourceType
 
 CLOUD_CONTROL: Final = "Cloud Control"
 _TYPE_NAME_SEGMENTS: Final = 3

@@ -8,7 +8,7 @@ import click
 
 from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import json_option
-from driftwarden.wording.plain_json import stream_json_array
+from driftwarden.core.formatting.safe_json import stream_json_array
 
 if TYPE_CHECKING:
     from driftwarden.secrets import Redactor

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
-from driftwarden.model import ABSENT, Change, ResourceState
+from driftwarden.core.model import ABSENT, Change, ResourceState
 
 
 def compare(
@@ -27,8 +27,8 @@ def compare(
     if baseline == live:
         return ComparisonResult()
     # Imported lazily because most resources have no differences.
-    from driftwarden.compare.appeared import find_undeclared
     from driftwarden.compare.differ import ResourceDiffer
+    from driftwarden.compare.undeclared import find_undeclared
     from driftwarden.compare.values import is_empty
 
     changes: list[Change] = []

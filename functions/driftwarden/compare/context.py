@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 
-from driftwarden.model import Change, ResourceState
+from driftwarden.core.model import Change, ResourceState
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,13 +7,14 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare import siblings
-from driftwarden.compare.canonical.bag import find_unmatched
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.canonical.transform import matches_transform
+from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
 from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.lists import ListComparator
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
@@ -25,9 +26,8 @@ from driftwarden.compare.values import (
     is_empty,
     is_inactive_setting,
 )
-from driftwarden.compare.why import trace_rule
-from driftwarden.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
-from driftwarden.resources.tagging import is_aws_managed_tag
+from driftwarden.core.model import ABSENT, UNKNOWN, Change, ResourceState, SecretText
+from driftwarden.resources.spec.tags import is_aws_managed_tag
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

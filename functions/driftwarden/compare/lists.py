@@ -7,14 +7,14 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.compare import names
-from driftwarden.compare.canonical.bag import find_unmatched
+from driftwarden.compare import name_rules
 from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import is_disabled
-from driftwarden.compare.why import trace_rule
-from driftwarden.model import UNKNOWN
-from driftwarden.resources.comparing import ComparisonKind, KeyedList
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 
 EC2_ID = re.compile(r"[a-z]{1,8}-(?:[0-9a-f]{8}|[0-9a-f]{12,17})")
 ID_LIST_FORMATS = frozenset(
@@ -55,23 +55,25 @@ class ListComparator:
 
     def _is_set(self, left: list[Any], right: list[Any]) -> bool:
         shape, name = self.prop.shape, self.prop.list_name
-        if not self.prop.is_list or name in names.ORDERED_LISTS:
+        if not self.prop.is_list or name in name_rules.ORDERED_LISTS:
             return False
         if self.prop.matcher:
-            return self.prop.path[-1] not in names.ORDERED_OPERATORS
-        if names.ARN_LIST.search(name) and not self.prop.literal:
+            return self.prop.path[-1] not in name_rules.ORDERED_OPERATORS
+        if name_rules.ARN_LIST.search(name) and not self.prop.literal:
             return True
         elements = [*left, *right]
-        known_unordered = shape.unordered or shape.format in ID_LIST_FORMATS or name in names.UNORDERED_LISTS
+        known_unordered = (
+            shape.unordered or shape.format in ID_LIST_FORMATS or name in name_rules.UNORDERED_LISTS
+        )
         if not self.prop.free and (
             known_unordered or self.prop.is_filter_values or _are_permissions(elements)
         ):
             return True
         if all(map(_is_ec2_id, elements)) or _are_pairs(elements) or _are_ranked(left, right):
             return True
-        return not (self.prop.free or names.POSSIBLY_ORDERED_LIST.search(name)) and self._looks_unordered(
-            left, right
-        )
+        return not (
+            self.prop.free or name_rules.POSSIBLY_ORDERED_LIST.search(name)
+        ) and self._looks_unordered(left, right)
 
     def _looks_unordered(self, left: list[Any], right: list[Any]) -> bool:
         """Return whether a list without a schema-defined order should be treated as a set.
@@ -88,7 +90,7 @@ class ListComparator:
         required = [name for name in element.properties if self._is_required_string(name)]
         if any(
             _index_by_key(left, (name,)) is not None and _index_by_key(right, (name,)) is not None
-            for name in (*names.IDENTITY_FIELDS, *required)
+            for name in (*name_rules.IDENTITY_FIELDS, *required)
         ):
             return True
         return not any(isinstance(item, Mapping | list) for item in [*left, *right])
@@ -129,7 +131,7 @@ def _is_ec2_id(item: Any) -> bool:
 
 
 def _are_permissions(items: list[Any]) -> bool:
-    return all(type(item) is str and names.IAM_ACTION.fullmatch(item) for item in items)
+    return all(type(item) is str and name_rules.IAM_ACTION.fullmatch(item) for item in items)
 
 
 def _is_disabled_element(item: Any) -> bool:
@@ -145,7 +147,7 @@ def _are_pairs(items: list[Any]) -> bool:
     """Return whether every element is just a name-value pair."""
     return any(
         all(isinstance(item, Mapping) and pair[0] in item and item.keys() <= set(pair) for item in items)
-        for pair in names.NAME_VALUE_FIELDS
+        for pair in name_rules.NAME_VALUE_FIELDS
     )
 
 
@@ -155,7 +157,7 @@ def _are_ranked(left: list[Any], right: list[Any]) -> bool:
         all(_is_number(item.get(rank)) for item in [*left, *right] if isinstance(item, Mapping))
         and _index_by_key(left, (rank,)) is not None
         and _index_by_key(right, (rank,)) is not None
-        for rank in names.RANK_FIELDS
+        for rank in name_rules.RANK_FIELDS
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 
 UNIQUE_ID_ATTRIBUTES = {"AWS::IAM::Role": "RoleId", "AWS::IAM::User": "UserId"}
 OAI = "AWS::CloudFront::CloudFrontOriginAccessIdentity"

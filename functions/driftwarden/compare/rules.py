@@ -7,14 +7,14 @@ from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from typing import Any, Final
 
-from driftwarden.compare import names
-from driftwarden.model import ABSENT, Path
-from driftwarden.resources.comparing import ComparisonKind, ComparisonMode
+from driftwarden.compare import name_rules
+from driftwarden.core.model import ABSENT, Path
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.siblings import OwnedElementsFinder, ScalingRangesFinder
-from driftwarden.resources.spec import Prop, ResourceType
-from driftwarden.resources.tagging import is_tag_property
-from driftwarden.schema import SchemaPath, Shape, TypeSchema, get_schema
+from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
+from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
+from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
+from driftwarden.resources.spec.tags import is_tag_property
+from driftwarden.resources.spec.types import Prop, ResourceType
 
 WILDCARD: Final = "*"
 
@@ -113,7 +113,7 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
         transforms=schema.transforms,
         tag_property=schema.tag_property,
-        lowercases_names=type_name.split("::")[1:2] in names.LOWER_CASING_SERVICES,
+        lowercases_names=type_name.split("::")[1:2] in name_rules.LOWER_CASING_SERVICES,
     )
 
 
@@ -161,21 +161,21 @@ class PropertyContext:
             shape=self.shape.get_field(name),
             free=not in_schema or (self.free and self.literal),
         )
-        user_authored = child.is_document and names.DOCUMENT.search(name)
+        user_authored = child.is_document and name_rules.DOCUMENT.search(name)
         return child.content if user_authored or child.has_substitutions else child
 
     @property
     def content(self) -> PropertyContext:
         """The context for the content of this JSON document."""
-        closed = self.closed or self.has_substitutions or names.DOCUMENT.search(self.name) is not None
-        matcher = self.matcher or names.EVENT_PATTERN.search(self.name) is not None
+        closed = self.closed or self.has_substitutions or name_rules.DOCUMENT.search(self.name) is not None
+        matcher = self.matcher or name_rules.EVENT_PATTERN.search(self.name) is not None
         return replace(self, literal=self.literal or closed, closed=closed, matcher=matcher)
 
     def get_schema_name(self, name: str) -> str:
         """Return the schema's alias or case variant of a field name, or the name itself if it has none."""
         schema_names = self.shape.properties
         if name in schema_names:
-            alias = names.FIELD_ALIASES.get(name, name)
+            alias = name_rules.FIELD_ALIASES.get(name, name)
             return alias if alias in schema_names else name
         return next((other for other in schema_names if other.lower() == name.lower()), name)
 
@@ -219,21 +219,21 @@ class PropertyContext:
         """Whether this is a list of HTTP header names."""
         return (
             not self.free
-            and self.list_name in names.HEADER_LISTS
+            and self.list_name in name_rules.HEADER_LISTS
             and "object" not in self.shape.element.json_types
         )
 
     @cached_property
     def is_filter_values(self) -> bool:
         """Whether this is the `Values` list of a filter."""
-        return self.name == "Values" and any(names.FILTER.search(step) for step in self.pattern[:-1])
+        return self.name == "Values" and any(name_rules.FILTER.search(step) for step in self.pattern[:-1])
 
     @property
     def is_filter_map_entry(self) -> bool:
         """Whether this is a value in a filter or tag map, such as `CostFilters`."""
-        ordered = not self.free and names.POSSIBLY_ORDERED_LIST.search(self.name) is not None
+        ordered = not self.free and name_rules.POSSIBLY_ORDERED_LIST.search(self.name) is not None
         parent_names = map(str, () if self.literal or ordered else self.path[-2:-1])
-        return any(names.FILTER.search(name) or is_tag_property(name) for name in parent_names)
+        return any(name_rules.FILTER.search(name) or is_tag_property(name) for name in parent_names)
 
     @cached_property
     def declared_kind(self) -> ComparisonMode | None:
@@ -243,7 +243,7 @@ class PropertyContext:
     def opaque(self) -> bool:
         """Whether AWS stores this string verbatim, so that it must match exactly."""
         return self.declared_kind is ComparisonKind.TEXT or (
-            self.declared_kind is None and names.OPAQUE.search(self.name) is not None
+            self.declared_kind is None and name_rules.OPAQUE.search(self.name) is not None
         )
 
     @cached_property
@@ -256,7 +256,7 @@ class PropertyContext:
         by_schema = (
             ComparisonKind.RESOURCE
             if self.shape.is_resource_reference
-            else names.KINDS_BY_FORMAT.get(self.shape.format)
+            else name_rules.KINDS_BY_FORMAT.get(self.shape.format)
         )
         return by_schema or _infer_kind(".".join(step for step in ("", *self.pattern) if step != WILDCARD))
 
@@ -288,14 +288,15 @@ class PropertyContext:
     def case_insensitive(self) -> bool:
         """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
         return not self.free and (
-            self.shape.case_insensitive or self.pattern[-2:] in names.HEADER_NAMES or self._lower_cased
+            self.shape.case_insensitive or self.pattern[-2:] in name_rules.HEADER_NAMES or self._lower_cased
         )
 
     @property
     def _lower_cased(self) -> bool:
         """Whether this is an identifier or time window that a database service stores in lowercase."""
         return self.rules.lowercases_names and (
-            names.DATABASE_NAME.search(self.name) is not None or names.WINDOW.search(self.name) is not None
+            name_rules.DATABASE_NAME.search(self.name) is not None
+            or name_rules.WINDOW.search(self.name) is not None
         )
 
     @cached_property
@@ -307,7 +308,7 @@ class PropertyContext:
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
         # Booleans such as `ManageMasterUserPassword` are not credentials.
-        credential = names.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
+        credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
         return bool(credential) or self._is_within(self.rules.never_read_back)
 
     def get_default(self, parent: Mapping[str, Any]) -> Any:
@@ -331,7 +332,7 @@ class PropertyContext:
 
 @cache
 def _infer_kind(dotted: str) -> ComparisonKind | None:
-    return next((kind for pattern, kind in names.KINDS_BY_NAME if pattern.search(dotted)), None)
+    return next((kind for pattern, kind in name_rules.KINDS_BY_NAME if pattern.search(dotted)), None)
 
 
 @cache

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.compare.rules import WILDCARD, PropertyContext
-from driftwarden.model import ABSENT, UNKNOWN
-from driftwarden.schema import SchemaPath
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.schema import SchemaPath
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare import names
+from driftwarden.compare import name_rules
 from driftwarden.compare.canonical import arns, dns, graphql, scalars, text
-from driftwarden.compare.canonical.bag import find_unmatched
 from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
 from driftwarden.compare.canonical.policy import (
     ConditionKeys,
@@ -22,16 +21,17 @@ from driftwarden.compare.canonical.policy import (
     omits_resource,
 )
 from driftwarden.compare.canonical.tags import normalize_tags
+from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.kms import is_same_key
 from driftwarden.compare.principals import get_principal_aliases
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.why import trace_rule
-from driftwarden.model import ABSENT, UNKNOWN, ResourceState, SecretText
-from driftwarden.resources.comparing import ComparisonKind
-from driftwarden.resources.convert import normalize_ip_protocol
-from driftwarden.resources.network import normalize_cidr
-from driftwarden.resources.tagging import is_tag_property
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import normalize_ip_protocol
+from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.tags import is_tag_property
 
 SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
     ComparisonKind.CASELESS: str.lower,
@@ -69,14 +69,16 @@ def is_empty(value: Any) -> bool:
 def is_disabled(block: Mapping[str, Any]) -> bool:
     """Return whether an object is disabled by an `Enabled`, `Status` or `State` field."""
     return has_enabled_false(block) or any(
-        key in names.STATUS_FIELDS and isinstance(value, str) and value.lower() in names.DISABLED_VALUES
+        key in name_rules.STATUS_FIELDS
+        and isinstance(value, str)
+        and value.lower() in name_rules.DISABLED_VALUES
         for key, value in block.items()
     )
 
 
 def has_enabled_false(block: Mapping[str, Any]) -> bool:
     return any(
-        names.ENABLED_FLAG.search(key) and scalars.stringify_scalar(value) == "false"
+        name_rules.ENABLED_FLAG.search(key) and scalars.stringify_scalar(value) == "false"
         for key, value in block.items()
     )
 
@@ -96,9 +98,9 @@ def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
             or all(is_inactive_setting(prop.get_child(key), fields[key]) for key in fields)
         )
     if isinstance(aws, str):
-        return aws.lower() == "ipv4" and names.IP_VERSION.search(prop.name) is not None
+        return aws.lower() == "ipv4" and name_rules.IP_VERSION.search(prop.name) is not None
     defaults_to_true = True in (prop.get_default({}), prop.shape.default)
-    return aws is False and not defaults_to_true and names.ENABLED_FLAG.search(prop.name) is None
+    return aws is False and not defaults_to_true and name_rules.ENABLED_FLAG.search(prop.name) is None
 
 
 def is_canonically_equal(state: Any, aws: Any) -> bool:
@@ -123,7 +125,7 @@ def is_canonically_equal(state: Any, aws: Any) -> bool:
 @trace_rule
 def _is_masked(prop: PropertyContext, aws: str) -> bool:
     """AWS returns asterisks in place of this credential."""
-    return text.is_service_mask(aws) and names.CREDENTIAL.search(str(prop.path[-1])) is not None
+    return text.is_service_mask(aws) and name_rules.CREDENTIAL.search(str(prop.path[-1])) is not None
 
 
 @trace_rule
@@ -282,7 +284,7 @@ class ValueComparator:
         if prop.versioned and text.is_version_prefix(state, aws):
             return True
         # A case difference in a create-only property cannot be a later edit.
-        ignore_case = prop.create_only or aws.lower() in names.TOGGLE_VALUES
+        ignore_case = prop.create_only or aws.lower() in name_rules.TOGGLE_VALUES
         if state.lower() == aws.lower() and ignore_case and not prop.opaque:
             return True
         if prop.shape.case_insensitive and scalars.normalize_enum_value(
@@ -300,7 +302,7 @@ class ValueComparator:
         if kind is ComparisonKind.SERVICE_ROLE:
             return ":role/aws-service-role/" in aws
         if kind is ComparisonKind.CHOSEN:
-            return state.upper() in names.SERVICE_RESOLVED_VALUES
+            return state.upper() in name_rules.SERVICE_RESOLVED_VALUES
         return kind is ComparisonKind.RESOURCE and (
             arns.is_same_resource(state, aws, self.context.region, self.context.account_id)
             or is_same_key(state, aws, self.context)

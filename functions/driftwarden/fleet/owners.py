@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.compare.canonical.tags import normalize_tags
-from driftwarden.model import StackState
-from driftwarden.resources.tagging import is_tag_property
+from driftwarden.core.model import StackState
+from driftwarden.resources.spec.tags import is_tag_property
 
 _PLACEHOLDER_MARKERS = ("***", "{{")
 """Markers of a masked value or a dynamic reference."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.fleet.report import GOOD, LEVELS, FleetReport, StackRow
-from driftwarden.life.findings import TREND_DAYS
-from driftwarden.model import SeverityLevel, StackId
-from driftwarden.report.formats.rows import compute_finding_key
-from driftwarden.wording.plain_text import escape_controls
+from driftwarden.reports.formats.rows import compute_finding_key
+from driftwarden.reports.history.lifecycle import TREND_DAYS
 
 MAX_ROWS: Final = 2_000
 """Keeps the page responsive in a browser. The JSON report has all rows."""
@@ -18,7 +18,7 @@ MAX_ROWS: Final = 2_000
 def render_fleet_page(report: FleetReport) -> bytes:
     """Render a fleet report as UTF-8 HTML."""
     # Imported lazily: only HTML output needs the template engine.
-    from driftwarden.report.page import render_page
+    from driftwarden.reports.html_page import render_page
 
     shown = report.stacks[:MAX_ROWS]
     generated_at = datetime.fromisoformat(report.made_at)

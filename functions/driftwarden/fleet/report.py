@@ -13,13 +13,13 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from driftwarden.life.findings import TREND_DAYS, FindingHistory, apply_scan
-from driftwarden.model import SeverityLevel, StackId
-from driftwarden.report.document import ScanReport, ToolInfo
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import JsonModel
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.reports.document import ScanReport, ToolInfo
+from driftwarden.reports.history.lifecycle import TREND_DAYS, FindingHistory, apply_scan
 from driftwarden.version import __version__
-from driftwarden.wording.json_model import JsonModel
-from driftwarden.wording.moments import format_timestamp
-from driftwarden.wording.plain_json import dumps, to_json_value
 
 
 class StackRow(JsonModel):

@@ -11,13 +11,13 @@ import uuid
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.errors import UpdateFailed, UpdateNotSupported
-from driftwarden.model import ABSENT
-from driftwarden.resources.contexts import ResourceRead, ResourceUpdate
-from driftwarden.resources.convert import tag_list
-from driftwarden.resources.spec import Call, CustomWrite, ResourceType, Write
-from driftwarden.resources.tagging import is_aws_managed_tag, is_tag_property
-from driftwarden.schema import SchemaPath, get_schema
+from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
+from driftwarden.resources.spec.types import Call, CustomWrite, ResourceType, Write
 
 SERVICE: Final = "cloudcontrol"
 

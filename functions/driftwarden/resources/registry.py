@@ -9,10 +9,10 @@ from functools import cache
 from importlib import import_module
 from typing import Final
 
-from driftwarden import resources
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
+from driftwarden.resources import services
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
-from driftwarden.resources.spec import ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _MODULES: Final = {
     "Amplify": "amplify",
@@ -155,7 +155,7 @@ def list_types() -> tuple[ResourceType, ...]:
 
 def find_source_file(spec: ResourceType) -> str:
     """Return the path of the file that declares a type, relative to the `driftwarden` package."""
-    module = f"{resources.__name__}.{_get_module_name(spec.name)}"
+    module = f"{services.__name__}.{_get_module_name(spec.name)}"
     candidates = [
         name for name, found in sys.modules.items() if name == module or name.startswith(f"{module}.")
     ]
@@ -167,26 +167,7 @@ def find_source_file(spec: ResourceType) -> str:
 
 def list_service_modules() -> frozenset[str]:
     """Return the names of the service modules on disk. A test compares them with `_MODULES`."""
-    support_modules = {
-        "spec",
-        "together",
-        "partition",
-        "tagged",
-        "caution",
-        "comparing",
-        "contexts",
-        "siblings",
-        "network",
-        "registry",
-        "actions",
-        "cloud_control",
-        "convert",
-        "answers",
-        "skipped",
-        "sources",
-        "tagging",
-    }
-    return frozenset(m.name for m in pkgutil.iter_modules(resources.__path__)) - support_modules
+    return frozenset(m.name for m in pkgutil.iter_modules(services.__path__))
 
 
 def _get_module_name(type_name: str) -> str | None:
@@ -196,8 +177,8 @@ def _get_module_name(type_name: str) -> str | None:
 
 @cache
 def _load_types(module: str) -> dict[str, ResourceType]:
-    types: tuple[ResourceType, ...] = import_module(f"{resources.__name__}.{module}").TYPES
+    types: tuple[ResourceType, ...] = import_module(f"{services.__name__}.{module}").TYPES
     by_name = {t.name: t for t in types}
     if len(by_name) != len(types):
-        raise ValueError(f"resources/{module}.py declares a resource type twice")
+        raise ValueError(f"resources/services/{module}.py declares a resource type twice")
     return by_name

@@ -4,14 +4,14 @@
 `Redactor` masks them by value in any text that leaves the process.
 """
 
-from driftwarden.secrets.bind import resolve_baseline
-from driftwarden.secrets.bound import ResolvedBaseline
-from driftwarden.secrets.conceal import mask_changes
-from driftwarden.secrets.known import redact_request_values, register_live_secrets
+from driftwarden.secrets.collect import redact_request_values, register_live_secrets
+from driftwarden.secrets.mask_changes import mask_changes
 from driftwarden.secrets.permissions import SecretRead, get_required_reads, get_secret_actions
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver
+from driftwarden.secrets.resolve_baseline import resolve_baseline
+from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
 __all__ = [
     "MASK",

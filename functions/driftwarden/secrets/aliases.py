@@ -7,7 +7,7 @@ from functools import cache
 from typing import Any
 
 from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
-from driftwarden.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, Path
 from driftwarden.resources.registry import get_declaration
 
 

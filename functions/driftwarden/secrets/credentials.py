@@ -12,9 +12,9 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from driftwarden.model import Path
+from driftwarden.core.model import Path
 from driftwarden.secrets.embedded import iter_base64_texts, parse_embedded_json
-from driftwarden.secrets.looks import MAPPING_EXPRESSION, mask_text_credentials, mask_yaml_credentials
+from driftwarden.secrets.matcher import replace_spans
 from driftwarden.secrets.names import (
     NON_SECRET_PARENTS,
     is_assigned_secret,
@@ -22,7 +22,7 @@ from driftwarden.secrets.names import (
     is_secret_header,
     is_secret_variable,
 )
-from driftwarden.secrets.needles import replace_spans
+from driftwarden.secrets.patterns import MAPPING_EXPRESSION, mask_text_credentials, mask_yaml_credentials
 from driftwarden.secrets.references import MASK
 
 MaskFormatter = Callable[[Any], str]

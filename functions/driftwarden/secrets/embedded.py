@@ -10,7 +10,7 @@ import zlib
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.secrets.needles import Span
+from driftwarden.secrets.matcher import Span
 
 MAX_DOCUMENT_LENGTH: Final = 1 << 18
 """In characters. Longer documents are searched as plain text. EC2 user data is at most 16 KiB."""

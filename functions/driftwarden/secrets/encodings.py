@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import quote, quote_plus
 
-from driftwarden.wording.plain_text import escape_controls
+from driftwarden.core.formatting.sanitize import escape_controls
 
 MIN_VARIANT_LENGTH: Final = 4
 """Shorter values are masked only by path."""

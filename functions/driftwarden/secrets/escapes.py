@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import unquote
 
-from driftwarden.secrets.needles import Span
+from driftwarden.secrets.matcher import Span
 
 _MAX_LAYERS: Final = 3
 _ESCAPE: Final = re.compile(

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any, Final, TypeAlias
 
-from driftwarden.clients import Clients
-from driftwarden.refusals import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.secrets.references import PARAMETER_STORE, SECRETS_MANAGER
 
 GET_SECRET: Final = "secretsmanager:GetSecretValue"  # noqa: S105 - an IAM action

@@ -6,10 +6,10 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.secrets.commonplace import is_username_or_host
 from driftwarden.secrets.embedded import parse_embedded_json
+from driftwarden.secrets.entropy import is_username_or_host
+from driftwarden.secrets.mask import index_by_identity
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, parse_reference
-from driftwarden.secrets.stencil import index_by_identity
 
 _MAX_PARTS: Final = 2000
 _MAX_DEPTH: Final = 8

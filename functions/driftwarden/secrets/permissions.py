@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from driftwarden.model import ResourceState, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.secrets.fetch import BATCH_GET_SECRET, DECRYPT, GET_PARAMETER, GET_PARAMETERS, GET_SECRET
 from driftwarden.secrets.references import (
     SECRETS_MANAGER,

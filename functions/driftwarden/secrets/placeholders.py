@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import unquote_plus
 
-from driftwarden.model import ABSENT, Marker, Path, SecretText
+from driftwarden.core.model import ABSENT, Marker, Path, SecretText
+from driftwarden.secrets.mask import parse_json_document
 from driftwarden.secrets.references import MASK
-from driftwarden.secrets.stencil import parse_json_document
 
 REFERENCE_PREFIX: Final = "{{resolve:"
 

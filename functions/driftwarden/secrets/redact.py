@@ -15,16 +15,16 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from driftwarden.model import Change, Finding, IgnoredChange, Path, SecretText, Severity, StackReport
-from driftwarden.secrets.commonplace import MIN_SECRET_LENGTH, is_distinctive
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import Change, Finding, IgnoredChange, Path, SecretText, Severity, StackReport
 from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
 from driftwarden.secrets.encodings import generate_variants
+from driftwarden.secrets.entropy import MIN_SECRET_LENGTH, is_distinctive
 from driftwarden.secrets.escapes import iter_unescaped
-from driftwarden.secrets.looks import mask_text_credentials
-from driftwarden.secrets.needles import MultiStringMatcher, Span, merge_spans, replace_spans
+from driftwarden.secrets.matcher import MultiStringMatcher, Span, merge_spans, replace_spans
 from driftwarden.secrets.parts import split_secret
+from driftwarden.secrets.patterns import mask_text_credentials
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
-from driftwarden.wording.plain_text import escape_controls
 
 _KEY_BYTES: Final = 32
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import orjson
 
-from driftwarden.model import ResourceState, StackState
+from driftwarden.core.model import ResourceState, StackState
 
 MASK: Final = "***"
 """Replaces a secret in cdkd's state and in all output."""

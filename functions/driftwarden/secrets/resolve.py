@@ -9,8 +9,10 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol, TypeAlias
 
-from driftwarden.clients import Clients
-from driftwarden.model import NotComparedCause, ResourceState, StackRef, StackState
+from driftwarden.aws.clients import Clients
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
+from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.fetch import (
     FetchedValue,
     FetchFailure,
@@ -18,7 +20,6 @@ from driftwarden.secrets.fetch import (
     fetch_secrets,
     group_into_batches,
 )
-from driftwarden.secrets.known import collect_recorded_credentials
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import (
     DynamicReference,
@@ -29,7 +30,6 @@ from driftwarden.secrets.references import (
     may_contain_secrets,
     parse_reference,
 )
-from driftwarden.wording.plain_text import escape_controls
 
 _MAX_WORKERS: Final = 8
 

@@ -14,16 +14,16 @@ from typing import Any
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from driftwarden.clients import Clients
-from driftwarden.errors import StateBucketError, StateConflict
-from driftwarden.refusals import NO_SUCH_KEY_CODES, get_error_code
-from driftwarden.state.failures import (
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, get_error_code
+from driftwarden.core.errors import StateBucketError, StateConflict
+from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
+from driftwarden.state.errors import (
     BUCKET_OPTION_HINT,
     MISSING_BUCKET_CODES,
     StateBucketCall,
     translate_s3_error,
 )
-from driftwarden.wording.names import format_s3_uri, format_untrusted
 
 _REGION_HEADER = "x-amz-bucket-region"
 _FORBIDDEN = 403

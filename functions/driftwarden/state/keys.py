@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.model import StackRef
+from driftwarden.core.model import StackRef
 
 DEFAULT_PREFIX = "cdkd"
 

@@ -22,10 +22,10 @@ import orjson
 from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 
-from driftwarden.errors import LockHeld, StateConflict, StateError
-from driftwarden.model import StackRef
+from driftwarden.core.errors import LockHeld, StateConflict, StateError
+from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
+from driftwarden.core.model import StackRef
 from driftwarden.state.bucket import ObjectVersion, StateBucket
-from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 TIME_TO_LIVE: Final = 30 * 60.0
 """Seconds after its last renewal at which a lock may be taken over."""

@@ -17,8 +17,9 @@ from pydantic import (
 )
 from pydantic.alias_generators import to_camel
 
-from driftwarden.errors import StateUnreadable
-from driftwarden.model import (
+from driftwarden.core.errors import StateUnreadable
+from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
+from driftwarden.core.model import (
     NotComparedCause,
     ResourceState,
     StackRef,
@@ -26,7 +27,6 @@ from driftwarden.model import (
     StateOrigin,
     UnreadableRow,
 )
-from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 NEWEST_VERSION: Final = 11
 

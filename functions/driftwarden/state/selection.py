@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from fnmatch import fnmatchcase
 
-from driftwarden.errors import StateNotFound, UsageError
-from driftwarden.model import StackRef
-from driftwarden.wording.names import format_stack_name, format_untrusted
+from driftwarden.core.errors import StateNotFound, UsageError
+from driftwarden.core.formatting.names import format_stack_name, format_untrusted
+from driftwarden.core.model import StackRef
 
 _MAX_LISTED = 20
 _MAX_SUGGESTED = 5

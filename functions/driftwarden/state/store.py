@@ -13,19 +13,25 @@ from typing import Any, Final
 
 import orjson
 
-from driftwarden.clients import Clients
-from driftwarden.errors import ConfigurationError, StateConflict, StateError, StateNotFound, StateUnreadable
-from driftwarden.ignore import FileRule, parse_rules
-from driftwarden.model import StackRef, StackState, StateOrigin
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import (
+    ConfigurationError,
+    StateConflict,
+    StateError,
+    StateNotFound,
+    StateUnreadable,
+)
+from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
+from driftwarden.core.ignore_rules import FileRule, parse_rules
+from driftwarden.core.model import StackRef, StackState, StateOrigin
 from driftwarden.secrets import Redactor
 from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
-from driftwarden.state.guard import find_secret_leaks
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
-from driftwarden.state.lineage import add_ancestor_regions
 from driftwarden.state.lock import LockOperation, StackLock, read_lock
+from driftwarden.state.nested_stacks import add_ancestor_regions
 from driftwarden.state.schema import choose_write_version, decode_document, read_document
+from driftwarden.state.secret_guard import find_secret_leaks
 from driftwarden.state.selection import is_pattern, select_stacks
-from driftwarden.wording.names import format_s3_uri, format_stack_name, format_untrusted
 
 _REGION: Final = re.compile(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
 

@@ -17,7 +17,7 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from tests.step_functions import (
+from tests.support.step_functions import (
     ACCOUNT,
     DECIDE,
     LATER,
@@ -344,7 +344,7 @@ def gate(world: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) ->
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr("driftwarden.gate.witness._RETRY_DELAYS", ())
+    monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
     world.s3.create_bucket(Bucket="state")
     harness = GateHarness(world, calls)
     harness.record()

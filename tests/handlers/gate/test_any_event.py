@@ -15,11 +15,11 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from driftwarden.errors import ConfigurationError, DriftwardenError, UsageError
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from record_decision.inputs import CancellationInput, DecisionInput
 from runtime.function import ScannerEnvironment
 from runtime.gate import RevertRequest, parse_input
-from scan_stack.event import ScanEvent, extract_stack_ref, parse_event
+from runtime.scan_event import ScanEvent, extract_stack_ref, parse_event
 
 SCAN: dict[str, Any] = {
     "stack": "Shop",

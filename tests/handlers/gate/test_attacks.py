@@ -12,8 +12,14 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from driftwarden.errors import ApprovalExpired, NotAllowed, UnknownPlan, UnverifiedInvocationError, UsageError
-from tests.step_functions import DECIDE, REVERT, RUN
+from driftwarden.core.errors import (
+    ApprovalExpired,
+    NotAllowed,
+    UnknownPlan,
+    UnverifiedInvocationError,
+    UsageError,
+)
+from tests.support.step_functions import DECIDE, REVERT, RUN
 
 
 @pytest.fixture
@@ -125,7 +131,7 @@ class TestDirectExecutorInvocation:
 
     def test_matching_digest_without_approver_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         """Simulates a stolen task token."""
-        from driftwarden.remedy.digest import compute_digest
+        from driftwarden.remediation.digest import compute_digest
 
         forged = make_decision(plan, by="d-9")
         gate.states.start(f"{DECIDE}:d-9", {"planId": "0" * 64, "decision": "approve", "reason": "another"})

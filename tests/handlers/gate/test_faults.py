@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import (
+from driftwarden.core.errors import (
     AlreadyDecided,
     ApprovalExpired,
     LockHeld,
@@ -78,7 +78,7 @@ class TestDecision:
     def test_only_one_concurrent_decision_wins(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from driftwarden.gate.archive import AuditStore
+        from driftwarden.remediation.approval.audit_store import AuditStore
 
         gate.decide(plan, resources=["Orders"])
         real, stale_reads = AuditStore.get_decision, [True]

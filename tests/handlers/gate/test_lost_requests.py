@@ -11,9 +11,9 @@ import botocore.client
 import pytest
 from botocore.exceptions import ConnectionClosedError
 
-from driftwarden.errors import DriftwardenError
-from driftwarden.read import pool
-from driftwarden.remedy import order
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.remediation import order
+from driftwarden.scan.read import scheduler
 from tests.faults.outcomes import load_documented_outcomes
 
 WRITE_OPERATIONS = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
@@ -77,10 +77,10 @@ class LossyConnection:
 def connection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     # Skip retry delays.
     monkeypatch.setattr(
-        "driftwarden.remedy.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
+        "driftwarden.remediation.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
     )
     # Sequential requests have reproducible numbers.
-    monkeypatch.setattr(pool, "MAX_ACTIVE_THREADS", 1)
+    monkeypatch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
     create_pool = order._open_pool
     monkeypatch.setattr(order, "_open_pool", lambda _, stop: create_pool(1, stop))
     return LossyConnection(monkeypatch)

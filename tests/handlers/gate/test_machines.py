@@ -13,7 +13,7 @@ import execute_revert.handler
 import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
-from driftwarden import errors
+from driftwarden.core import errors
 from tests.handlers.gate.interpreter import Interpreter, build_machine_arn
 
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}
@@ -264,7 +264,9 @@ class TestWithRealHandlers:
     @pytest.fixture
     def whole(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Any, Interpreter]]:
         monkeypatch.setattr(type(gate.states), "answer", lambda self, operation, arguments: None)
-        monkeypatch.setattr("driftwarden.gate.witness._RETRY_DELAYS", (0.1, 0.2, 0.5))
+        monkeypatch.setattr(
+            "driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5)
+        )
         interpreter = Interpreter(monkeypatch)
         modules = {
             "plan": plan_revert.handler,

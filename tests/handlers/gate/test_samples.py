@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import UnknownPlan
+from driftwarden.core.errors import UnknownPlan
 
 EVENTS = Path(__file__).parents[3] / "events"
 

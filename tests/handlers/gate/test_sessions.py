@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.step_functions import ACCOUNT
+from tests.support.step_functions import ACCOUNT
 
 WRITER = f"arn:aws:iam::{ACCOUNT}:role/writer"
 CROSS_ACCOUNT_ROLE = f"arn:aws:iam::{ACCOUNT}:role/reverter"

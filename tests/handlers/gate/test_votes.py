@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import AlreadyDecided, NotAllowed, UnverifiedInvocationError, UsageError
-from driftwarden.gate.archive import AuditStore
-from driftwarden.gate.documents import Decision
-from tests.step_functions import ACCOUNT, DECIDE, RUN
+from driftwarden.core.errors import AlreadyDecided, NotAllowed, UnverifiedInvocationError, UsageError
+from driftwarden.remediation.approval.audit_store import AuditStore
+from driftwarden.remediation.approval.documents import Decision
+from tests.support.step_functions import ACCOUNT, DECIDE, RUN
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 CERTIFICATE = "AWS::CertificateManager::Certificate"
 ARN = "arn:aws:acm:eu-central-1:111122223333:certificate/1"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 PARENT = {"ApiId": "a1"}
 INTEGRATION = "AWS::ApiGatewayV2::Integration"

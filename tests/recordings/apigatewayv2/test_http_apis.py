@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 API = "AWS::ApiGatewayV2::Api"
 STAGE = "AWS::ApiGatewayV2::Stage"

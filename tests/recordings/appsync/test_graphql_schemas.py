@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 SCHEMA = "AWS::AppSync::GraphQLSchema"
 RAW_SCHEMA = "type Query { item(id: ID!): Item }\ntype Item { id: ID! }\n"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 
 def test_wait_condition_handle_needs_no_api_call(responses: Any, read: Any) -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 ID = "E1EXAMPLE"
 ARN = f"arn:aws:cloudfront::111122223333:distribution/{ID}"

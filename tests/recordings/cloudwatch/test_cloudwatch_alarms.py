@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "errors"
 ALARM = "AWS::CloudWatch::Alarm"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource, ReadFailure
+from driftwarden.core.model import LiveResource, ReadFailure
 
 REPOSITORY = "AWS::CodeCommit::Repository"
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"

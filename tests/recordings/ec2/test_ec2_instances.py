@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import UNKNOWN, DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import UNKNOWN, DeletedResource, LiveResource, ReadFailure
 
 ID = "i-0123456789abcdef0"
 

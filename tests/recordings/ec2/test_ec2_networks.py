@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 VPC = "vpc-0123456789abcdef0"
 TABLE = "rtb-0123456789abcdef0"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 GROUP = "sg-0123456789abcdef0"
 ALLOW_ALL = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}

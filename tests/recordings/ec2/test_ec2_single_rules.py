@@ -6,11 +6,17 @@ from typing import Any
 
 import pytest
 
-from driftwarden.clients import Clients
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, ResourceState, UnsupportedResource
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import (
+    DeletedResource,
+    LiveResource,
+    ReadFailure,
+    ResourceState,
+    UnsupportedResource,
+)
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
 
 GROUP = "sg-0123456789abcdef0"
 ID = f"{GROUP}|tcp|443|443"

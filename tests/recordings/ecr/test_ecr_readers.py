@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource, ReadFailure
+from driftwarden.core.model import LiveResource, ReadFailure
 
 NAME = "team/app"
 ARN = f"arn:aws:ecr:eu-central-1:111122223333:repository/{NAME}"

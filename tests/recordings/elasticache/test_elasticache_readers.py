@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 ARN = "arn:aws:elasticloadbalancing:eu-central-1:111122223333"
 LOAD_BALANCER = f"{ARN}:loadbalancer/app/web/0123456789abcdef"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 FILE_SYSTEM = "AWS::FSx::FileSystem"
 ROOT_VOLUME = "fsvol-0123456789abcdef0"

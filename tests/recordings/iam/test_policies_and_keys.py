@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, UnsupportedResource
+from driftwarden.core.model import DeletedResource, UnsupportedResource
 from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 ALLOW = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:Get*", "Resource": "*"}]}

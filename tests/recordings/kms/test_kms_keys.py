@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 ID = "1234abcd-12ab-34cd-56ef-1234567890ab"
 KEY = "AWS::KMS::Key"

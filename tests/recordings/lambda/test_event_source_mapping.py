@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, ReadFailure
+from driftwarden.core.model import DeletedResource, ReadFailure
 from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 UUID = "5f9a3c1e-0000-4000-8000-000000000001"

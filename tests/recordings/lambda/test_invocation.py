@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, UnsupportedResource
+from driftwarden.core.model import DeletedResource, UnsupportedResource
 from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 FUNCTION = "arn:aws:lambda:eu-central-1:111122223333:function:app"

@@ -6,10 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.clients import Clients
+from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
-from driftwarden.examine import ResourceScanner, ResourceScanResult
-from driftwarden.model import (
+from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
     Finding,
@@ -20,9 +19,10 @@ from driftwarden.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
-from driftwarden.remedy.plan import ResolvedStep, plan_resource
+from driftwarden.remediation.planner import ResolvedStep, plan_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import OfflineResolver
 from tests.recordings.conftest import REGION, ResourceReader, StubResponses, assert_live
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
 
 NAME = "/app/web"
 ARN = f"arn:aws:logs:eu-central-1:111122223333:log-group:{NAME}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 CLUSTER = {
     "DBClusterIdentifier": "graph",

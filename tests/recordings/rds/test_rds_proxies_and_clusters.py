@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 
 def test_cluster_has_cloudformation_names(responses: Any, read: Any) -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
 
 ZONE = "Z0123456789ABCDEF"
 RECORD = f"{ZONE}|www.example.com.|A"

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource
+from driftwarden.core.model import DeletedResource
 from tests.recordings.conftest import (
     ResourceReader,
     StubResponses,

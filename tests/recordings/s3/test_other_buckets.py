@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import UnsupportedResource
+from driftwarden.core.model import UnsupportedResource
 from tests.recordings.conftest import REGION, ResourceReader, StubResponses, assert_live, assert_unreadable
 
 DIRECTORY = "app--euc1-az1--x-s3"

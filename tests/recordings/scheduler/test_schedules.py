@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 SCHEDULE = "AWS::Scheduler::Schedule"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.model import LiveResource
+from driftwarden.core.model import LiveResource
 
 ARN = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:app-AbCdEf"
 SECRET = "AWS::SecretsManager::Secret"

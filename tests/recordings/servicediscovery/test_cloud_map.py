@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import DeletedResource, LiveResource
+from driftwarden.core.model import DeletedResource, LiveResource
 
 NAMESPACES = ["HttpNamespace", "PrivateDnsNamespace", "PublicDnsNamespace"]
 SERVICE = "AWS::ServiceDiscovery::Service"

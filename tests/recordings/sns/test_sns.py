@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from driftwarden.model import UnsupportedResource
+from driftwarden.core.model import UnsupportedResource
 from tests.recordings.conftest import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 TOPIC = "arn:aws:sns:eu-central-1:111122223333:orders"

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource, ReadFailure
+from driftwarden.core.model import LiveResource, ReadFailure
 
 ARN = "arn:aws:states:eu-central-1:111122223333:stateMachine:flow"
 MACHINE = "AWS::StepFunctions::StateMachine"

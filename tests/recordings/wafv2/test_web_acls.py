@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import LiveResource, UnsupportedResource
+from driftwarden.core.model import LiveResource, UnsupportedResource
 
 WEB_ACL = "AWS::WAFv2::WebACL"
 ARN = "arn:aws:wafv2:eu-central-1:111122223333:regional/webacl/shop/id-1"

@@ -11,7 +11,7 @@ import boto3
 import pytest
 from moto import mock_aws
 
-from tests.caller import CliResult, invoke_cli, use_fake_credentials
+from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
 
 REGION = "us-east-1"
 ACCOUNT = "123456789012"

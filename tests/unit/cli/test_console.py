@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
-from driftwarden.model import Change, Finding, Outcome, StackRef, StackReport
+from driftwarden.core.model import Change, Finding, Outcome, StackRef, StackReport
 from driftwarden.secrets import Redactor
 
 

@@ -10,9 +10,9 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.errors import ConfigurationError
-from driftwarden.fleet.places import read_sources
-from driftwarden.model import StackRef
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.model import StackRef
+from driftwarden.fleet.sources import read_sources
 from tests.unit.cli.conftest import ACCOUNT, REGION, CliRunner, build_queue_state, create_queue, put_state
 
 OTHER = "111122223333"

@@ -10,10 +10,18 @@ from typing import Any, cast
 
 import pytest
 
-from driftwarden.cli.commands import sweep
+from driftwarden.cli.commands import scan_many
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.model import Finding, Outcome, ResourceState, StackRef, StackReport, StackState, StateOrigin
-from driftwarden.scan import ProgressCallback, ScanSettings, scan_stacks
+from driftwarden.core.model import (
+    Finding,
+    Outcome,
+    ResourceState,
+    StackRef,
+    StackReport,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.scan.stack import ProgressCallback, ScanSettings, scan_stacks
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 RESOURCES = 50
@@ -44,27 +52,27 @@ def _fake_scan(
     return [StackReport(ref=state.ref, findings=(finding,)) for state in states]
 
 
-def _build_account(bucket: FakeStateStore, names: Sequence[str]) -> sweep.AccountStacks:
+def _build_account(bucket: FakeStateStore, names: Sequence[str]) -> scan_many.AccountStacks:
     session = SimpleNamespace(store=bucket, clients=None, redactor=None, limits=None)
     refs = [StackRef(name, "eu-west-1") for name in names]
-    return sweep.AccountStacks(session=cast(CommandSession, session), refs=refs, settings=ScanSettings())
+    return scan_many.AccountStacks(session=cast(CommandSession, session), refs=refs, settings=ScanSettings())
 
 
 @pytest.fixture(autouse=True)
 def stub_scan(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     if "run" not in request.fixturenames:
-        monkeypatch.setattr(sweep, "scan_stacks", _fake_scan)
+        monkeypatch.setattr(scan_many, "scan_stacks", _fake_scan)
 
 
 def test_loaded_states_are_bounded_by_batch_size() -> None:
     bucket = FakeStateStore()
     names = [f"S{number:05}" for number in range(10_000)]
     buffered = []
-    for consumed, scan_result in enumerate(sweep.scan_accounts([_build_account(bucket, names)])):
+    for consumed, scan_result in enumerate(scan_many.scan_accounts([_build_account(bucket, names)])):
         assert scan_result.report.ref.name == names[consumed]
         buffered.append(bucket.loaded - consumed)
     assert len(buffered) == len(names)
-    assert max(buffered) <= sweep.RESOURCES_PER_BATCH // RESOURCES + 16
+    assert max(buffered) <= scan_many.RESOURCES_PER_BATCH // RESOURCES + 16
 
 
 def test_progress_estimates_total_across_accounts() -> None:
@@ -72,7 +80,7 @@ def test_progress_estimates_total_across_accounts() -> None:
     accounts = [
         _build_account(FakeStateStore(), [f"{name}{number}" for number in range(100)]) for name in "ABC"
     ]
-    actual = list(sweep.scan_accounts(accounts, lambda done, total: updates.append((done, total))))
+    actual = list(scan_many.scan_accounts(accounts, lambda done, total: updates.append((done, total))))
     assert [scan_result.report.ref.name[0] for scan_result in actual] == [*"A" * 100, *"B" * 100, *"C" * 100]
     assert {total for _, total in updates} == {300 * RESOURCES}
     assert max(updates) == (300 * RESOURCES, 300 * RESOURCES)
@@ -88,8 +96,8 @@ def test_batching_does_not_change_output(
     for number in range(3):
         put_state(f"Shop{number}", {"Queue": build_queue_state(url, VisibilityTimeout=60 + number)})
     single_batch = run("drift", "--all", *options)
-    monkeypatch.setattr(sweep, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(sweep, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
     batched = run("drift", "--all", *options)
     assert single_batch.status == batched.status == 1
     assert _strip_timestamps(batched.out) == _strip_timestamps(single_batch.out)
@@ -107,8 +115,8 @@ def test_ignore_rule_usage_spans_batches(
     rules = tmp_path / "ignore.toml"
     rule = "[[ignore]]\nlogical_id = '{}'\npath = 'VisibilityTimeout'\nreason = 'tuned'\n"
     rules.write_text(rule.format("Beta") + rule.format("Gone"))
-    monkeypatch.setattr(sweep, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(sweep, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
     result = run("drift", "--all", "--ignore-file", str(rules))
     assert "ignore rule 2 (line 5: tuned) matches nothing" in result.err
     assert "matches nothing" not in result.out
@@ -122,8 +130,8 @@ def _strip_timestamps(text: str) -> list[str]:
 def test_interrupted_output_is_invalid_json(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("Alpha", "Beta"):
         put_state(name, {"Queue": build_queue_state(create_queue("orders"))})
-    monkeypatch.setattr(sweep, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(sweep, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
     real, calls = scan_stacks, []
 
     def interrupted(*arguments: Any, **options: Any) -> list[StackReport]:
@@ -132,7 +140,7 @@ def test_interrupted_output_is_invalid_json(run: CliRunner, monkeypatch: pytest.
             raise KeyboardInterrupt
         return real(*arguments, **options)
 
-    monkeypatch.setattr(sweep, "scan_stacks", interrupted)
+    monkeypatch.setattr(scan_many, "scan_stacks", interrupted)
     result = run("drift", "--all", "--json")
     assert result.status == 130
     assert '"stack": "Alpha"' in result.out

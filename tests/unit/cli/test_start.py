@@ -10,11 +10,11 @@ import pytest
 LAZY_MODULES = {
     "boto3": "the clients are botocore's",
     "driftwarden.fleet": "only needed for --fleet",
-    "driftwarden.gate": "only needed for the revert commands",
-    "driftwarden.life": "only needed for finding history",
-    "driftwarden.permissions": "only needed for the permissions command",
-    "driftwarden.remedy": "only needed for --accept and --revert",
-    "driftwarden.report.document": "only needed to save reports",
+    "driftwarden.remediation.approval": "only needed for the revert commands",
+    "driftwarden.reports.history": "only needed for finding history",
+    "driftwarden.remediation.permissions": "only needed for the permissions command",
+    "driftwarden.remediation": "only needed for --accept and --revert",
+    "driftwarden.reports.document": "only needed to save reports",
 }
 
 
@@ -27,5 +27,5 @@ def loaded() -> frozenset[str]:
 
 @pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
 def test_detection_does_not_import_module(module: str, reason: str, loaded: frozenset[str]) -> None:
-    assert "driftwarden.scan" in loaded
+    assert "driftwarden.scan.stack" in loaded
     assert module not in loaded, reason

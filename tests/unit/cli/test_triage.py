@@ -10,13 +10,13 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.attribution.events import Attribution, WriteEvent
-from driftwarden.attribution.lookup import LookupResult
-from driftwarden.clients import Clients
-from driftwarden.life import store as life_store
-from driftwarden.life.findings import FindingHistory, FindingState, TrackedFinding
-from driftwarden.model import ResourceState, SeverityLevel, StackId
-from driftwarden.reports_bucket.bucket import ReportBucket
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import ResourceState, SeverityLevel, StackId
+from driftwarden.reports.history import store as life_store
+from driftwarden.reports.history.lifecycle import FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.attribution.events import Attribution, WriteEvent
+from driftwarden.scan.attribution.lookup import LookupResult
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 WRITE_EVENT = WriteEvent(

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from driftwarden import resources
 from driftwarden.cli.type_facts import describe_types, render_types_page
 from driftwarden.resources.registry import list_types
 from tests.unit.cli.conftest import CliRunner
@@ -57,7 +56,7 @@ def test_read_and_unread_properties_are_disjoint() -> None:
 
 
 def test_the_page_of_types_lists_every_declared_type() -> None:
-    written = Path(resources.__file__).with_name("TYPES.md").read_text(encoding="utf-8")
+    written = (Path(__file__).parents[3] / "docs" / "resource-types.md").read_text(encoding="utf-8")
     headings = [line.removeprefix("## ") for line in written.splitlines() if line.startswith("## ")]
     assert headings == [spec.name for spec in list_types()]
     assert render_types_page().startswith(written.partition("##")[0])

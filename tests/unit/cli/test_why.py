@@ -15,7 +15,7 @@ def test_explains_each_path(run: CliRunner) -> None:
     lines = result.out.splitlines()
     assert any(line.startswith("VisibilityTimeout: drift. No rule") for line in lines)
     assert "DelaySeconds: the same. A number, boolean or timestamp equals its string form." in result.out
-    assert "[resources/sqs.py]" in result.out
+    assert "[resources/services/sqs.py]" in result.out
     assert "77" not in result.out
 
 

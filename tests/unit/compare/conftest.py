@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 

@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.canonical.arns import normalize_hosted_zone_id, normalize_log_group_arn
-from driftwarden.compare.canonical.bag import find_unmatched
 from driftwarden.compare.canonical.dns import normalize_dns_name
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import normalize_policy
@@ -20,9 +19,10 @@ from driftwarden.compare.canonical.text import (
     normalize_task_size,
     normalize_timestamp,
 )
-from driftwarden.model import ResourceState
-from driftwarden.resources.convert import normalize_ip_protocol
-from driftwarden.resources.network import normalize_cidr
+from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.converters import normalize_ip_protocol
+from driftwarden.resources.spec.network import normalize_cidr
 
 texts = st.text(st.characters(codec="utf-8"), max_size=12)
 scalars = st.one_of(texts, st.integers(-10_000, 10_000), st.booleans(), st.none())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from driftwarden.compare import ComparisonResult
-from driftwarden.model import ABSENT, Change
+from driftwarden.core.model import ABSENT, Change
 
 Diff = Callable[..., ComparisonResult]
 

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.model import ResourceState
-from driftwarden.schema import Shape, get_schema, list_known_types
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.schema import Shape, get_schema, list_known_types
 
 SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
 TEXTS = (

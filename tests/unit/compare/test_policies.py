@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonResult
 from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.model import UNKNOWN, ResourceState
+from driftwarden.core.model import UNKNOWN, ResourceState
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

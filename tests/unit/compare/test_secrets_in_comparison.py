@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonResult
-from driftwarden.model import ABSENT, UNKNOWN, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 Diff = Callable[..., ComparisonResult]
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonResult
-from driftwarden.model import ResourceState
-from tests.unit.siblings import SIBLING_CASES
+from driftwarden.core.model import ResourceState
+from tests.support.siblings import SIBLING_CASES
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonResult
-from driftwarden.model import ABSENT, UNKNOWN, Change, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, Change, SecretText
 
 Diff = Callable[..., ComparisonResult]
 

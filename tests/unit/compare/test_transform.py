@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from driftwarden.compare.canonical.transform import matches_transform
-from driftwarden.model import ABSENT, UNKNOWN, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 
 @pytest.mark.parametrize("live", [ABSENT, None])

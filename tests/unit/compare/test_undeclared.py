@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonResult
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

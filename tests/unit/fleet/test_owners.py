@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.fleet.owners import get_owner_from_tag
-from driftwarden.model import ResourceState, StackRef, StackState, StateOrigin
 
 TEAM_TAGS = [{"Key": "team", "Value": "shop"}]
 

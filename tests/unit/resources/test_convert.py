@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from driftwarden.model import ABSENT
-from driftwarden.resources.convert import (
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import (
     Converter,
     build_collation_key,
     capitalize_keys,

@@ -14,14 +14,14 @@ import pytest
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.rules import get_type_rules
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 from driftwarden.resources import registry
-from driftwarden.resources.spec import ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from tests.checks import Checks
 from tests.lifecycle.requests import capture_writes, make_resource_state
 from tests.registry import test_coverage, test_declarations, test_evidence, test_writes
 
-PAGE: Final = Path(registry.__file__).with_name("README.md")
+PAGE: Final = Path(__file__).parents[3] / "docs" / "extending.md"
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
 CHANNEL_RESPONSE: Final[dict[str, Any]] = {
     "arn": ARN,
@@ -49,7 +49,7 @@ LINTS: Final[tuple[Lint, ...]] = tuple(
 def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
     """Load the guide's example as a service module and yield its type."""
     (code,) = re.findall(r"^```python\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
-    module = ModuleType("driftwarden.resources.ivs")
+    module = ModuleType("driftwarden.resources.services.ivs")
     monkeypatch.setitem(sys.modules, module.__name__, module)
     monkeypatch.setattr(registry, "_MODULES", {"IVS": "ivs"})
     exec(compile(code, str(PAGE), "exec"), vars(module))  # noqa: S102

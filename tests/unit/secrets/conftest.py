@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import (
+from driftwarden.core.model import (
     ABSENT,
     Change,
     NotComparedCause,

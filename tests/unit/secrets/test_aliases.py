@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.model import ABSENT, UNKNOWN, Change, NotComparedCause, ResourceState, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, Change, NotComparedCause, ResourceState, SecretText
 from driftwarden.secrets import ResolvedBaseline, mask_changes, register_live_secrets
 from driftwarden.secrets.resolve import UnresolvedReference
 

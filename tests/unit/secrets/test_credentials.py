@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ABSENT, Change, Path, ResourceState
+from driftwarden.core.model import ABSENT, Change, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.credentials import find_secret_value_field
 from driftwarden.secrets.names import is_credential_name, is_secret_variable

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from driftwarden.model import ABSENT, UNKNOWN, Change, NotComparedCause, Path, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Change, NotComparedCause, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline, mask_changes
 from driftwarden.secrets.resolve import Resolution, UnresolvedReference
 

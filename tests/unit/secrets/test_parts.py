@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ResourceState
+from driftwarden.core.model import ResourceState
 from driftwarden.secrets import Redactor, ResolvedBaseline, register_live_secrets
-from driftwarden.secrets.known import collect_recorded_credentials
+from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.parts import extract_interpolated_secrets
 
 MakeRecord = Callable[..., ResourceState]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from driftwarden.model import ResourceState, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.secrets import SecretRead, get_required_reads, get_secret_actions
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:db-AbCdEf"

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import pytest
 
-from driftwarden.model import ABSENT, UNKNOWN, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder, iter_placeholders
 
 REFERENCE = "{{resolve:secretsmanager:db}}"

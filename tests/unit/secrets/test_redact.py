@@ -14,7 +14,8 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from driftwarden.model import (
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import (
     ABSENT,
     Change,
     Finding,
@@ -25,8 +26,7 @@ from driftwarden.model import (
     StackReport,
 )
 from driftwarden.secrets import Redactor
-from driftwarden.secrets.commonplace import is_distinctive
-from driftwarden.wording.plain_text import escape_controls
+from driftwarden.secrets.entropy import is_distinctive
 
 CANARY = 'can/ary "q" +7é'
 

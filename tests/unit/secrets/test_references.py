@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.model import ResourceState, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.secrets.references import (
     DynamicReference,
     RegionProblem,

@@ -12,11 +12,11 @@ import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
 from moto import mock_aws
 
-from driftwarden.clients import Clients
-from driftwarden.model import NotComparedCause, ResourceState, StackState
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import NotComparedCause, ResourceState, StackState
 from driftwarden.secrets import LiveResolver, resolve_baseline
 from driftwarden.secrets.resolve import Resolution, ResolvedReference, UnresolvedReference
-from tests.caller import use_fake_credentials
+from tests.support.cli import use_fake_credentials
 
 MakeRecord = Callable[..., ResourceState]
 MakeState = Callable[..., StackState]

@@ -15,7 +15,7 @@ import pytest
 from botocore.awsrequest import AWSResponse
 from moto import mock_aws
 
-from driftwarden.clients import Clients
+from driftwarden.aws.clients import Clients
 from driftwarden.state import StateStore
 
 ACCOUNT = "123456789012"

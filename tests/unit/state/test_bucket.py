@@ -7,9 +7,9 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.clients import Clients
-from driftwarden.errors import StateBucketError
-from driftwarden.model import StackRef
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import StateBucketError
+from driftwarden.core.model import StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 

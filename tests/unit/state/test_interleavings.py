@@ -13,10 +13,10 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from driftwarden.errors import LockHeld, StateConflict, StateError
-from driftwarden.model import StackRef
+from driftwarden.core.errors import LockHeld, StateConflict, StateError
+from driftwarden.core.model import StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
-from tests.unit.state.memory import FakeStateBucket, SteppedProcess, raise_connection_lost
+from tests.unit.state.fake_bucket import FakeStateBucket, SteppedProcess, raise_connection_lost
 
 REF = StackRef("Shop", "eu-west-1")
 LOCK, STATE = "lock.json", "state.json"

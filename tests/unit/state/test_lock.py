@@ -9,8 +9,8 @@ import orjson
 import pytest
 from botocore.exceptions import ReadTimeoutError
 
-from driftwarden.errors import LockHeld, StateBucketError, StateError
-from driftwarden.model import StackRef
+from driftwarden.core.errors import LockHeld, StateBucketError, StateError
+from driftwarden.core.model import StackRef
 from driftwarden.state import LockOperation, StackLock, StateStore
 
 BUCKET = "cdkd-state-123456789012"

@@ -7,8 +7,8 @@ from typing import Any
 import orjson
 import pytest
 
-from driftwarden.errors import StateUnreadable
-from driftwarden.model import NotComparedCause, StackRef, StackState, StateOrigin
+from driftwarden.core.errors import StateUnreadable
+from driftwarden.core.model import NotComparedCause, StackRef, StackState, StateOrigin
 from driftwarden.state import parse_state
 from driftwarden.state.schema import UNKNOWN_REGION, choose_write_version
 

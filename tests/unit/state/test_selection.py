@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.errors import StateNotFound, StateUnreadable, UsageError
-from driftwarden.model import StackRef
+from driftwarden.core.errors import StateNotFound, StateUnreadable, UsageError
+from driftwarden.core.model import StackRef
 from driftwarden.state import StateStore
 from driftwarden.state.selection import select_stacks
 

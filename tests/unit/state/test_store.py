@@ -8,9 +8,9 @@ from typing import Any
 import orjson
 import pytest
 
-from driftwarden.clients import Clients
-from driftwarden.errors import LockHeld, StateConflict, StateError, StateNotFound, StateUnreadable
-from driftwarden.model import StackRef
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import LockHeld, StateConflict, StateError, StateNotFound, StateUnreadable
+from driftwarden.core.model import StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 from driftwarden.state.schema import UNKNOWN_REGION

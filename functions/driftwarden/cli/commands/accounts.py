@@ -10,16 +10,16 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.detect import ReportOptions, scan_and_report
+from driftwarden.cli.commands.scan_many import AccountStacks
 from driftwarden.cli.commands.session import FAILED, CommandSession, load_ignore_rules
-from driftwarden.cli.commands.sweep import AccountStacks
-from driftwarden.errors import DriftwardenError, StateNotFound
-from driftwarden.exit_status import CLEAN
-from driftwarden.fleet.places import StateSource, find_unmatched_patterns
-from driftwarden.model import StackId, StackRef
-from driftwarden.read.limits import RateLimiter
-from driftwarden.scan import ScanSettings
+from driftwarden.core.errors import DriftwardenError, StateNotFound
+from driftwarden.core.exit_codes import CLEAN
+from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.fleet.sources import StateSource, find_unmatched_patterns
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.selection import suggest_names
-from driftwarden.wording.names import format_s3_uri, format_untrusted
 
 _MAX_CONCURRENT_LISTINGS: Final = 16
 

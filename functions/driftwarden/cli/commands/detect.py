@@ -8,7 +8,8 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from driftwarden.cli.commands.keeping import CheckpointedRun, CheckpointOptions
+from driftwarden.cli.commands.checkpoint import CheckpointedRun, CheckpointOptions
+from driftwarden.cli.commands.scan_many import AccountStacks, StackScanResult, scan_accounts
 from driftwarden.cli.commands.session import (
     FAILED,
     CommandSession,
@@ -17,12 +18,11 @@ from driftwarden.cli.commands.session import (
     resolve_stack_refs,
     warn_unmatched_paths,
 )
-from driftwarden.cli.commands.sweep import AccountStacks, StackScanResult, scan_accounts
-from driftwarden.exit_status import compute_exit_code
-from driftwarden.ignore import RuleUsage
-from driftwarden.model import SeverityLevel
-from driftwarden.report.formats import FORMATS, ReportView, render_chunks
-from driftwarden.scan import ScanSettings
+from driftwarden.core.exit_codes import compute_exit_code
+from driftwarden.core.ignore_rules import RuleUsage
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.formats import FORMATS, ReportView, render_chunks
+from driftwarden.scan.stack import ScanSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

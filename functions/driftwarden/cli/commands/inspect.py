@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.compare.why import explain_differences, record_rule_matches
-from driftwarden.errors import ReadError, StateUnreadable, UsageError
-from driftwarden.model import (
+from driftwarden.compare.explain import explain_differences, record_rule_matches
+from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
     Change,
     DeletedResource,
     LiveResource,
@@ -16,7 +17,7 @@ from driftwarden.model import (
     StackState,
     UnsupportedResource,
 )
-from driftwarden.permissions import (
+from driftwarden.remediation.permissions import (
     CLOUD_CONTROL_READ,
     CLOUD_CONTROL_WRITES,
     list_batch_actions,
@@ -26,11 +27,11 @@ from driftwarden.permissions import (
     list_read_actions,
     list_write_actions,
 )
-from driftwarden.read.api import read_resource
-from driftwarden.read.limits import RateLimiter
-from driftwarden.read.reading import ReadAccess
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan import ScanSettings, create_resource_scanner
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import ScanSettings, create_resource_scanner
 from driftwarden.secrets import (
     LiveResolver,
     get_required_reads,
@@ -39,7 +40,6 @@ from driftwarden.secrets import (
     resolve_baseline,
 )
 from driftwarden.state.selection import suggest_names
-from driftwarden.wording.paths import format_path
 
 
 def print_live_properties(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.cli.commands.session import CommandSession, StackSelection, resolve_stack_refs
-from driftwarden.wording.names import format_stack_name
+from driftwarden.core.formatting.names import format_stack_name
 
 
 def print_stacks(session: CommandSession, selection: StackSelection) -> int:

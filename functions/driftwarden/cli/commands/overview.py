@@ -13,10 +13,10 @@ from driftwarden.cli.commands.accounts import (
     select_fleet_stacks,
 )
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.fleet.gather import collect_stack_rows, find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.collect import collect_stack_rows, find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import UnreadableSource, UnwatchedItem, build_fleet_report
-from driftwarden.reports_bucket.bucket import ReportSource
+from driftwarden.reports.storage.s3 import ReportSource
 
 
 def write_fleet_report(

@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from driftwarden.choice import ResourceSelector
+from driftwarden.aws.clients import Clients
 from driftwarden.cli.console import ConsoleOutput
-from driftwarden.clients import Clients
-from driftwarden.errors import ConfigurationError, StateBucketError, StateError, UsageError
-from driftwarden.ignore import FileRule, parse_rules
-from driftwarden.model import Finding, NotComparedCause, Outcome, StackRef, StackReport, StackState
-from driftwarden.read.limits import RateLimiter
+from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError, UsageError
+from driftwarden.core.ignore_rules import FileRule, parse_rules
+from driftwarden.core.model import Finding, NotComparedCause, Outcome, StackRef, StackReport, StackState
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets import Redactor
 from driftwarden.state.store import StateStore
 

@@ -6,17 +6,17 @@ import shlex
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
-from driftwarden.attribution.lookup import LookupResult, look_up_attribution
 from driftwarden.cli.commands.inspect import get_readable_resource, load_single_stack
 from driftwarden.cli.commands.session import CommandSession
-from driftwarden.life.findings import FindingHistory
-from driftwarden.life.store import load_history
-from driftwarden.life.text import format_finding_status, format_history
-from driftwarden.model import Finding, Outcome, ResourceState, StackId, StackRef, StackReport
-from driftwarden.report.text import format_report
-from driftwarden.reports_bucket.bucket import ReportBucket
-from driftwarden.scan import ScanSettings, scan_single_resource
-from driftwarden.wording.lines import StyledLine
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.model import Finding, Outcome, ResourceState, StackId, StackRef, StackReport
+from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.history.text import format_finding_status, format_history
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.reports.text import format_report
+from driftwarden.scan.attribution.lookup import LookupResult, look_up_attribution
+from driftwarden.scan.stack import ScanSettings, scan_single_resource
 
 
 def print_history(

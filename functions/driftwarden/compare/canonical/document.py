@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.model import SecretText
+from driftwarden.core.model import SecretText
 
 
 def try_parse_json(value: Any) -> Any:

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.canonical.arns import normalize_account_principal
-from driftwarden.model import Marker, SecretText
+from driftwarden.core.model import Marker, SecretText
 
 SET_ELEMENTS = ("Action", "NotAction", "Resource", "NotResource")
 PRINCIPAL_ELEMENTS = ("Principal", "NotPrincipal")

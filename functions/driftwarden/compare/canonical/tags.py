@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.resources.tagging import is_aws_managed_tag
+from driftwarden.resources.spec.tags import is_aws_managed_tag
 
 TAG_FIELD_NAMES = (("Key", "Value"), ("key", "value"), ("TagKey", "TagValue"))
 

@@ -7,7 +7,7 @@ from functools import lru_cache
 from threading import Lock
 from typing import Any, Final
 
-from driftwarden.model import ABSENT
+from driftwarden.core.model import ABSENT
 
 _EVALUATION_LOCK: Final = Lock()
 """Evaluation stores its input on the compiled expression, which all threads share."""

@@ -7,8 +7,8 @@ from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.model import ABSENT, ResourceState
-from driftwarden.resources.siblings import ALL_ELEMENTS, MatchByField, list_or_empty, refers_to
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByField, list_or_empty, refers_to
 
 TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]
 

@@ -1,0 +1,46 @@
+"""Generate the ARN formats of each write action from the Service Authorization Reference.
+
+The format `*` means that the action does not support resource-level permissions.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from policy_sentry.querying.actions import get_action_data
+
+from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.resources.registry import list_types
+
+TARGET = Path(__file__).parent.parent / "functions" / "driftwarden" / "resources" / "iam_arns.json"
+_INCOMPLETE = {"apigateway": ["arn:{p}:apigateway:{r}::/*"]}
+"""Services whose formats the reference lists only in part: HTTP APIs are there, REST APIs are not."""
+_SHORT = {"${Partition}": "{p}", "${Region}": "{r}", "${Account}": "{a}"}
+
+
+def get_arn_formats(action: str) -> list[str]:
+    """Return an action's ARN formats. Variables other than partition, region and account become `{}`."""
+    service, name = action.split(":")
+    rows = (get_action_data(service, name) or {}).get(service, [])
+    if service in _INCOMPLETE:
+        return _INCOMPLETE[service]
+    formats = {row["resource_arn_format"] for row in rows if row["action"].lower() == action.lower()}
+    return sorted({_abbreviate(item) for item in formats - {"*"}}) or ["*"]
+
+
+def _abbreviate(text: str) -> str:
+    for long, short in _SHORT.items():
+        text = text.replace(long, short)
+    start, *rest = text.split("${")
+    return start + "".join("{}" + part.partition("}")[2] for part in rest)
+
+
+def render_document() -> str:
+    """Return the contents of `iam_arns.json`."""
+    actions = sorted({*list_write_actions(item.name for item in list_types()), *CLOUD_CONTROL_WRITES})
+    return json.dumps({action: get_arn_formats(action) for action in actions}, indent=0) + "\n"
+
+
+if __name__ == "__main__":
+    TARGET.write_text(render_document(), encoding="utf-8")

@@ -1,0 +1,255 @@
+"""Extract comparison metadata from the CloudFormation registry schemas bundled with cfn-lint.
+
+`make schemas` runs this script to write `types.bin`. `driftwarden.resources.schema.store` describes the
+format.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+import zlib
+from importlib import metadata
+from pathlib import Path
+from typing import Any
+
+import cfnlint
+
+SOURCE = Path(cfnlint.__file__).parent / "data" / "schemas"
+TARGET = Path(__file__).resolve().parents[1] / "functions/driftwarden/resources/schema/types.bin"
+REGION_FIRST = "us-east-1"  # the region whose schema wins where regions differ: it has every type first
+
+Json = dict[str, Any]
+
+ARN = r"(?:ARNs?|Amazon Resource Names?(?: \(ARNs?\))?)"
+NAME = r"(?:(?:[A-Z][a-z]+)*[Nn]ames?|IDs?|identifiers?|alias(?:es)?)"
+BY_ARN_OR_NAME = re.compile(
+    rf"\b{NAME}\b[^.\n]{{0,40}}\bor\b[^.\n]{{0,30}}\b{ARN}|\b{ARN}[^.\n]{{0,30}}\bor\b[^.\n]{{0,30}}\b{NAME}\b"
+)
+"""Matches descriptions of properties that accept either a name or an ARN."""
+
+ARN_FIRST = re.compile(rf"^\s*(?:(?:The|An?|One or more|[Ll]ist of|[Aa]rray of|the|full) )*{ARN}\b")
+"""Matches descriptions of ARN properties."""
+
+HEXADECIMAL = re.compile(
+    r"\^?(?:\[(?=[^\]]*a-f)(?=[^\]]*A-F)(?:0-9|a-f|A-F)+\](?:\{\d+(?:,\d*)?\}|[+*])?[-:]?)+\$?"
+)
+"""Patterns that take hexadecimal digits in both cases."""
+
+ARN_PATTERN = re.compile(r"(?:^|[(|^])arn\W")
+RESOURCE_FORMAT = re.compile(r"AWS::\w+::\w+\.\w+")
+JSON_TEXT = re.compile(
+    r"\bjson[- ](?:string|document|object|array|format|formatted|literal|encoded|text|structure)\b"
+    r"|\bjson[- ](?:\w+[- ]){0,2}policy\b|\bin json\b|\bas a json\b|\bjson (?:to use as|representation)\b",
+    re.IGNORECASE,
+)
+"""Matches descriptions of strings that contain a JSON document."""
+
+
+READ_ACTION = re.compile(
+    r"[\w-]+:(?:Admin)?(?:BatchDescribe|BatchGet|Describe|Get|GET|List|Lookup|Search|View)\w*"
+)
+"""Matches read-only IAM actions without wildcards."""
+
+DATA_READ_ACTION = re.compile(r"\w+:Get(?:Object\w*|Item|SecretValue|Parameters?|WebIdentityToken)")
+"""Matches read actions that return customer data rather than configuration."""
+
+DEFAULT = re.compile(
+    r"(?:[Tt]he default(?: value| setting)?(?: for this \w+)?(?: is|:)|[Dd]efault(?: value)?\s?(?:is|:|=)"
+    r"|[Dd]efaults to)\s+(?:set to )?[`\"']*([A-Za-z0-9_.\-]+?)[`\"']*(?=[\s.;)]|,\s|$)"
+)
+"""Captures the default value stated in a description."""
+
+
+def load_schemas() -> dict[str, Json]:
+    """Load the schema of every public resource type, keyed by type name."""
+    hashes: dict[str, str] = {}
+    providers = sorted((SOURCE / "providers").glob("*.json"), key=lambda p: (p.stem != REGION_FIRST, p.stem))
+    for provider in providers:
+        for name, digest in json.loads(provider.read_text()).items():
+            if name.startswith("AWS::"):
+                hashes.setdefault(name, digest)
+    return {
+        name: json.loads((SOURCE / "resources" / f"{digest}.json").read_text())
+        for name, digest in sorted(hashes.items())
+    }
+
+
+def split_pointer(pointer: str) -> list[str]:
+    """Split `/properties/Rules/*/Id` into `["Rules", "*", "Id"]`."""
+    return [part for part in pointer.split("/") if part not in ("", "properties")]
+
+
+def list_alternatives(node: Json) -> list[Json]:
+    """Return the node and its nested `oneOf`, `anyOf` and `allOf` alternatives."""
+    found = [node]
+    for word in ("oneOf", "anyOf", "allOf"):
+        for branch in node.get(word, ()):
+            if isinstance(branch, dict):
+                found.extend(list_alternatives(branch))
+    return found
+
+
+def find_reference(node: Json) -> str | None:
+    for branch in list_alternatives(node):
+        ref = branch.get("$ref")
+        if isinstance(ref, str) and ref.startswith("#/definitions/"):
+            return ref.removeprefix("#/definitions/")
+    return None
+
+
+def get_map_value_schema(node: Json) -> Any:
+    """Return the value schema of a free-form map, or None if the object has only named properties."""
+    for pattern in (node.get("patternProperties") or {}).values():
+        return pattern
+    extra = node.get("additionalProperties")
+    if isinstance(extra, dict):
+        return extra
+    return {} if extra is True else None
+
+
+def extract_shape(node: Any) -> Json:
+    """Extract a node's type, fields, ordering, default and format."""
+    if not isinstance(node, dict):
+        return {}
+    out = extract_structure(node)
+    for word, key in (("unordered", "insertionOrder"), ("unique", "uniqueItems")):
+        if node.get(key) is (word == "unique"):
+            out[word] = True
+    out.update({word: node[word] for word in ("default", "format") if word in node})
+    if is_case_insensitive(node) or is_hexadecimal(node):
+        out["caseless"] = True
+    if (default := find_documented_default(node, out)) is not None:
+        out["documented"] = default
+    if out.get("type") == "string" or "ref" in out:
+        out.update(infer_string_format(node, referring="ref" in out))
+    elif "items" in out and ARN_FIRST.search(node.get("description", "")):
+        out["items"] = {**out["items"], "resource": True}
+    return out
+
+
+def find_documented_default(node: Json, out: Json) -> Any:
+    """Return the default stated in a scalar's description, or None."""
+    match, kind = DEFAULT.search(node.get("description", "")), out.get("type")
+    word = match.group(1) if match else ""
+    if kind == "boolean":
+        return {"true": True, "false": False}.get(word.lower())
+    if kind in ("integer", "number"):
+        return int(word) if word.isdecimal() else None
+    values = [value for branch in list_alternatives(node) for value in branch.get("enum", ())]
+    return next((value for value in values if isinstance(value, str) and value.lower() == word.lower()), None)
+
+
+def infer_string_format(node: Json, *, referring: bool) -> Json:
+    """Detect whether a string is a JSON document or a reference to a resource."""
+    alternatives, description = list_alternatives(node), node.get("description", "")
+    if not referring and "format" not in node and JSON_TEXT.search(description):
+        return {"format": "json"}
+    named = any(form.search(description) for form in (BY_ARN_OR_NAME, ARN_FIRST)) or any(
+        "relationshipRef" in branch
+        or ARN_PATTERN.search(str(branch.get("pattern", "")))
+        or RESOURCE_FORMAT.fullmatch(str(branch.get("format", "")))
+        for branch in alternatives
+    )
+    return {"resource": True} if named else {}
+
+
+def extract_structure(node: Json) -> Json:
+    """Extract a node's type, fields and item schema across all of its alternatives."""
+    out: Json = {}
+    if (ref := find_reference(node)) is not None:
+        out["ref"] = ref
+    properties: Json = {}
+    required = set(node.get("required") or ())
+    for branch in list_alternatives(node):
+        if (kind := branch.get("type")) is not None:
+            out.setdefault("type", kind)
+        for name, child in (branch.get("properties") or {}).items():
+            properties.setdefault(
+                name, extract_shape(child) | ({"required": True} if name in required else {})
+            )
+        if "items" in branch and "items" not in out:
+            out["items"] = extract_shape(branch["items"])
+    if properties:
+        out["properties"] = properties
+    elif "ref" not in out and (values := get_map_value_schema(node)) is not None:
+        out["map"] = extract_shape(values)
+    return out
+
+
+def is_case_insensitive(node: Json) -> bool:
+    """Return whether the node is a string enum whose values stay distinct when case is ignored."""
+    values = [
+        value
+        for branch in list_alternatives(node)
+        for word in ("enum", "enumCaseInsensitive")
+        for value in branch.get(word, ())
+    ]
+    texts = {value for value in values if isinstance(value, str)}
+    return bool(texts) and len({value.lower() for value in texts}) == len(texts)
+
+
+def is_hexadecimal(node: Json) -> bool:
+    """Return whether the node accepts only hexadecimal digits, in either case."""
+    return any(HEXADECIMAL.fullmatch(str(branch.get("pattern", ""))) for branch in list_alternatives(node))
+
+
+def list_read_actions(schema: Json) -> list[str]:
+    """Return the IAM actions of the type's Cloud Control read handler."""
+    handler = (schema.get("handlers") or {}).get("read") or {}
+    named = {action for action in handler.get("permissions", ()) if READ_ACTION.fullmatch(action)}
+    split = (action.split(":") for action in named if not DATA_READ_ACTION.fullmatch(action))
+    return sorted({f"{service.lower()}:{name}" for service, name in split})
+
+
+def extract_type(schema: Json) -> Json:
+    """Build one resource type's entry in the data file."""
+    tagging = schema.get("tagging") or {}
+    out: Json = {
+        "properties": extract_structure({word: schema.get(word) for word in ("properties", "required")}).get(
+            "properties", {}
+        ),
+        "definitions": {
+            name: extract_shape(node) for name, node in (schema.get("definitions") or {}).items()
+        },
+        "identifier": [".".join(split_pointer(p)) for p in schema.get("primaryIdentifier", ())],
+        "transforms": {
+            "/".join(split_pointer(path)): expression.split(" $OR ")
+            for path, expression in (schema.get("propertyTransform") or {}).items()
+        },
+    }
+    for word in ("readOnly", "writeOnly", "createOnly", "conditionalCreateOnly", "deprecated"):
+        out[word] = sorted(split_pointer(pointer) for pointer in schema.get(f"{word}Properties", ()))
+    out["reads"] = list_read_actions(schema)
+    if tagging.get("taggable", True) and "tagProperty" in tagging:
+        out["tagProperty"] = ".".join(split_pointer(tagging["tagProperty"]))
+    return {key: value for key, value in out.items() if value}
+
+
+def pack(entries: dict[str, Json]) -> bytes:
+    """Serialize the magic number, index length, index and one compressed entry per type."""
+    blobs, index, offset = [], {}, 0
+    for name, entry in entries.items():
+        text = json.dumps(entry, separators=(",", ":"), sort_keys=True).encode()
+        blob = zlib.compress(text, 9)
+        index[name] = [offset, len(blob)]
+        offset += len(blob)
+        blobs.append(blob)
+    head = json.dumps(
+        {"source": f"cfn-lint {metadata.version('cfn-lint')}", "types": index}, separators=(",", ":")
+    ).encode()
+    head = zlib.compress(head, 9)
+    return b"DWS1" + len(head).to_bytes(4, "big") + head + b"".join(blobs)
+
+
+def main() -> int:
+    entries = {name: extract_type(schema) for name, schema in load_schemas().items()}
+    data = pack(entries)
+    TARGET.write_bytes(data)
+    sys.stdout.write(f"{TARGET.name}: {len(entries)} types, {len(data):,} bytes\n")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

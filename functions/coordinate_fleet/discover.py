@@ -1,0 +1,93 @@
+"""The discovery step of a fleet run."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from pydantic import ValidationError
+
+from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.notification import build_inventory_notification
+from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import StackRef
+from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave_members, refresh_inventory
+from driftwarden.fleet.sources import StateSource, build_fleet_sources
+from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.reports.storage.conditional import get_versioned
+from driftwarden.reports.storage.keys import build_fleet_key, build_run_key
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.state.store import StateStore
+from runtime.function import logger, redactor
+
+
+def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
+    """Write one scan event per stack to S3, and report removed stacks and unreadable sources.
+
+    Returns:
+        `found`, the number of stacks, and the `bucket` and key (`stacks`) of the JSON Lines file.
+
+    Raises:
+        PublishError: An S3 or SNS call failed.
+    """
+    clients = get_default_clients()
+    bucket = ReportBucket(clients, environment.reports_bucket, owner=environment.reports_bucket_owner)
+    name, sources = str(event.fleet["name"]), resolve_sources(event, environment)
+    previous = load_inventory(bucket, name)
+    changes = refresh_inventory(
+        name, sources, partial(_list_stacks, name), previous, redact=redactor.sanitize_text
+    )
+    items = b"".join(
+        dumps(_build_scan_event(member, event)) + b"\n" for member in interleave_members(changes.discovered)
+    )
+    stacks_key = build_run_key(name, event.run, "stacks.jsonl")
+    bucket.put(stacks_key, items, "application/jsonl")
+    if changes.needs_notification:
+        publish_alert(
+            clients, environment.alerts_topic_arn, build_inventory_notification(changes, event.run, redactor)
+        )
+    # Saved last, so that a failed notification is sent again by the next run.
+    bucket.put(build_fleet_key(name, "roster.json"), changes.inventory.to_json_bytes())
+    logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
+    return {"found": len(changes.discovered), "bucket": bucket.name, "stacks": stacks_key}
+
+
+def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[StateSource]:
+    """Return the fleet's state sources, using this account's reader role where none is configured."""
+    return [
+        source if source.role_arn else replace(source, role_arn=environment.own_reader_arn)
+        for source in build_fleet_sources(event.fleet, event.defaults)
+    ]
+
+
+def load_inventory(bucket: ReportBucket, fleet: str) -> StackInventory:
+    """Load the stored inventory, or return an empty one if it is missing or malformed."""
+    body = get_versioned(bucket, build_fleet_key(fleet, "roster.json")).body
+    try:
+        return StackInventory.model_validate_json(body or b"")
+    except ValidationError:
+        return StackInventory(fleet=fleet)
+
+
+def _list_stacks(fleet: str, source: StateSource) -> Sequence[StackRef]:
+    clients = Clients(role_arn=source.role_arn, session_name=build_session_name("discover", fleet))
+    return StateStore(clients, bucket=source.state_bucket, prefix=source.state_prefix).list_stacks()
+
+
+def _build_scan_event(member: FleetMember, event: FleetEvent) -> dict[str, Any]:
+    return {
+        "stack": member.stack,
+        "region": member.region,
+        "roleArn": member.role_arn,
+        "statePrefix": member.state_prefix,
+        "undeclared": event.undeclared,
+        "shardResources": event.shard_resources,
+        **({"stateBucket": member.state_bucket} if member.state_bucket else {}),
+        **({"owner": member.owner} if member.owner else {}),
+        **({"ownerTag": event.owner_tag} if event.owner_tag else {}),
+        **({"digest": True} if event.digest else {}),
+        **({"connections": event.connections} if event.connections else {}),
+    }

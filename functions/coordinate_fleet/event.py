@@ -1,0 +1,60 @@
+"""Event and environment models of the fleet function."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic.alias_generators import to_camel
+
+from driftwarden.core.errors import UsageError
+from driftwarden.scan.resource import UndeclaredMode
+from runtime.function import FunctionEnvironment, format_validation_error
+
+
+class FleetEnvironment(FunctionEnvironment):
+    """The environment variables of the function."""
+
+    reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
+    reports_bucket_owner: str | None = Field(alias="REPORTS_BUCKET_OWNER", default=None, pattern=r"^\d{12}$")
+    alerts_topic_arn: str = Field(alias="ALERTS_TOPIC_ARN", pattern=r"^arn:[^:]+:sns:[^:]+:[^:]+:.+$")
+    owner_topics: str = Field(alias="OWNER_TOPICS", default="")
+    own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
+
+
+class FleetEvent(BaseModel):
+    """One step of a fleet run.
+
+    Attributes:
+        run: Name of the execution.
+        fleet: The fleet's configuration table.
+        defaults: The `[defaults]` configuration table.
+        connections: Integration settings that are passed to the scanner.
+        watched_buckets: State buckets in the entire configuration, not only this fleet.
+        watched_accounts: Account ids in the entire configuration.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
+
+    step: Literal["discover", "sumUp"]
+    run: str = Field(pattern=r"^[\w-]{1,80}$")
+    started: str
+    fleet: dict[str, Any]
+    defaults: dict[str, Any]
+    undeclared: UndeclaredMode
+    shard_resources: int = Field(ge=1)
+    owner_tag: str | None = None
+    connections: dict[str, Any] = {}
+    digest: bool = False
+    watched_buckets: frozenset[str] = frozenset()
+    watched_accounts: frozenset[str] = frozenset()
+
+
+def parse_event(raw: object) -> FleetEvent:
+    """Validate the Lambda event. Raises UsageError if it is invalid."""
+    try:
+        return FleetEvent.model_validate(raw)
+    except ValidationError as error:
+        raise UsageError(
+            f"Invalid fleet event: {format_validation_error(error)}. Start the fleet's state machine instead."
+        ) from None

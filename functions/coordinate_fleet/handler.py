@@ -1,0 +1,24 @@
+"""Entry point of the function that a fleet's state machine calls before and after the scans."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from coordinate_fleet.discover import discover
+from coordinate_fleet.event import FleetEnvironment, parse_event
+from coordinate_fleet.summary import summarize_run
+from runtime.function import logger, run_with_redaction
+
+if TYPE_CHECKING:
+    from aws_lambda_powertools.utilities.typing import LambdaContext
+
+
+@logger.inject_lambda_context(clear_state=True)
+def handler(event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
+    """Discover a fleet's stacks (step `discover`) or summarize their scans (step `sumUp`)."""
+    return run_with_redaction(lambda: _dispatch(event))
+
+
+def _dispatch(raw: object) -> dict[str, Any]:
+    event, environment = parse_event(raw), FleetEnvironment.load()
+    return (discover if event.step == "discover" else summarize_run)(event, environment)

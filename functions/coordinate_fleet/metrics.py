@@ -1,0 +1,43 @@
+"""Fleet-level CloudWatch metrics. Per-stack metrics would dominate the cost of a fleet."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+
+from aws_lambda_powertools.metrics import Metrics, MetricUnit
+
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.fleet.report import GOOD, FleetReport
+from runtime.function import NAMESPACE
+
+_SECONDS_PER_HOUR: Final = 3600
+
+
+def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime) -> None:
+    """Write the fleet's totals as one embedded metric format record with a `fleet` dimension."""
+    metrics = Metrics(namespace=NAMESPACE, service="")
+    metrics.add_dimension(name="fleet", value=fleet)
+    for name, value in compute_metrics(report, now).items():
+        unit = MetricUnit.Percent if name.endswith("Percent") else MetricUnit.Count
+        metrics.add_metric(name=name, unit=unit, value=round(value, 2))
+    metrics.flush_metrics()
+
+
+def compute_metrics(report: FleetReport, now: datetime) -> dict[str, float]:
+    """Return metric values by name. `ComparedPercent` is omitted if there are no resources."""
+    totals = report.totals
+    return {
+        "StacksWatched": totals.stacks,
+        "StacksWithFindings": totals.stacks - totals.by_level[GOOD],
+        "StacksNotScanned": totals.not_scanned,
+        "PlacesNotRead": len(report.unread),
+        **{f"{level.title()}Stacks": number for level, number in totals.by_level.items() if level != GOOD},
+        "OldestFindingHours": _compute_age_hours(totals.oldest_finding, now),
+        "OldestScanHours": _compute_age_hours(totals.oldest_scan, now),
+        **({"ComparedPercent": 100 * totals.checked / totals.resources} if totals.resources else {}),
+    }
+
+
+def _compute_age_hours(timestamp: str, now: datetime) -> float:
+    return max((now - parse_timestamp(timestamp)).total_seconds() / _SECONDS_PER_HOUR, 0) if timestamp else 0

@@ -1,0 +1,102 @@
+"""The summary step of a fleet run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any, Final
+
+from coordinate_fleet.digest import publish_digests
+from coordinate_fleet.discover import load_inventory, resolve_sources
+from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.metrics import emit_fleet_metrics
+from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.fleet.inventory import FleetMember
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import (
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+    build_fleet_report,
+    build_row_from_history,
+    build_unscanned_row,
+)
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.reports.storage.latest import load_latest_report
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_MAX_WORKERS: Final = 16
+
+
+def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
+    """Publish the fleet's JSON report, HTML page, metrics and digests.
+
+    Stored scan results are the input, so a redriven run needs no special handling.
+
+    Returns:
+        The report's `totals` and its S3 key (`report`).
+    """
+    bucket = ReportBucket(
+        get_default_clients(), environment.reports_bucket, owner=environment.reports_bucket_owner
+    )
+    name = str(event.fleet["name"])
+    inventory, now = load_inventory(bucket, name), datetime.now(UTC)
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        rows = list(
+            pool.map(partial(_load_row, bucket, parse_timestamp(event.started), now), inventory.members)
+        )
+    uncovered = list(_find_unwatched(event, environment))
+    report = build_fleet_report(
+        rows,
+        now=now,
+        unread=[
+            *(UnreadableSource(place=failure.place, reason=failure.reason) for failure in inventory.gaps),
+            *(item for item in uncovered if isinstance(item, UnreadableSource)),
+        ],
+        unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
+    )
+    key = build_fleet_key(name, "latest.json")
+    bucket.put(key, report.to_json_bytes())
+    bucket.put(build_fleet_key(name, "latest.html"), render_fleet_page(report), "text/html; charset=utf-8")
+    emit_fleet_metrics(name, report, now)
+    if event.digest:
+        publish_digests(event, environment, bucket, report, now)
+    return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
+
+
+def _find_unwatched(
+    event: FleetEvent, environment: FleetEnvironment
+) -> Iterator[UnreadableSource | UnwatchedItem]:
+    """Yield unconfigured state buckets and accounts. Failing roles were already reported by discovery."""
+    roles = {str(place.role_arn) for place in resolve_sources(event, environment)}
+    for role in sorted(roles | {environment.own_reader_arn}):
+        clients = Clients(
+            role_arn=role, session_name=build_session_name("discover", str(event.fleet["name"]))
+        )
+        try:
+            _ = clients.account_id
+        except ConfigurationError:
+            continue
+        if role in roles:
+            yield from find_unwatched_buckets(clients, event.watched_buckets)
+        if role == environment.own_reader_arn:
+            yield from find_unwatched_accounts(clients, event.watched_accounts)
+
+
+def _load_row(bucket: ReportBucket, started: datetime, now: datetime, member: FleetMember) -> StackRow:
+    """Load a stack's row, and flag it if its latest report predates this run."""
+    stack = member.stack_id
+    last = load_latest_report(bucket, stack)
+    if last is None:
+        return build_unscanned_row(stack, "The stack has no scan report yet.", owner=member.owner)
+    row = build_row_from_history(load_history(bucket, stack).history, last, now=now, owner=member.owner)
+    if row.problem or parse_timestamp(last.started_at) >= started:
+        return row
+    problem = f"The last run did not scan this stack; the result is from {last.finished_at}."
+    return row.model_copy(update={"problem": problem})

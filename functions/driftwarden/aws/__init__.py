@@ -1,0 +1,1 @@
+"""AWS clients, error codes and response validation."""

@@ -1,0 +1,261 @@
+"""AWS clients, created lazily and cached per service, region and retry policy."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import re
+import threading
+from collections import Counter
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
+
+from driftwarden.aws.error_codes import THROTTLING_CODES
+from driftwarden.aws.tls import share_tls_context
+from driftwarden.core.errors import ConfigurationError, RoleNotAssumed
+
+if TYPE_CHECKING:
+    from botocore.config import Config
+    from botocore.session import Session
+
+MAX_CONNECTIONS = 32
+"""One per thread that may share a client; a smaller pool would discard connections."""
+
+EXTERNAL_ID_ENV_VAR = "DRIFTWARDEN_EXTERNAL_ID"
+"""Environment variable with the optional external id for sts:AssumeRole."""
+
+_MAX_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1}
+"""By client purpose. The identity call comes first, so it fails fast if AWS is unreachable."""
+_READ_TIMEOUTS = {"call": 900}
+"""Seconds, by client purpose. The default is 30."""
+
+
+class Clients:
+    """A thread-safe cache of the clients for one set of credentials.
+
+    Args:
+        region: Default region.
+        profile: AWS profile name.
+        role_arn: Role to assume before the first client is created.
+        session_policy: JSON policy that restricts the assumed role.
+        session_name: Role session name, shown in CloudTrail.
+    """
+
+    def __init__(
+        self,
+        *,
+        region: str | None = None,
+        profile: str | None = None,
+        role_arn: str | None = None,
+        session_policy: str | None = None,
+        session_name: str = "driftwarden",
+    ) -> None:
+        self._region = region
+        self._profile = profile
+        self._role_arn = role_arn
+        self._session_policy = session_policy
+        self._session_name = session_name
+        self._clients: dict[tuple[str, str, str], Any] = {}
+        self._paginators: dict[tuple[str, str, str], Any] = {}
+        self._throttle_counts: Counter[tuple[str, str, str]] = Counter()
+        self._cached_session: Session | None = None
+        self._lock = threading.RLock()
+
+    def retrying_client(self, service: str, region: str | None = None) -> Any:
+        """Return a client for requests that are safe to retry (standard mode, ten attempts)."""
+        return self._get_client("read", service, region or self.region)
+
+    def single_attempt_client(self, service: str, region: str | None = None) -> Any:
+        """Return a client that never retries, for writes that may not be idempotent."""
+        return self._get_client("write", service, region or self.region)
+
+    def long_running_client(self, service: str, region: str | None = None) -> Any:
+        """Return a client for synchronous Lambda invocations (one attempt, 900-second timeout)."""
+        return self._get_client("call", service, region or self.region)
+
+    def close_connections(self) -> None:
+        """Close all connections and reset the throttle counts.
+
+        Connections can die while Lambda freezes the process, which would fail a single-attempt write.
+        """
+        for client in [*self._clients.values()]:
+            client.close()
+        self._throttle_counts.clear()
+
+    def get_throttle_count(self, service: str, operation: str, region: str) -> int:
+        """Return the number of throttled responses for an operation, including retries."""
+        return self._throttle_counts[service, operation, region]
+
+    def _count_throttle(
+        self, service: str, region: str, parsed_response: Any, event_name: str, **_: Any
+    ) -> None:
+        error = parsed_response.get("Error") if parsed_response else None
+        if error and str(error.get("Code", "")) in THROTTLING_CODES:
+            self._throttle_counts[service, event_name.rpartition(".")[2], region] += 1
+
+    def get_paginator(self, service: str, operation: str, region: str | None = None) -> Any:
+        """Return the retrying client's paginator for a method such as `list_role_policies`.
+
+        Created under a lock because a session's first paginator lists botocore's whole data directory.
+        """
+        key = (service, operation, region or self.region)
+        paginator = self._paginators.get(key)
+        if paginator is None:
+            with self._lock:
+                paginator = self._paginators.get(key) or self.retrying_client(service, region).get_paginator(
+                    operation
+                )
+                self._paginators[key] = paginator
+        return paginator
+
+    @property
+    def region(self) -> str:
+        """The default region: the argument, then the environment or profile, then us-east-1."""
+        return self._region or self._session.get_config_variable("region") or "us-east-1"
+
+    @cached_property
+    def account_id(self) -> str:
+        """The caller's account id. Raises ConfigurationError if sts:GetCallerIdentity fails."""
+        from botocore.exceptions import BotoCoreError, ClientError
+
+        try:
+            return str(self._get_client("identity", "sts", self.region).get_caller_identity()["Account"])
+        except (BotoCoreError, ClientError, LookupError, ValueError) as error:
+            raise ConfigurationError(
+                f"sts:GetCallerIdentity failed ({type(error).__name__}: {error}). "
+                "Check your credentials, profile and endpoint."
+            ) from error
+
+    def _get_client(self, purpose: str, service: str, region: str) -> Any:
+        key = (purpose, service, region)
+        client = self._clients.get(key)
+        if client is None:
+            with self._lock:
+                client = self._clients.get(key)
+                if client is None:
+                    config = _build_config(
+                        self._session,
+                        max_attempts=_MAX_ATTEMPTS[purpose],
+                        timeout=_READ_TIMEOUTS.get(purpose, 30),
+                    )
+                    client = self._session.create_client(service, region_name=region, config=config)
+                    share_tls_context(client)
+                    client.meta.events.register(
+                        "response-received", partial(self._count_throttle, service, region)
+                    )
+                    if purpose == "read":
+                        from driftwarden.aws.validation import retry_transient_error
+
+                        client.meta.events.register_last("needs-retry", retry_transient_error)
+                    self._clients[key] = client
+        return client
+
+    @property
+    def _session(self) -> Session:
+        with self._lock:
+            if self._cached_session is None:
+                self._cached_session = self._create_session()
+            return self._cached_session
+
+    def _create_session(self) -> Session:
+        from botocore.exceptions import BotoCoreError
+
+        from driftwarden.aws.model_loader import install_model_loader
+        from driftwarden.aws.validation import create_validating_session
+
+        session = install_model_loader(create_validating_session())
+        session.set_config_variable("profile", self._profile)
+        session.set_config_variable("region", self._region)
+        try:
+            # Fail here, with a clear message, if the profile does not exist.
+            session.get_scoped_config()
+        except BotoCoreError as error:
+            raise ConfigurationError(
+                f"{error}. Name a profile that exists in the AWS configuration."
+            ) from error
+        return self._assume_role(session, self._role_arn) if self._role_arn else session
+
+    def _assume_role(self, session: Session, role_arn: str) -> Session:
+        from botocore.exceptions import BotoCoreError, ClientError
+
+        from driftwarden.aws.model_loader import install_model_loader
+        from driftwarden.aws.validation import create_validating_session
+
+        config = _build_config(session, max_attempts=_MAX_ATTEMPTS["identity"])
+        try:
+            policy = {"Policy": self._session_policy} if self._session_policy else {}
+            external_id = os.environ.get(EXTERNAL_ID_ENV_VAR)
+            response = session.create_client("sts", config=config).assume_role(
+                RoleArn=role_arn,
+                RoleSessionName=self._session_name,
+                **policy,
+                **({"ExternalId": external_id} if external_id else {}),
+            )
+        except (BotoCoreError, ClientError, ValueError) as error:
+            raise RoleNotAssumed(
+                f"The role {role_arn} could not be assumed ({type(error).__name__}: {error}). "
+                "Allow the caller sts:AssumeRole on it and name the caller in its trust policy."
+            ) from error
+        credentials = response["Credentials"]
+        assumed = install_model_loader(create_validating_session())
+        assumed.set_credentials(
+            credentials["AccessKeyId"], credentials["SecretAccessKey"], credentials["SessionToken"]
+        )
+        assumed.set_config_variable("region", session.get_config_variable("region"))
+        return assumed
+
+
+def get_default_clients(region: str | None = None) -> Clients:
+    """Return the clients for the process's own credentials, cached across Lambda invocations."""
+    if region not in _default_clients:
+        _default_clients[region] = Clients(region=region)
+    return _default_clients[region]
+
+
+def close_default_connections() -> None:
+    """Close connections left from the previous Lambda invocation.
+
+    Call this before any thread uses the shared clients.
+    """
+    for clients in _default_clients.values():
+        clients.close_connections()
+
+
+_default_clients: dict[str | None, Clients] = {}
+
+
+def build_session_name(*parts: str) -> str:
+    """Build a valid STS role session name, such as `driftwarden-revert-Shop-Queue`."""
+    return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
+
+
+def _build_config(session: Session, *, max_attempts: int, timeout: int = 30) -> Config:
+    from botocore.config import Config
+
+    from driftwarden.version import __version__
+
+    return Config(
+        retries={"mode": "standard", "total_max_attempts": max_attempts},
+        max_pool_connections=MAX_CONNECTIONS,
+        connect_timeout=5,
+        read_timeout=timeout,
+        # Stops NAT gateways and proxies from dropping the connection during a long invocation.
+        tcp_keepalive=True,
+        # An explicit user agent is not rebuilt for every request.
+        user_agent=session.user_agent(),
+        user_agent_extra=f"driftwarden/{__version__}",
+        s3={"addressing_style": "path"} if _needs_path_style() else None,
+    )
+
+
+def _needs_path_style() -> bool:
+    """Detect an IP or localhost endpoint, where virtual-hosted S3 addressing cannot work."""
+    host = urlsplit(os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL", "")).hostname
+    if host is None:
+        return False
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost"
+    return True

@@ -1,0 +1,216 @@
+"""Remediation: `--accept` writes live values to the state, `--revert` writes recorded values to AWS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import count
+from typing import Final, Literal, TypeAlias
+
+from driftwarden.cli.commands.session import (
+    FAILED,
+    CommandSession,
+    StackSelection,
+    filter_by_selector,
+    load_states,
+    resolve_stack_refs,
+    warn_unmatched_paths,
+)
+from driftwarden.core.errors import DriftwardenError, StateUnreadable
+from driftwarden.core.model import Outcome, StackReport, StackState
+from driftwarden.core.selector import SELECT_ALL
+from driftwarden.remediation import text
+from driftwarden.remediation.accept import accept, plan_accept
+from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
+from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.revert import (
+    DEFAULT_CONCURRENCY,
+    Reverter,
+    RevertResult,
+    format_unreadable_state,
+)
+from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+
+Direction: TypeAlias = Literal["accept", "revert"]
+
+SUCCESS: Final = 0
+PARTIAL: Final = 2
+"""Exit code of a run that finished with some drift unresolved."""
+
+_NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RemediationOptions:
+    """Options for `--accept` and `--revert`. `concurrency` limits parallel resource updates."""
+
+    direction: Direction
+    dry_run: bool = False
+    skip_confirmation: bool = False
+    concurrency: int = DEFAULT_CONCURRENCY
+    remove_undeclared: bool = False
+    """Also remove undeclared values when reverting."""
+
+
+def remediate_stacks(
+    session: CommandSession, selection: StackSelection, settings: ScanSettings, options: RemediationOptions
+) -> int:
+    """Scan the selected stacks, accept or revert their drift and return the exit code.
+
+    An error in one stack fails the run; the other stacks are still processed.
+    """
+    refs = resolve_stack_refs(session, selection)
+    loaded = filter_by_selector(settings.only, load_states(session, refs, raise_errors=len(refs) == 1))
+    states = [stack for stack in loaded if isinstance(stack, StackState)]
+    with session.out.show_progress("reading") as progress:
+        scanned = scan_with_details(
+            states, session.clients, settings=settings, progress=progress, redactor=session.redactor
+        )
+    warn_unmatched_paths(session, settings.only, (stack.report for stack in scanned))
+    _print_reports(session, loaded, scanned)
+    statuses = [_remediate_stack(session, stack, settings, options, states) for stack in scanned]
+    if len(states) < len(loaded) or FAILED in statuses:
+        return FAILED
+    return max(statuses, default=SUCCESS)
+
+
+def _print_reports(
+    session: CommandSession, loaded: Sequence[StackState | StackReport], scanned: Iterable[StackScanDetails]
+) -> None:
+    """Print errors for stacks with unreadable state and, with --json, the scan reports."""
+    remaining = iter(scanned)
+    reports = [next(remaining).report if isinstance(stack, StackState) else stack for stack in loaded]
+    if session.out.json:
+        session.out.print_reports(reports)
+    for stack in loaded:
+        if isinstance(stack, StackReport):
+            session.out.print_error(f"{stack.ref.name} ({stack.ref.region}): {stack.findings[0].reason}")
+
+
+def _remediate_stack(
+    session: CommandSession,
+    scanned: StackScanDetails,
+    settings: ScanSettings,
+    options: RemediationOptions,
+    states: Sequence[StackState],
+) -> int:
+    report = scanned.report
+    has_removals = options.remove_undeclared and any(f.appeared for f in report.findings)
+    if not has_removals and not any(f.outcome in (Outcome.DRIFTED, Outcome.DELETED) for f in report.findings):
+        session.out.print_lines(text.render_no_drift(report, options.direction))
+        return SUCCESS
+    try:
+        if scanned.scanner.state.unreadable:
+            raise StateUnreadable(format_unreadable_state(scanned.scanner.state))
+        if options.direction == "accept":
+            return _accept(session, scanned, options)
+        return _revert(session, plan_stack(scanned, states), scanned.report, settings, options)
+    except DriftwardenError as error:
+        session.out.print_error(str(error))
+        return FAILED
+
+
+def _accept(session: CommandSession, scanned: StackScanDetails, options: RemediationOptions) -> int:
+    plan = plan_accept(scanned)
+    session.out.print_lines(text.render_accept_plan(plan))
+    session.out.print_lines(text.render_not_compared(scanned.report))
+    if not _confirm_changes(
+        session,
+        options,
+        plan.edit_count,
+        f"Write {plan.edit_count} value(s) into the state of {text.format_stack(plan.ref)}?",
+    ):
+        return SUCCESS if options.dry_run else _get_accept_exit_code(plan.deleted)
+    accept(session.store, plan, session.redactor)
+    session.out.print_line(
+        f"✓ State updated: {text.format_stack(plan.ref)}, {plan.edit_count} value(s) accepted"
+    )
+    return _get_accept_exit_code(plan.deleted)
+
+
+def _get_accept_exit_code(deleted: Sequence[object]) -> int:
+    """Return PARTIAL if a resource was deleted, because it stays in the state and still drifts."""
+    return PARTIAL if deleted else SUCCESS
+
+
+def _revert(
+    session: CommandSession,
+    plan: PlanContent,
+    report: StackReport,
+    settings: ScanSettings,
+    options: RemediationOptions,
+) -> int:
+    session.out.print_lines(text.render_revert_plan(plan))
+    session.out.print_lines(text.render_not_compared(report))
+    session.out.print_lines(text.render_removals(plan, requested=options.remove_undeclared))
+    removal_count = plan.removable_count if options.remove_undeclared else 0
+    results: list[RevertResult] = []
+    if _confirm_changes(
+        session, options, len(plan.resources) + removal_count, _format_revert_prompt(plan, removal_count)
+    ):
+        reverter = Reverter(
+            store=session.store,
+            clients=session.clients,
+            redactor=session.redactor,
+            settings=settings,
+            concurrency=options.concurrency,
+        )
+        results = _execute_revert(session, reverter, plan, options)
+    elif options.dry_run or plan.resources or removal_count:
+        return SUCCESS
+    session.out.print_lines([text.render_summary(results, plan.refused)])
+    has_unremovable = options.remove_undeclared and any(
+        item.cannot for removal in plan.removals for item in removal.items
+    )
+    return max(_get_revert_exit_code(plan, results), PARTIAL if has_unremovable else SUCCESS)
+
+
+def _execute_revert(
+    session: CommandSession, reverter: Reverter, plan: PlanContent, options: RemediationOptions
+) -> list[RevertResult]:
+    names = {step.logical_id for step in plan.resources}
+    if options.remove_undeclared:
+        names |= {removal.logical_id for removal in plan.removals if removal.removable}
+    done = count(1)
+    with session.out.show_progress(f"reverting {plan.ref.name}") as progress:
+
+        def print_result(result: RevertResult) -> None:
+            session.out.print_lines(text.render_result(plan.ref, result))
+            if progress:
+                progress(next(done), len(names))
+
+        if progress:
+            progress(0, len(names))
+        removals = SELECT_ALL if options.remove_undeclared else None
+        return reverter.revert(plan, removals=removals, on_result=print_result)
+
+
+def _format_revert_prompt(plan: PlanContent, removal_count: int) -> str:
+    stack_label = text.format_stack(plan.ref)
+    revert_text = f"Revert {len(plan.resources)} resource(s) of {stack_label}"
+    if not removal_count:
+        return f"{revert_text}?"
+    removal_text = f"REMOVE {removal_count} undeclared value(s) ({text.summarize_removals(plan)})"
+    return f"{revert_text}, and {removal_text}?" if plan.resources else f"{removal_text} from {stack_label}?"
+
+
+def _get_revert_exit_code(plan: PlanContent, results: Iterable[RevertResult]) -> int:
+    incomplete = any(result.status is not RevertStatus.REVERTED for result in results)
+    refused = any(refusal.kind not in _NON_FAILING_REFUSALS for refusal in plan.refused)
+    return PARTIAL if incomplete or refused else SUCCESS
+
+
+def _confirm_changes(
+    session: CommandSession, options: RemediationOptions, change_count: int, question: str
+) -> bool:
+    """Return whether to proceed: there are changes, this is not a dry run, and the user agrees."""
+    if options.dry_run:
+        session.out.print_line("Dry run — nothing was locked, and nothing was changed.")
+        return False
+    if not change_count:
+        session.out.print_line(f"Nothing here can be {options.direction}ed.")
+        return False
+    if options.skip_confirmation or session.out.confirm(question):
+        return True
+    session.out.print_line("Cancelled — nothing was changed.")
+    return False

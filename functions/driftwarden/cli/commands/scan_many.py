@@ -1,0 +1,169 @@
+"""Scan many stacks with bounded memory: in batches, and several accounts concurrently."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+from driftwarden.cli.commands.session import (
+    MAX_CONCURRENT_LOADS,
+    CommandSession,
+    filter_by_selector,
+    load_states,
+)
+from driftwarden.cli.concurrency import chain_concurrently
+from driftwarden.core.model import StackRef, StackReport, StackState
+from driftwarden.scan.stack import ProgressCallback, ScanSettings, scan_stacks
+from driftwarden.state.deploy_race import rescan_if_deployed
+
+RESOURCES_PER_BATCH: Final = 2_000
+"""Large enough to keep every service busy, small enough to fit in memory."""
+
+_MAX_CONCURRENT_ACCOUNTS: Final = 4
+"""Quotas are per account, so the limit is local CPU."""
+
+_MAX_BUFFERED_REPORTS: Final = 500
+"""Reports buffered per account while earlier accounts are still being printed."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AccountStacks:
+    """The stacks to scan in one account, in order. `account` is copied to each report."""
+
+    session: CommandSession
+    refs: Sequence[StackRef]
+    settings: ScanSettings
+    account: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackScanResult:
+    """One stack's report, with the session that produced it."""
+
+    session: CommandSession
+    report: StackReport
+    state_readable: bool
+
+
+def scan_accounts(
+    accounts: Sequence[AccountStacks], progress: ProgressCallback | None = None, *, selected_count: int = 0
+) -> Iterator[StackScanResult]:
+    """Scan all accounts and yield one result per stack, in input order.
+
+    Args:
+        accounts: Stacks to scan, grouped by account.
+        progress: Called with (resources read, total). The total is an estimate until all states are loaded.
+        selected_count: Number of stacks the user selected, including skipped ones.
+
+    Raises:
+        StateError: Exactly one stack was selected and its state is unreadable.
+    """
+    stacks = sum(len(account.refs) for account in accounts)
+    tracker = _ProgressTracker(stacks, selected_count or stacks, progress)
+    streams = [_scan_account(stacks, tracker) for stacks in accounts]
+    if len(streams) == 1:
+        # Stay on the calling thread, which receives Ctrl-C.
+        yield from streams[0]
+        return
+    yield from chain_concurrently(
+        streams,
+        max_workers=_MAX_CONCURRENT_ACCOUNTS,
+        buffer_size=_MAX_BUFFERED_REPORTS,
+        stop_event=tracker.stop_event,
+    )
+
+
+def _scan_account(stacks: AccountStacks, tracker: _ProgressTracker) -> Iterator[StackScanResult]:
+    session = stacks.session
+    for loaded in _load_batches(stacks, raise_errors=tracker.selected_count == 1):
+        batch = filter_by_selector(stacks.settings.only, loaded)
+        # With a single batch, the scan itself can report unused ignore rules.
+        settings = stacks.settings
+        if len(loaded) == tracker.selected_count:
+            settings = replace(settings, rule_use=None)
+        states = [stack for stack in batch if isinstance(stack, StackState)]
+        scan_states = partial(
+            scan_stacks,
+            clients=session.clients,
+            settings=settings,
+            redactor=session.redactor,
+            rate_limiter=session.limits,
+        )
+        reports = iter(scan_states(states, progress=tracker.create_batch_callback(len(batch))))
+        for stack in batch:
+            usable = isinstance(stack, StackState)
+            report = (
+                _recheck_after_deploy(stack, next(reports), session, scan_states)
+                if isinstance(stack, StackState)
+                else stack
+            )
+            yield StackScanResult(
+                session=session, report=replace(report, account=stacks.account), state_readable=usable
+            )
+
+
+def _recheck_after_deploy(
+    state: StackState,
+    report: StackReport,
+    session: CommandSession,
+    scan_states: Callable[..., list[StackReport]],
+) -> StackReport:
+    _, report = rescan_if_deployed(state, report, session.store, lambda newer: scan_states([newer])[0])
+    if not report.during_deployment:
+        return report
+    warning = f"the differences may be caused by a deployment: {report.during_deployment}"
+    return replace(report, warnings=(*report.warnings, warning))
+
+
+def _load_batches(stacks: AccountStacks, *, raise_errors: bool) -> Iterator[list[StackState | StackReport]]:
+    """Yield loaded states in batches of about `RESOURCES_PER_BATCH` resources.
+
+    With `--only` there is a single batch, so that an unknown logical id fails before any scan starts.
+    """
+    batch: list[StackState | StackReport] = []
+    for start in range(0, len(stacks.refs), MAX_CONCURRENT_LOADS):
+        batch += load_states(
+            stacks.session, stacks.refs[start : start + MAX_CONCURRENT_LOADS], raise_errors=raise_errors
+        )
+        full = (
+            sum(len(stack.records) for stack in batch if isinstance(stack, StackState)) >= RESOURCES_PER_BATCH
+        )
+        if full and not stacks.settings.only:
+            yield batch
+            batch = []
+    if batch:
+        yield batch
+
+
+class _ProgressTracker:
+    """Thread-safe count of the resources read across all batches and accounts."""
+
+    def __init__(self, stacks: int, selected_count: int, progress: ProgressCallback | None) -> None:
+        self.selected_count = selected_count
+        self._stacks = stacks
+        self.stop_event = threading.Event()
+        self._progress = progress
+        self._lock = threading.Lock()
+        self._loaded_stacks = self._known_resources = self._done = 0
+
+    def create_batch_callback(self, stacks: int) -> ProgressCallback:
+        """Return a progress callback for a batch with the given number of stacks."""
+        previous_done = 0
+
+        def on_progress(done: int, total: int) -> None:
+            nonlocal previous_done
+            if self.stop_event.is_set():
+                raise InterruptedError("the scan was cancelled")
+            with self._lock:
+                if not previous_done:
+                    self._loaded_stacks += stacks
+                    self._known_resources += total
+                self._done += done - previous_done
+                previous_done = done
+                if self._progress:
+                    self._progress(self._done, self._known_resources * self._stacks // self._loaded_stacks)
+
+        return on_progress

@@ -1,0 +1,169 @@
+"""The `compare --jsonl` command: compare recorded and live properties without calling AWS."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+import orjson
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.explain import RuleTrace, explain_differences, record_rule_matches
+from driftwarden.core.errors import log_internal_error
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.reports.stack import serialize_change
+from driftwarden.resources.registry import find_service_reader
+from driftwarden.resources.skipped import RUNTIME_STATE_TYPES, should_read
+from driftwarden.secrets import (
+    OfflineResolver,
+    ResolvedBaseline,
+    mask_changes,
+    register_live_secrets,
+    resolve_baseline,
+)
+from driftwarden.secrets.collect import collect_recorded_credentials
+
+log = logging.getLogger(__name__)
+
+
+class _InvalidCaseError(ValueError):
+    """An input line is invalid. The message never quotes the line, which may contain secrets."""
+
+
+def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterator[dict[str, Any]]:
+    """Compare each non-empty JSON line. Dynamic references are treated as unresolvable.
+
+    Args:
+        lines: JSON objects with `id`, the fields of a state entry, and `aws` (live properties or null).
+        why: Add `"why": [{"path", "accepted", "rule", "declared", "evidence"?}]` for each differing path.
+
+    Returns:
+        `{"id", "outcome", "changes", "appeared"?, "cause"?}` per line, in order. An invalid line gives
+        `{"id", "outcome": "error", "error"}` and does not stop processing.
+    """
+    return (_compare_line(line, why) for line in lines if line.strip())
+
+
+def _compare_line(line: str | bytes, why: bool) -> dict[str, Any]:
+    case: Any = None
+    try:
+        case = orjson.loads(line)
+        return {"id": _require_id(case), **_compare_case(case, why)}
+    except orjson.JSONDecodeError:
+        return {"id": None, "outcome": "error", "error": "the line is not JSON"}
+    except _InvalidCaseError as error:
+        return {"id": _get_id(case), "outcome": "error", "error": str(error)}
+    except Exception as error:
+        return {
+            "id": _get_id(case),
+            "outcome": "error",
+            "error": f"the line cannot be compared: "
+            f"{log_internal_error(log, 'comparing a line failed', error)}",
+        }
+
+
+def _require_id(case: Any) -> Any:
+    if not isinstance(case, Mapping) or "id" not in case:
+        raise _InvalidCaseError("the line is not an object with an id")
+    return case["id"]
+
+
+def _get_id(case: Any) -> Any:
+    return case.get("id") if isinstance(case, Mapping) else None
+
+
+def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
+    record = _parse_resource(case, str(case.get("logicalId", "")))
+    if not should_read(record.resource_type):
+        return {"outcome": "skipped", "changes": []}
+    live = case.get("aws", ABSENT)
+    if live is None:
+        return {"outcome": "deleted", "changes": []}
+    if not isinstance(live, Mapping):
+        raise _InvalidCaseError("aws must be an object, or null for a deleted resource")
+    if record.resource_type in RUNTIME_STATE_TYPES and find_service_reader(record.resource_type) is None:
+        return {"outcome": "unsupported", "changes": []}
+    state = _build_state(case, record)
+    baseline = resolve_baseline(record, state, OfflineResolver())
+    register_live_secrets(live, record, baseline)
+    context = ComparisonContext(
+        region=state.ref.region,
+        account_id=case.get("accountId"),
+        stack=state.ref.name,
+        siblings=state.records,
+    )
+    with record_rule_matches() as applied_rules:
+        result = compare(record, baseline.values, live, context)
+        differing = (*result.changes, *result.undeclared) if why else ()
+        traces = (
+            [*explain_differences(record.resource_type, baseline.values, live, differing, applied_rules)]
+            if why
+            else []
+        )
+    for sibling in state.records.values() if result.changes or result.undeclared else ():
+        for credential in collect_recorded_credentials(sibling):
+            baseline.redactor.add(credential)
+    changes = mask_changes(result.changes, baseline, record)
+    unchanged_outcome = "clean" if baseline.cause is None else "notCompared"
+    verdict: dict[str, Any] = {
+        "outcome": "drifted" if changes else unchanged_outcome,
+        "changes": [serialize_change(change) for change in changes],
+    }
+    if result.undeclared:
+        verdict["appeared"] = [
+            serialize_change(change) for change in mask_changes(result.undeclared, baseline, record)
+        ]
+    if baseline.cause is not None:
+        verdict["cause"] = str(baseline.cause)
+    if why:
+        verdict["why"] = [_serialize_trace(trace, baseline) for trace in traces]
+    return verdict
+
+
+def _serialize_trace(trace: RuleTrace, baseline: ResolvedBaseline) -> dict[str, Any]:
+    return trace.to_json(format_path(baseline.redactor.redact_path(trace.path)))
+
+
+def _build_state(case: Mapping[str, Any], record: ResourceState) -> StackState:
+    siblings = _get_object(case, "siblings")
+    records = {name: _parse_resource(sibling, name) for name, sibling in siblings.items()}
+    records[record.logical_id] = record
+    ref = StackRef(str(case.get("stack", "")), str(case.get("region", "")))
+    return StackState(ref=ref, version=1, records=records, origin=StateOrigin(bucket="", key="", etag=""))
+
+
+def _parse_resource(case: Any, logical_id: str) -> ResourceState:
+    if not isinstance(case, Mapping):
+        raise _InvalidCaseError("a resource must be an object")
+    if not isinstance(case.get("resourceType"), str):
+        raise _InvalidCaseError("resourceType must be a string")
+    observed = case.get("observedProperties")
+    if observed is not None and not isinstance(observed, Mapping):
+        raise _InvalidCaseError("observedProperties must be an object")
+    return ResourceState(
+        logical_id=logical_id,
+        resource_type=case["resourceType"],
+        physical_id=str(case.get("physicalId", "")),
+        properties=_get_object(case, "properties"),
+        observed=observed,
+        attributes=_get_object(case, "attributes"),
+        provisioned_by=str(case.get("provisionedBy", "sdk")),
+        no_echo_leaves=tuple(_parse_paths(case.get("noEchoLeaves"))),
+    )
+
+
+def _get_object(case: Mapping[str, Any], key: str) -> Mapping[str, Any]:
+    value = case.get(key)
+    if value is None:
+        return {}
+    if not isinstance(value, Mapping):
+        raise _InvalidCaseError(f"{key} must be an object")
+    return value
+
+
+def _parse_paths(value: Any) -> Iterator[Path]:
+    for leaf in value if isinstance(value, list) else ():
+        if isinstance(leaf, list) and leaf and all(isinstance(part, str | int) for part in leaf):
+            yield tuple(leaf)

@@ -1,0 +1,37 @@
+"""Assign a severity to each change and deleted resource. This package makes no AWS calls."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+
+from driftwarden.core.ignore_rules import FileRule
+from driftwarden.core.model import Outcome, ResourceState, StackReport
+
+__all__ = ["classify_report"]
+
+
+def classify_report(
+    report: StackReport, records: Mapping[str, ResourceState], overrides: Sequence[FileRule], today: date
+) -> StackReport:
+    """Return a copy of the report with severities assigned.
+
+    Args:
+        report: The stack's scan results.
+        records: The stack's resources by logical id.
+        overrides: Entries of the user's rules file. Its severity rules override the built-in ones.
+        today: The date used to check whether an override has expired.
+    """
+    if all(
+        finding.outcome in (Outcome.CLEAN, Outcome.SKIPPED) and not finding.appeared
+        for finding in report.findings
+    ):
+        return report
+    # Imported lazily because there are many rules and most scans find no drift.
+    from driftwarden.compare.severity.classify import classify_findings
+    from driftwarden.compare.severity.overrides import apply_overrides
+
+    return apply_overrides(
+        replace(report, findings=classify_findings(report.findings, records)), overrides, today
+    )

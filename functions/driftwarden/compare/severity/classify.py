@@ -1,0 +1,190 @@
+"""Apply the built-in severity rules to changes, deletions and resources that were not compared."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import cache, lru_cache
+from typing import Any, Final
+
+from driftwarden.compare.severity.deletions import classify_deletion
+from driftwarden.compare.severity.grants import classify_managed_policies, classify_policies
+from driftwarden.compare.severity.leaf_changes import LeafChange, split_change
+from driftwarden.compare.severity.policies import extract_statements, iter_conditions
+from driftwarden.compare.severity.rule import BuiltinRule, filter_controls
+from driftwarden.compare.severity.rules import get_severity_rules
+from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
+from driftwarden.compare.severity.security_groups import classify_egress, classify_ingress
+from driftwarden.core.model import (
+    ABSENT,
+    Change,
+    Finding,
+    Outcome,
+    Path,
+    Properties,
+    ResourceState,
+    Severity,
+    SeverityLevel,
+)
+
+STRICTER_REASON: Final = "stricter than the template"
+_DEFAULT_SEVERITY: Final = Severity(level=SeverityLevel.MEDIUM, reason="behaviour may differ", rule="G5")
+_ACCESS_TAG: Final = Severity(
+    level=SeverityLevel.HIGH, reason="access control or backups depend on this tag", rule="C-TAGABAC"
+)
+_INLINE_RULE_CLASSIFIERS: Final = {
+    "SecurityGroupIngress": classify_ingress,
+    "SecurityGroupEgress": classify_egress,
+}
+_STANDALONE_RULE_CLASSIFIERS: Final = {
+    "AWS::EC2::SecurityGroupIngress": classify_ingress,
+    "AWS::EC2::SecurityGroupEgress": classify_egress,
+}
+_TAG_CONDITIONS: Final = (
+    "aws:resourcetag/",
+    "aws:principaltag/",
+    "s3:existingobjecttag/",
+    "ec2:resourcetag/",
+)
+_TAG_STRUCTURE_KEYS: Final = frozenset({"Tags", "*", "Key", "Value"})
+
+
+def classify_findings(
+    findings: Iterable[Finding], records: Mapping[str, ResourceState]
+) -> tuple[Finding, ...]:
+    """Return the findings with built-in severities. `records` are the stack's resources by logical id."""
+    tags = _collect_access_tags(records.values())
+    return tuple(_classify_finding(finding, records.get(finding.logical_id), tags) for finding in findings)
+
+
+def classify_change(
+    change: Change,
+    resource_type: str,
+    *,
+    declared: Properties | None = None,
+    access_tags: frozenset[str] = frozenset(),
+) -> Severity:
+    """Return the highest severity among the parts of a change.
+
+    Args:
+        change: The change to classify.
+        resource_type: CloudFormation type name.
+        declared: The resource's baseline, needed for standalone security group rules.
+        access_tags: Tag keys that the stack's policies or backup selections depend on.
+    """
+    severities = _classify_access_change(change, resource_type, declared or {})
+    if severities is None:
+        severities = [_classify_leaf(leaf, resource_type, access_tags) for leaf in split_change(change)]
+    worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
+    return replace(worst, controls=filter_controls(worst.controls, resource_type))
+
+
+@cache
+def get_max_level(resource_type: str) -> SeverityLevel:
+    """Return the highest level of any property rule for this resource type."""
+    return min((rule.level for rule in get_severity_rules(resource_type)), key=lambda level: level.rank)
+
+
+def _classify_finding(finding: Finding, record: ResourceState | None, tags: frozenset[str]) -> Finding:
+    declared = record.baseline if record else {}
+
+    def classify_all(changes: Iterable[Change]) -> tuple[Change, ...]:
+        return tuple(
+            replace(
+                change,
+                severity=classify_change(change, finding.resource_type, declared=declared, access_tags=tags),
+            )
+            for change in changes
+        )
+
+    deleted = finding.outcome is Outcome.DELETED
+    incomplete = finding.cause is not None or finding.outcome is Outcome.NOT_COMPARED
+    return replace(
+        finding,
+        changes=classify_all(finding.changes),
+        appeared=classify_all(finding.appeared),
+        deletion=classify_deletion(finding.resource_type) if deleted else None,
+        potential_severity=get_max_level(finding.resource_type) if incomplete else None,
+    )
+
+
+def _classify_access_change(
+    change: Change, resource_type: str, declared: Properties
+) -> list[Severity] | None:
+    """Classify a change to security group rules or policies. Return None for other changes."""
+    name = str(change.path[0]) if change.path else ""
+    if (
+        resource_type == "AWS::EC2::SecurityGroup"
+        and name in _INLINE_RULE_CLASSIFIERS
+        and len(change.path) == 1
+    ):
+        return _INLINE_RULE_CLASSIFIERS[name](change.state, change.aws)
+    if resource_type in _STANDALONE_RULE_CLASSIFIERS and len(change.path) == 1:
+        recorded = {**declared, **_to_properties(name, change.state)}
+        live = {key: item for key, item in declared.items() if key != name} | _to_properties(name, change.aws)
+        return _STANDALONE_RULE_CLASSIFIERS[resource_type](recorded, live)
+    if name == "ManagedPolicyArns":
+        return classify_managed_policies(resource_type, change.state, change.aws)
+    return classify_policies(resource_type, change.path, change.state, change.aws)
+
+
+def _to_properties(name: str, value: Any) -> dict[str, Any]:
+    return {} if value is ABSENT else {name: value}
+
+
+@lru_cache(maxsize=4096)
+def _get_rules_for_path(resource_type: str, path: Path) -> tuple[BuiltinRule, ...]:
+    return tuple(rule for rule in get_severity_rules(resource_type) if rule.matches_path(path))
+
+
+def _classify_leaf(leaf: LeafChange, resource_type: str, access_tags: frozenset[str]) -> Severity:
+    """Return the highest matching severity, low if a rule matches in reverse, or else the default."""
+    rules = _get_rules_for_path(resource_type, leaf.path)
+    severity = min(
+        (rule.severity for rule in rules if rule.when(leaf.before, leaf.after)), key=_get_rank, default=None
+    )
+    if severity is not None:
+        is_tag = severity is TAGS_RULE.severity and access_tags and _get_tag_keys(leaf) & access_tags
+        return _ACCESS_TAG if is_tag else severity
+    for rule in rules:
+        if not rule.symmetric and rule.when(leaf.after, leaf.before):
+            return Severity(level=SeverityLevel.LOW, reason=STRICTER_REASON, rule=rule.id)
+    return _DEFAULT_SEVERITY
+
+
+def _get_tag_keys(leaf: LeafChange) -> set[str]:
+    """Return the strings in a tag change that may be tag keys."""
+    path_keys = {str(step) for step in leaf.path if isinstance(step, str)} - _TAG_STRUCTURE_KEYS
+    return path_keys | {side for side in (leaf.before, leaf.after) if isinstance(side, str)}
+
+
+def _collect_access_tags(records: Iterable[ResourceState]) -> frozenset[str]:
+    """Return the tag keys used in the stack's policy conditions and backup selections."""
+    return frozenset(key for record in records for key in _iter_access_tags(record))
+
+
+def _iter_access_tags(record: ResourceState) -> Iterator[str]:
+    type_name = record.resource_type
+    if "Policy" in type_name or type_name.startswith("AWS::IAM::") or type_name == "AWS::KMS::Key":
+        for statement in extract_statements(record.properties):
+            for key, _ in iter_conditions(statement):
+                prefix = next((prefix for prefix in _TAG_CONDITIONS if key.startswith(prefix)), "")
+                if prefix:
+                    yield key.removeprefix(prefix)
+    elif type_name in ("AWS::Backup::BackupSelection", "AWS::DLM::LifecyclePolicy"):
+        yield from _iter_condition_keys(record.properties)
+
+
+def _iter_condition_keys(value: Any) -> Iterator[str]:
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            if key in ("ConditionKey", "Key") and isinstance(item, str):
+                yield item.removeprefix("aws:ResourceTag/")
+            yield from _iter_condition_keys(item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _iter_condition_keys(item)
+
+
+def _get_rank(severity: Severity) -> int:
+    return severity.level.rank

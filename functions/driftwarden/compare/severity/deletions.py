@@ -1,0 +1,45 @@
+"""Severity of deleted resources by type."""
+
+from __future__ import annotations
+
+from fnmatch import fnmatchcase
+from typing import Final
+
+from driftwarden.core.model import Severity, SeverityLevel
+
+_DELETION_RULES: Final = (
+    (
+        "CloudTrail::Trail",
+        "L-TRAIL",
+        SeverityLevel.CRITICAL,
+        "API activity is no longer logged",
+        ("CloudTrail.1",),
+    ),
+    ("GuardDuty::Detector", "L-GD", SeverityLevel.CRITICAL, "threat detection is disabled", ("GuardDuty.1",)),
+    (
+        "KMS::Key",
+        "E-KMS-DEL",
+        SeverityLevel.CRITICAL,
+        "data encrypted with this key becomes unreadable",
+        ("KMS.3",),
+    ),
+    ("Backup::BackupVault", "D-VAULT", SeverityLevel.CRITICAL, "the backup vault was deleted", ()),
+    ("SecretsManager::Secret", "D-SECRET", SeverityLevel.CRITICAL, "the secret was deleted", ()),
+    ("WAFv2::*", "P-WAF-OFF", SeverityLevel.HIGH, "WAF protection was removed", ()),
+    ("CloudWatch::*Alarm", "L-ALARM-OFF", SeverityLevel.HIGH, "the alarm no longer sends notifications", ()),
+    ("Backup::*", "D-PLAN", SeverityLevel.HIGH, "backups are no longer created", ()),
+    ("DLM::LifecyclePolicy", "D-PLAN", SeverityLevel.HIGH, "backups are no longer created", ()),
+    ("*::*Policy", "A-DENY", SeverityLevel.HIGH, "the policy's Deny statements no longer apply", ()),
+    ("EC2::NetworkAclEntry", "P-NACL", SeverityLevel.HIGH, "traffic it denied may now be allowed", ()),
+    ("EC2::Route", "P-ROUTE-GONE", SeverityLevel.MEDIUM, "the destination may be unreachable", ()),
+    ("*::Alias", "G3", SeverityLevel.MEDIUM, "the alias no longer resolves", ()),
+    ("Logs::LogStream", "G3", SeverityLevel.MEDIUM, "the log stream was deleted", ()),
+    ("*", "G3", SeverityLevel.HIGH, "the resource was deleted", ()),
+)
+
+
+def classify_deletion(resource_type: str) -> Severity:
+    """Return the severity of deleting a resource of this type."""
+    name = resource_type.removeprefix("AWS::")
+    rule, level, reason, controls = next(row[1:] for row in _DELETION_RULES if fnmatchcase(name, row[0]))
+    return Severity(level=level, reason=reason, rule=rule, controls=controls)

@@ -1,0 +1,95 @@
+"""Detect IAM privilege escalation paths (sources: pathfinding.cloud, prowler, cloudsplaining)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from driftwarden.compare.severity.policies import (
+    Statement,
+    applies_to_all_resources,
+    is_allow,
+    matches_action,
+)
+from driftwarden.core.model import SeverityLevel
+
+_SINGLE_ACTIONS: Final = """
+iam:PutUserPolicy iam:PutGroupPolicy iam:PutRolePolicy iam:AttachUserPolicy iam:AttachGroupPolicy
+iam:AttachRolePolicy iam:CreatePolicyVersion iam:SetDefaultPolicyVersion iam:UpdateAssumeRolePolicy
+iam:CreateAccessKey iam:CreateLoginProfile iam:UpdateLoginProfile iam:AddUserToGroup
+iam:DeleteRolePermissionsBoundary iam:DeleteUserPermissionsBoundary lambda:UpdateFunctionCode
+lambda:UpdateFunctionConfiguration glue:UpdateDevEndpoint cloudformation:UpdateStack codebuild:StartBuild
+codebuild:StartBuildBatch ssm:SendCommand ssm:StartSession apprunner:UpdateService
+ec2-instance-connect:SendSSHPublicKey sagemaker:CreatePresignedNotebookInstanceUrl
+"""
+_ACTION_COMBINATIONS: Final = """
+ecs:ExecuteCommand+ecs:DescribeTasks
+ec2:ModifyInstanceAttribute+ec2:StopInstances+ec2:StartInstances
+ec2:CreateLaunchTemplateVersion+ec2:ModifyLaunchTemplate
+"""
+# Combined with iam:PassRole, these run code under the passed role.
+_PASS_ROLE_COMBINATIONS: Final = """
+ec2:RunInstances ec2:RequestSpotInstances lambda:CreateFunction+lambda:InvokeFunction
+lambda:CreateFunction+lambda:CreateEventSourceMapping lambda:CreateFunction+lambda:AddPermission
+glue:CreateDevEndpoint glue:CreateJob+glue:StartJobRun glue:CreateJob+glue:CreateTrigger
+glue:UpdateJob+glue:StartJobRun glue:UpdateJob+glue:CreateTrigger cloudformation:CreateStack
+cloudformation:CreateChangeSet+cloudformation:ExecuteChangeSet
+cloudformation:CreateStackSet+cloudformation:CreateStackInstances cloudformation:UpdateStackSet
+codebuild:CreateProject+codebuild:StartBuild ecs:RegisterTaskDefinition+ecs:RunTask
+ecs:RegisterTaskDefinition+ecs:CreateService ecs:RegisterTaskDefinition+ecs:StartTask
+autoscaling:CreateAutoScalingGroup+autoscaling:CreateLaunchConfiguration
+autoscaling:UpdateAutoScalingGroup+autoscaling:CreateLaunchConfiguration sagemaker:CreateNotebookInstance
+sagemaker:CreateTrainingJob sagemaker:CreateProcessingJob apprunner:CreateService
+bedrock-agentcore:CreateAgentRuntime bedrock-agentcore:CreateCodeInterpreter
+datapipeline:CreatePipeline+datapipeline:PutPipelineDefinition
+"""  # noqa: S105
+
+
+def _parse_combinations(words: str, *extra_actions: str) -> list[tuple[str, ...]]:
+    return [(*word.lower().split("+"), *extra_actions) for word in words.split()]
+
+
+ESCALATION_PATHS: Final = (
+    *_parse_combinations(_SINGLE_ACTIONS),
+    *_parse_combinations(_ACTION_COMBINATIONS),
+    *_parse_combinations(_PASS_ROLE_COMBINATIONS, "iam:passrole"),
+)
+
+
+def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], SeverityLevel]:
+    """Return the allowed escalation paths: critical if every action covers all resources, otherwise high."""
+    granting = [statement for statement in statements if is_allow(statement)]
+    denied = [
+        statement
+        for statement in statements
+        if not is_allow(statement) and applies_to_all_resources(statement) and "Condition" not in statement
+    ]
+    levels_by_path: dict[tuple[str, ...], SeverityLevel] = {}
+    for actions in ESCALATION_PATHS:
+        levels = [_classify_action(action, granting, denied) for action in actions]
+        if all(levels):
+            everywhere = all(level is SeverityLevel.CRITICAL for level in levels)
+            levels_by_path[actions] = SeverityLevel.CRITICAL if everywhere else SeverityLevel.HIGH
+    return levels_by_path
+
+
+def classify_new_escalation(before: Sequence[Statement], after: Sequence[Statement]) -> SeverityLevel | None:
+    """Return the highest level among added or widened escalation paths, or None if there are none."""
+    old_paths, new_paths = find_escalations(before), find_escalations(after)
+    new_levels: Iterable[SeverityLevel] = (
+        level
+        for actions, level in new_paths.items()
+        if actions not in old_paths or old_paths[actions].rank > level.rank
+    )
+    return min(new_levels, key=lambda level: level.rank, default=None)
+
+
+def _classify_action(
+    action: str, granting: Iterable[Statement], denied: Iterable[Statement]
+) -> SeverityLevel | None:
+    if any(matches_action(statement, action) for statement in denied):
+        return None
+    matching = [statement for statement in granting if matches_action(statement, action)]
+    if any(applies_to_all_resources(statement) for statement in matching):
+        return SeverityLevel.CRITICAL
+    return SeverityLevel.HIGH if matching else None

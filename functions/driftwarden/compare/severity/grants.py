@@ -1,0 +1,273 @@
+"""Classify IAM policy changes by the access that they add or remove."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from driftwarden.compare.severity.escalation import classify_new_escalation
+from driftwarden.compare.severity.policies import (
+    Statement,
+    applies_to_all_resources,
+    extract_statements,
+    find_uncovered,
+    get_actions,
+    get_principals,
+    get_principals_by_kind,
+    has_wildcard_principal,
+    is_allow,
+    is_public,
+    iter_conditions,
+    matches_action,
+    restricts_callers,
+)
+from driftwarden.compare.severity.rule import parse_control_ids
+from driftwarden.core.model import Path, Severity, SeverityLevel
+
+_TRUST_POLICY: Final = "AssumeRolePolicyDocument"
+_PUBLIC_CONTROLS: Final = {
+    "AWS::SQS::QueuePolicy": "SQS.3",
+    "AWS::SNS::TopicPolicy": "SNS.4",
+    "AWS::KMS::Key": "KMS.5",
+    "AWS::Lambda::Permission": "Lambda.1",
+}
+# Actions that let another account change access to a bucket (Security Hub control S3.6).
+_BUCKET_ADMIN_ACTIONS: Final = (
+    "s3:deletebucketpolicy",
+    "s3:putbucketacl",
+    "s3:putbucketpolicy",
+    "s3:putencryptionconfiguration",
+    "s3:putobjectacl",
+)
+_DATA_READ_ACTIONS: Final = (
+    "secretsmanager:getsecretvalue",
+    "ssm:getparameter",
+    "s3:getobject",
+    "dynamodb:getitem",
+    "dynamodb:scan",
+    "kms:decrypt",
+)
+_SOURCE_CONDITION_KEYS: Final = frozenset({"aws:sourcearn", "aws:sourceaccount"})
+_TRUST_CONDITION_KEYS: Final = _SOURCE_CONDITION_KEYS | {"sts:externalid", "aws:multifactorauthpresent"}
+# AWS managed policy name -> (rule id, level, reason, controls).
+_MANAGED_POLICY_RULES: Final = {
+    "AdministratorAccess": (
+        "A-ADMIN",
+        SeverityLevel.CRITICAL,
+        "administrator access is granted",
+        "IAM.1 CIS-1.15",
+    ),
+    "IAMFullAccess": ("A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"),
+    "PowerUserAccess": ("A-POWER", SeverityLevel.HIGH, "power user access is granted", ""),
+}
+
+
+def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -> list[Severity] | None:
+    """Classify the differences between the policy statements in two values.
+
+    Returns:
+        The severities. An empty list if the statements are equivalent, or None if neither value contains a
+        statement.
+    """
+    recorded, live = extract_statements(before), extract_statements(after)
+    if not recorded and not live:
+        return None
+    added = find_uncovered(
+        [statement for statement in live if is_allow(statement)],
+        [statement for statement in recorded if is_allow(statement)],
+    )
+    if path and path[0] == _TRUST_POLICY:
+        severities = [
+            *_classify_trust_policy(recorded, live, added),
+            *_classify_removed_denies(recorded, live),
+        ]
+    elif any("Principal" in statement or "NotPrincipal" in statement for statement in (*recorded, *live)):
+        severities = [
+            *_classify_resource_policy(resource_type, recorded, live, added),
+            *_classify_removed_denies(recorded, live),
+        ]
+    else:
+        severities = [
+            *_classify_identity_policy(resource_type, recorded, live, added),
+            *_classify_removed_denies(recorded, live),
+        ]
+    lost = find_uncovered(recorded, live) or find_uncovered(live, recorded)
+    return severities or ([_NARROWER] if lost else [])
+
+
+def classify_managed_policies(resource_type: str, before: Any, after: Any) -> list[Severity]:
+    """Classify the differences between two lists of managed policy ARNs."""
+    recorded, live = _to_string_set(before), _to_string_set(after)
+    severities = []
+    for arn in live - recorded:
+        name = arn.rsplit("/", 1)[-1]
+        if name in _MANAGED_POLICY_RULES:
+            rule, level, reason, controls = _MANAGED_POLICY_RULES[name]
+            severities.append(_build_severity(rule, level, reason, controls))
+        elif resource_type == "AWS::IAM::User":
+            severities.append(
+                _build_severity(
+                    "A-USERPOL",
+                    SeverityLevel.HIGH,
+                    "permissions are attached directly to a user",
+                    "IAM.2 CIS-1.14",
+                )
+            )
+        else:
+            severities.append(_WIDER)
+    return severities or ([_NARROWER] if recorded - live else [])
+
+
+def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
+    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))
+
+
+_NARROWER: Final = _build_severity(
+    "A-NARROW", SeverityLevel.LOW, "fewer permissions than deployed: may break the application"
+)
+_WIDER: Final = _build_severity("A-WIDE", SeverityLevel.HIGH, "more permissions than deployed")
+
+
+def _classify_identity_policy(
+    resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
+) -> Iterator[Severity]:
+    if any(_is_admin(statement) for statement in added):
+        yield _build_severity(
+            "A-ADMIN", SeverityLevel.CRITICAL, "administrator access is granted", "IAM.1 CIS-1.15"
+        )
+    if level := classify_new_escalation(recorded, live):
+        yield _build_severity("A-ESC", level, "the policy allows privilege escalation")
+    for statement in added:
+        if applies_to_all_resources(statement) and any(
+            matches_action(statement, action) for action in _DATA_READ_ACTIONS
+        ):
+            controls = "KMS.1 KMS.2" if matches_action(statement, "kms:decrypt") else ""
+            yield _build_severity(
+                "A-DATA", SeverityLevel.HIGH, "data can be read from any resource", controls
+            )
+        elif any(action.endswith(":*") for action in get_actions(statement)):
+            yield _build_severity(
+                "A-SVCWILD", SeverityLevel.HIGH, "all actions of a service are allowed", "IAM.21"
+            )
+        elif resource_type == "AWS::IAM::User":
+            yield _build_severity(
+                "A-USERPOL",
+                SeverityLevel.HIGH,
+                "permissions are attached directly to a user",
+                "IAM.2 CIS-1.14",
+            )
+        else:
+            yield _WIDER
+
+
+def _is_admin(statement: Statement) -> bool:
+    return applies_to_all_resources(statement) and any(
+        action.strip("*:") == "" for action in get_actions(statement)
+    )
+
+
+def _classify_removed_denies(recorded: Sequence[Statement], live: Sequence[Statement]) -> Iterator[Severity]:
+    denied = [[statement for statement in side if not is_allow(statement)] for side in (recorded, live)]
+    lost = find_uncovered(*denied)
+    if any(key == "aws:securetransport" for statement in lost for key, _ in iter_conditions(statement)):
+        yield _build_severity(
+            "P-S3-TLS", SeverityLevel.MEDIUM, "unencrypted HTTP requests are allowed", "S3.5 CIS-2.1.1"
+        )
+        lost = [
+            statement
+            for statement in lost
+            if not any(key == "aws:securetransport" for key, _ in iter_conditions(statement))
+        ]
+    negated = [
+        sum(len({"NotAction", "NotResource", "NotPrincipal"} & {*statement}) for statement in s)
+        for s in (recorded, live)
+    ]
+    if lost or negated[1] > negated[0]:
+        yield _build_severity("A-DENY", SeverityLevel.HIGH, "a policy restriction was removed or weakened")
+
+
+def _classify_resource_policy(
+    resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
+) -> Iterator[Severity]:
+    recorded_principals = {name for statement in recorded for name in get_principals(statement)}
+    for statement in added:
+        if is_public(statement):
+            yield _classify_public_statement(resource_type, statement)
+        elif get_principals_by_kind(statement, "Service") and _is_condition_removed(
+            recorded, statement, _SOURCE_CONDITION_KEYS
+        ):
+            yield _build_severity(
+                "P-RES-SVC",
+                SeverityLevel.HIGH,
+                "a source restriction was removed (confused deputy risk)",
+                "Lambda.1",
+            )
+        elif resource_type == "AWS::S3::BucketPolicy" and any(
+            matches_action(statement, action) for action in _BUCKET_ADMIN_ACTIONS
+        ):
+            if not get_principals(statement) <= recorded_principals:
+                yield _build_severity(
+                    "P-S3-POL-X", SeverityLevel.HIGH, "a new principal can change bucket permissions", "S3.6"
+                )
+            else:
+                yield _build_severity(
+                    "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
+                )
+        else:
+            yield _build_severity(
+                "P-RES-X", SeverityLevel.HIGH, "the resource policy grants additional access"
+            )
+
+
+def _classify_public_statement(resource_type: str, statement: Statement) -> Severity:
+    if resource_type == "AWS::S3::BucketPolicy":
+        writes = any(
+            matches_action(statement, action)
+            for action in ("s3:putobject", "s3:deleteobject", "s3:putbucketpolicy")
+        )
+        if writes:
+            return _build_severity(
+                "P-S3-POL-W", SeverityLevel.CRITICAL, "the bucket is publicly writable", "S3.3"
+            )
+        return _build_severity(
+            "P-S3-POL-R", SeverityLevel.CRITICAL, "the bucket is publicly readable", "S3.2"
+        )
+    controls = _PUBLIC_CONTROLS.get(resource_type, "")
+    return _build_severity(
+        "P-RES-PUB", SeverityLevel.CRITICAL, "the resource policy allows public access", controls
+    )
+
+
+def _classify_trust_policy(
+    recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
+) -> Iterator[Severity]:
+    for statement in added:
+        if has_wildcard_principal(statement):
+            level = SeverityLevel.HIGH if restricts_callers(statement) else SeverityLevel.CRITICAL
+            yield _build_severity("A-TRUST-ANY", level, "anyone can assume this role")
+        elif get_principals_by_kind(statement, "Federated"):
+            yield _build_severity(
+                "A-TRUST-OIDC", SeverityLevel.CRITICAL, "additional federated identities can assume this role"
+            )
+        elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):
+            yield _build_severity("A-TRUST-COND", SeverityLevel.HIGH, "a trust policy condition was removed")
+        else:
+            yield _build_severity(
+                "A-TRUST-ACC", SeverityLevel.HIGH, "another account or service can assume this role"
+            )
+
+
+def _is_condition_removed(
+    recorded: Sequence[Statement], added: Statement, condition_keys: frozenset[str]
+) -> bool:
+    """Return whether the same principals were restricted by one of `condition_keys` and no longer are."""
+    live_keys = {key for key, _ in iter_conditions(added)}
+    return any(
+        get_principals(before) == get_principals(added)
+        and ({key for key, _ in iter_conditions(before)} & condition_keys) - live_keys
+        for before in recorded
+    )
+
+
+def _to_string_set(value: Any) -> set[str]:
+    return {str(item) for item in value} if isinstance(value, list | tuple) else set()

@@ -1,0 +1,56 @@
+"""Split a nested change into leaf changes that can be classified individually."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from itertools import zip_longest
+from operator import eq
+from typing import Any, Final
+
+from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.core.model import ABSENT, Change, Path
+
+_MAX_DEPTH: Final = 40
+
+
+@dataclass(frozen=True, slots=True)
+class LeafChange:
+    """The recorded and live value at one leaf path. List indexes are written as `*`."""
+
+    path: Path
+    before: Any
+    after: Any
+
+
+def split_change(change: Change) -> list[LeafChange]:
+    """Return the differing leaves, or the whole change if none differ (reordered or masked values)."""
+    before, after = _flatten(change.state, change.path), _flatten(change.aws, change.path)
+    leaf_changes = [
+        LeafChange(path, recorded, live)
+        for path in {**before, **after}
+        for recorded, live in zip_longest(
+            *find_unmatched(before.get(path, []), after.get(path, []), eq), fillvalue=ABSENT
+        )
+    ]
+    return leaf_changes or [LeafChange(change.path, change.state, change.aws)]
+
+
+def _flatten(value: Any, path: Path) -> dict[Path, list[Any]]:
+    flat: dict[Path, list[Any]] = {}
+    for leaf_path, leaf in _walk(value, path, 0):
+        flat.setdefault(leaf_path, []).append(leaf)
+    return flat
+
+
+def _walk(value: Any, path: Path, depth: int) -> Iterator[tuple[Path, Any]]:
+    if value is ABSENT:
+        return
+    if isinstance(value, Mapping) and value and depth < _MAX_DEPTH:
+        for key, item in value.items():
+            yield from _walk(item, (*path, str(key)), depth + 1)
+    elif isinstance(value, list | tuple) and value and depth < _MAX_DEPTH:
+        for item in value:
+            yield from _walk(item, (*path, "*"), depth + 1)
+    else:
+        yield path, value

@@ -1,0 +1,35 @@
+"""Built-in severity rules by category. Among matching rules of equal level, the first is reported."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from driftwarden.compare.severity.rule import BuiltinRule
+from driftwarden.compare.severity.rules import (
+    access,
+    behaviour,
+    cosmetic,
+    data,
+    encryption,
+    monitoring,
+    network,
+    public,
+)
+
+RULES: Final = (
+    *public.RULES,
+    *network.RULES,
+    *access.RULES,
+    *encryption.RULES,
+    *monitoring.RULES,
+    *data.RULES,
+    *behaviour.RULES,
+    *cosmetic.RULES,
+)
+
+
+@cache
+def get_severity_rules(resource_type: str) -> tuple[BuiltinRule, ...]:
+    """Return the rules that apply to a resource type."""
+    return tuple(rule for rule in RULES if rule.matches_type(resource_type))

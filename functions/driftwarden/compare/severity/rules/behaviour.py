@@ -1,0 +1,246 @@
+"""Severity rules for code, runtime configuration, capacity and event routing."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+from driftwarden.compare.severity.rule import (
+    BuiltinRule,
+    becomes_unset,
+    becomes_zero,
+    changes_from,
+    is_changed,
+    is_replaced,
+    match_any,
+    turns_off,
+    turns_on,
+)
+from driftwarden.core.model import SeverityLevel
+
+_SCALABLE_TYPES: Final = (
+    "Lambda::Function Lambda::Alias Lambda::Version ECS::Service "
+    "AutoScaling::AutoScalingGroup ApplicationAutoScaling::ScalableTarget"
+)
+_CAPACITY_PATHS: Final = (
+    "ReservedConcurrentExecutions DesiredCount DesiredCapacity MaxSize MinSize MaxCapacity MinCapacity"
+)
+
+
+def _is_downgrade(before: Any, after: Any) -> bool:
+    recorded, live = _parse_version(before), _parse_version(after)
+    return bool(recorded and live and live < recorded)
+
+
+def _parse_version(value: Any) -> list[int]:
+    return [int(part) for part in re.findall(r"\d+", value)] if isinstance(value, str) else []
+
+
+RULES: Final = (
+    BuiltinRule(
+        id="B-CODE",
+        types="Lambda::Function",
+        paths="Code.** CodeSha256 Runtime Handler Layers.* Architectures.* PackageType ImageConfig.**",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the code or runtime differs from the deployment",
+        controls="Lambda.2",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-LAMROLE",
+        types="Lambda::Function ECS::TaskDefinition StepFunctions::StateMachine Glue::Job CodeBuild::Project",
+        paths="Role TaskRoleArn ExecutionRoleArn RoleArn ServiceRole",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the execution role changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-ENV",
+        types="Lambda::Function",
+        paths=" ".join(
+            f"Environment.Variables.*{word}*"
+            for word in ("URL", "ENDPOINT", "SECRET", "PASSW", "TOKEN", "KEY")
+        ),
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="a credential or endpoint variable changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-ENV",
+        types="Lambda::Function ECS::TaskDefinition CodeBuild::Project",
+        paths="Environment.Variables.** **.Environment.** **.EnvironmentVariables.**",
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="environment settings changed",
+        controls="ECS.8 CodeBuild.2",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-IMAGE",
+        types="ECS::TaskDefinition ECS::Service AppRunner::Service",
+        paths="**.Image TaskDefinition **.ImageIdentifier",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the container image or task definition changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-TASKSEC",
+        types="ECS::TaskDefinition",
+        paths="**.Privileged",
+        when=turns_on,
+        level=SeverityLevel.HIGH,
+        reason="the container can reach the host",
+        controls="ECS.4",
+    ),
+    BuiltinRule(
+        id="B-TASKSEC",
+        types="ECS::TaskDefinition",
+        paths="NetworkMode PidMode",
+        when=lambda before, after: after == "host" and before != "host",
+        level=SeverityLevel.HIGH,
+        reason="the container can reach the host",
+        controls="ECS.1 ECS.3",
+    ),
+    BuiltinRule(
+        id="B-TASKSEC",
+        types="ECS::TaskDefinition",
+        paths="**.ReadonlyRootFilesystem",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="the container's root file system is writable",
+        controls="ECS.5",
+    ),
+    BuiltinRule(
+        id="B-TASKSEC",
+        types="ECS::TaskDefinition",
+        paths="**.ContainerDefinitions.*.User",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the container runs as another user",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-EXEC",
+        types="ECS::Service",
+        paths="EnableExecuteCommand",
+        when=turns_on,
+        level=SeverityLevel.HIGH,
+        reason="commands can be run inside the containers",
+    ),
+    BuiltinRule(
+        id="B-VPC",
+        types="Lambda::Function ECS::Service RDS::* EC2::Instance",
+        paths=(
+            "VpcConfig.** **.SecurityGroupIds.* **.SubnetIds.* **.SecurityGroups.* **.Subnets.* "
+            "VPCSecurityGroups.* SubnetId DBSubnetGroupName"
+        ),
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the subnets or security groups changed",
+        controls="Lambda.3",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-PIPE",
+        types="CodeBuild::Project CodePipeline::Pipeline",
+        paths="Source.** SecondarySources.** Stages.** ArtifactStore.** ArtifactStores.** Artifacts.**",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the pipeline's sources, stages or artifacts changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-SFN",
+        types="StepFunctions::StateMachine",
+        paths="DefinitionString Definition.** DefinitionString.**",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the state machine definition changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-TARGET",
+        types=(
+            "Events::Rule Scheduler::Schedule Pipes::Pipe Lambda::EventSourceMapping "
+            "SNS::Subscription S3::Bucket"
+        ),
+        paths="Targets.*.Arn Target.Arn Target FunctionName NotificationConfiguration.** EventPattern.**",
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.HIGH,
+        reason="events are redirected or dropped",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-SCHED",
+        types="Events::Rule Scheduler::Schedule Pipes::Pipe Lambda::EventSourceMapping",
+        paths="State Enabled DesiredState",
+        when=match_any(turns_off, changes_from("RUNNING")),
+        level=SeverityLevel.HIGH,
+        reason="the trigger is disabled",
+    ),
+    BuiltinRule(
+        id="B-ZERO",
+        types=_SCALABLE_TYPES,
+        paths=_CAPACITY_PATHS,
+        when=becomes_zero,
+        level=SeverityLevel.HIGH,
+        reason="capacity is set to zero",
+    ),
+    BuiltinRule(
+        id="B-SCALE",
+        types=_SCALABLE_TYPES,
+        paths=_CAPACITY_PATHS,
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="capacity changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="B-AZ",
+        types="RDS::* AutoScaling::AutoScalingGroup ElasticLoadBalancingV2::LoadBalancer ElastiCache::*",
+        paths="MultiAZ MultiAZEnabled AutomaticFailoverEnabled",
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
+        reason="automatic failover is disabled",
+        controls="RDS.5 RDS.15",
+    ),
+    BuiltinRule(
+        id="B-AZ",
+        types="AutoScaling::AutoScalingGroup ElasticLoadBalancingV2::LoadBalancer",
+        paths="AvailabilityZones.* VPCZoneIdentifier.* Subnets.*",
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
+        reason="an Availability Zone or subnet was removed",
+        controls="AutoScaling.2",
+    ),
+    BuiltinRule(
+        id="B-ENGINE",
+        types="RDS::* DocDB::* Neptune::* ElastiCache::* Redshift::*",
+        paths="EngineVersion",
+        when=_is_downgrade,
+        level=SeverityLevel.MEDIUM,
+        reason="the engine version was downgraded",
+    ),
+    BuiltinRule(
+        id="B-ENGINE",
+        types="RDS::* DocDB::* Neptune::* ElastiCache::* Redshift::*",
+        paths="AutoMinorVersionUpgrade",
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
+        reason="automatic minor version upgrades are disabled",
+        controls="RDS.13 RDS.35 CIS-2.2.2",
+    ),
+    BuiltinRule(
+        id="B-TUNE",
+        types="*",
+        paths="**.Timeout **.MemorySize **.InstanceType **.DBInstanceClass **.AllocatedStorage **.LogLevel",
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="behaviour or cost differs",
+        symmetric=True,
+    ),
+)

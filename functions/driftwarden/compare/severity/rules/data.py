@@ -1,0 +1,209 @@
+"""Severity rules for deletion protection, versioning, backups and retention."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.compare.severity.rule import (
+    BuiltinRule,
+    becomes,
+    becomes_set,
+    becomes_unset,
+    becomes_zero,
+    changes_from,
+    decreases,
+    decreases_or_clears,
+    is_changed,
+    is_replaced,
+    match_any,
+    parse_number,
+    turns_off,
+    turns_on,
+)
+from driftwarden.core.model import SeverityLevel
+
+_RETENTION_PATHS: Final = "BackupRetentionPeriod SnapshotRetentionLimit AutomatedSnapshotRetentionPeriod"
+_DATABASE_TYPES: Final = "RDS::* DocDB::* Neptune::* Redshift::* ElastiCache::*"
+_BACKUP_CONTROLS: Final = "RDS.11 DocumentDB.2 Neptune.5 Redshift.3 ElastiCache.1"
+
+
+def _expires_earlier(before: Any, after: Any) -> bool:
+    return decreases(before, after) or (parse_number(before) is None and parse_number(after) is not None)
+
+
+RULES: Final = (
+    BuiltinRule(
+        id="D-DEL",
+        types="*",
+        paths="**.DeletionProtection **.DeletionProtectionEnabled DisableApiTermination DisableApiStop",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="deletion or stop protection is disabled",
+        controls="RDS.7 RDS.8 DocumentDB.5 Neptune.4 DynamoDB.6 ELB.6 Cognito.6",
+    ),
+    BuiltinRule(
+        id="D-BACKUP",
+        types=_DATABASE_TYPES,
+        paths=_RETENTION_PATHS,
+        when=match_any(becomes_zero, becomes_unset),
+        level=SeverityLevel.HIGH,
+        reason="automated backups are disabled",
+        controls=_BACKUP_CONTROLS,
+    ),
+    BuiltinRule(
+        id="D-BACKUP",
+        types=_DATABASE_TYPES,
+        paths=_RETENTION_PATHS,
+        when=decreases,
+        level=SeverityLevel.MEDIUM,
+        reason="backup retention was shortened",
+        controls=_BACKUP_CONTROLS,
+    ),
+    BuiltinRule(
+        id="D-PITR",
+        types="DynamoDB::*",
+        paths="**.PointInTimeRecoveryEnabled",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="point-in-time recovery is disabled",
+        controls="DynamoDB.2",
+    ),
+    BuiltinRule(
+        id="D-PLAN",
+        types="Backup::BackupPlan DLM::LifecyclePolicy",
+        paths="**",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="backups may stop or expire earlier",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="D-VAULT",
+        types="Backup::BackupVault",
+        paths="LockConfiguration.**",
+        when=match_any(becomes_unset, decreases),
+        level=SeverityLevel.CRITICAL,
+        reason="Vault Lock was weakened: backups can be deleted",
+    ),
+    BuiltinRule(
+        id="D-EFS",
+        types="EFS::FileSystem",
+        paths="BackupPolicy.Status",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="automatic backups are disabled",
+        controls="EFS.2",
+    ),
+    BuiltinRule(
+        id="D-VERS",
+        types="S3::Bucket",
+        paths="VersioningConfiguration.Status",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="versioning is disabled: overwritten data is lost",
+        controls="S3.14",
+    ),
+    BuiltinRule(
+        id="D-LOCK",
+        types="S3::Bucket",
+        paths="ObjectLockConfiguration.** ObjectLockEnabled",
+        when=match_any(becomes_unset, decreases, changes_from("COMPLIANCE"), turns_off),
+        level=SeverityLevel.CRITICAL,
+        reason="Object Lock was weakened: objects can be deleted",
+        controls="S3.15",
+    ),
+    BuiltinRule(
+        id="D-MFADEL",
+        types="S3::Bucket",
+        paths="**.MfaDelete **.MFADelete",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="MFA delete is disabled",
+        controls="S3.20 CIS-2.1.2",
+    ),
+    BuiltinRule(
+        id="D-LIFE",
+        types="S3::Bucket",
+        paths=(
+            "LifecycleConfiguration.**.ExpirationInDays LifecycleConfiguration.**.NoncurrentDays "
+            "LifecycleConfiguration.**.ExpirationDate"
+        ),
+        when=_expires_earlier,
+        level=SeverityLevel.HIGH,
+        reason="a lifecycle rule deletes objects earlier",
+    ),
+    BuiltinRule(
+        id="D-REPL",
+        types="S3::Bucket",
+        paths="ReplicationConfiguration.**.Bucket ReplicationConfiguration.**.Account",
+        when=match_any(is_replaced, becomes_set),
+        level=SeverityLevel.HIGH,
+        reason="objects are replicated to a new destination",
+    ),
+    BuiltinRule(
+        id="D-REPL",
+        types="S3::Bucket",
+        paths="ReplicationConfiguration.**",
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
+        reason="replication settings were removed",
+    ),
+    BuiltinRule(
+        id="D-TTL",
+        types="DynamoDB::*",
+        paths="TimeToLiveSpecification.Enabled",
+        when=turns_on,
+        level=SeverityLevel.HIGH,
+        reason="TTL changed: items may be deleted",
+    ),
+    BuiltinRule(
+        id="D-TTL",
+        types="DynamoDB::*",
+        paths="TimeToLiveSpecification.AttributeName",
+        when=match_any(becomes_set, is_replaced),
+        level=SeverityLevel.HIGH,
+        reason="TTL changed: items may be deleted",
+    ),
+    BuiltinRule(
+        id="D-STREAM",
+        types="Kinesis::Stream",
+        paths="RetentionPeriodHours",
+        when=decreases_or_clears,
+        level=SeverityLevel.MEDIUM,
+        reason="stream records expire earlier",
+        controls="Kinesis.3",
+    ),
+    BuiltinRule(
+        id="D-QUEUE",
+        types="SQS::Queue",
+        paths="MessageRetentionPeriod",
+        when=decreases_or_clears,
+        level=SeverityLevel.MEDIUM,
+        reason="messages expire earlier",
+    ),
+    BuiltinRule(
+        id="D-QUEUE",
+        types="SQS::Queue SNS::Subscription Lambda::Function",
+        paths="RedrivePolicy.** RedrivePolicy DeadLetterConfig.**",
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.MEDIUM,
+        reason="dead-letter settings were removed or changed",
+    ),
+    BuiltinRule(
+        id="D-SECRET",
+        types="SecretsManager::Secret",
+        paths="DeletedDate",
+        when=becomes_set,
+        level=SeverityLevel.CRITICAL,
+        reason="the secret is scheduled for deletion",
+    ),
+    BuiltinRule(
+        id="D-SECRET",
+        types="SecretsManager::Secret SecretsManager::RotationSchedule",
+        paths="RotationEnabled RotationRules.** RotationLambdaARN",
+        when=match_any(turns_off, becomes_unset, becomes("false")),
+        level=SeverityLevel.HIGH,
+        reason="secret rotation is disabled",
+        controls="SecretsManager.1",
+    ),
+)

@@ -1,0 +1,233 @@
+"""Severity rules for encryption at rest and in transit, keys and certificates."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.compare.severity.rule import (
+    BuiltinRule,
+    becomes,
+    becomes_unset,
+    changes_from,
+    is_changed,
+    is_replaced,
+    is_unset,
+    match_any,
+    turns_off,
+)
+from driftwarden.core.model import SeverityLevel
+
+_AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
+_KEY_PATHS: Final = (
+    "**.KmsKeyId **.KMSKeyId **.KmsMasterKeyId **.KMSMasterKeyId **.KMSMasterKeyID **.KmsKeyArn **.KmsKey "
+    "**.KMSKeyArn **.KmsKeyIdentifier **.SSEKMSKeyId"
+)
+_TLS_RANKS: Final[Mapping[str, int]] = {"ssl": 0, "1.0": 1, "1.1": 2, "1.2": 3, "1.3": 4}
+
+
+def _drops_customer_key(before: Any, after: Any) -> bool:
+    return _is_customer_key(before) and not _is_customer_key(after)
+
+
+def _is_customer_key(value: Any) -> bool:
+    return isinstance(value, str) and not is_unset(value) and not _AWS_KEY.search(value)
+
+
+def _changes_key_account(before: Any, after: Any) -> bool:
+    recorded, live = _get_key_account(before), _get_key_account(after)
+    return bool(recorded and live and recorded != live)
+
+
+def _get_key_account(key: Any) -> str:
+    match = re.match(r"arn:[^:]+:kms:[^:]*:(\d{12}):", key) if isinstance(key, str) else None
+    return match.group(1) if match else ""
+
+
+def _is_tls_downgrade(before: Any, after: Any) -> bool:
+    recorded, live = _rank_tls_policy(before), _rank_tls_policy(after)
+    return recorded is not None and live is not None and live < recorded
+
+
+def _rank_tls_policy(value: Any) -> tuple[int, str] | None:
+    """Return a sort key (TLS version, date) from a security policy's name, or None for other values."""
+    if not isinstance(value, str) or not re.search(r"tls|ssl|elb", value, re.IGNORECASE):
+        return None
+    if value.upper().startswith("SSL"):
+        return (0, value)
+    version = re.search(
+        r"TLS(?:13|V?1)?[-._]?(1)[-._]?([0-3])(?=\D|$)", value.replace("TLS13-", "TLS-"), re.IGNORECASE
+    )
+    year = re.search(r"20\d\d[-_]?\d\d|20\d\d", value)
+    rank = _TLS_RANKS.get(f"1.{version.group(2)}", 1) if version else 1
+    return (rank, year.group() if year else "")
+
+
+RULES: Final = (
+    BuiltinRule(
+        id="E-KMS-DEL",
+        types="KMS::Key",
+        paths="KeyState",
+        when=becomes("PendingDeletion", "PendingReplicaDeletion"),
+        level=SeverityLevel.CRITICAL,
+        reason="data encrypted with this key becomes unreadable",
+        controls="KMS.3",
+    ),
+    BuiltinRule(
+        id="E-KMS-OFF",
+        types="KMS::Key",
+        paths="Enabled",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="the key is disabled: requests that use it fail",
+    ),
+    BuiltinRule(
+        id="E-KMS-ROT",
+        types="KMS::Key",
+        paths="EnableKeyRotation",
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
+        reason="the key no longer rotates",
+        controls="KMS.4 CIS-3.6",
+    ),
+    BuiltinRule(
+        id="E-ALIAS",
+        types="KMS::Alias",
+        paths="TargetKeyId",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the alias points to a different key",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="E-REST-OFF",
+        types="*",
+        paths=(
+            "**.SqsManagedSseEnabled **.StorageEncrypted **.Encrypted **.AtRestEncryptionEnabled "
+            "**.EncryptionAtRestOptions.Enabled **.SSEEnabled **.SSESpecification.** **.SseSpecification.** "
+            "**.ClusterSideEncryptionEnabled **.EncryptAtRest.** **.EncryptionConfiguration.EncryptionType"
+        ),
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="encryption at rest is disabled",
+        controls="SQS.1 RDS.3 RDS.27 EFS.1 Redshift.10 DynamoDB.3 DocumentDB.1 Neptune.1 OpenSearch.1",
+    ),
+    BuiltinRule(
+        id="E-REST-OFF",
+        types="Kinesis::Stream KinesisFirehose::DeliveryStream",
+        paths="**.EncryptionType **.NoEncryptionConfig",
+        when=match_any(becomes_unset, becomes("NONE", "NoEncryption")),
+        level=SeverityLevel.HIGH,
+        reason="encryption at rest is disabled",
+        controls="Kinesis.1",
+    ),
+    BuiltinRule(
+        id="E-KEY-OTHER",
+        types="*",
+        paths=_KEY_PATHS,
+        when=_changes_key_account,
+        level=SeverityLevel.CRITICAL,
+        reason="another account controls the encryption key",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="E-KEY-AWS",
+        types="SNS::Topic",
+        paths="KmsMasterKeyId",
+        when=becomes_unset,
+        level=SeverityLevel.HIGH,
+        reason="encryption at rest is disabled",
+        controls="SNS.1",
+    ),
+    BuiltinRule(
+        id="E-KEY-AWS",
+        types="*",
+        paths=_KEY_PATHS,
+        when=_drops_customer_key,
+        level=SeverityLevel.HIGH,
+        reason="the KMS key policy no longer protects the data",
+        controls="S3.17",
+    ),
+    BuiltinRule(
+        id="E-KEY-AWS",
+        types="S3::Bucket",
+        paths="**.SSEAlgorithm",
+        when=changes_from("aws:kms", "aws:kms:dsse"),
+        level=SeverityLevel.HIGH,
+        reason="the KMS key policy no longer protects the data",
+        controls="S3.17",
+    ),
+    BuiltinRule(
+        id="E-KEY-OTHER",
+        types="*",
+        paths=_KEY_PATHS,
+        when=is_replaced,
+        level=SeverityLevel.MEDIUM,
+        reason="the encryption key changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="E-TLS-LOW",
+        types="*",
+        paths=(
+            "**.SslPolicy **.MinimumProtocolVersion **.SecurityPolicy **.SecurityPolicyName "
+            "**.TLSSecurityPolicy"
+        ),
+        when=_is_tls_downgrade,
+        level=SeverityLevel.HIGH,
+        reason="the TLS policy was downgraded",
+        controls="ELB.17 CloudFront.15 CloudFront.10",
+    ),
+    BuiltinRule(
+        id="E-TLS-OFF",
+        types=(
+            "ElasticLoadBalancingV2::* ElasticLoadBalancing::LoadBalancer CloudFront::Distribution "
+            "OpenSearchService::Domain Elasticsearch::Domain"
+        ),
+        paths=(
+            "Protocol **.RedirectConfig.Protocol **.ViewerProtocolPolicy **.OriginProtocolPolicy "
+            "Listeners.*.Protocol"
+        ),
+        when=match_any(
+            lambda before, after: (
+                str(before).upper() in ("HTTPS", "TLS", "SSL") and str(after).upper() in ("HTTP", "TCP")
+            ),
+            changes_from("https-only", "redirect-to-https"),
+        ),
+        level=SeverityLevel.HIGH,
+        reason="encryption in transit is not enforced",
+        controls="ELB.1 ELB.18 CloudFront.3 CloudFront.9",
+    ),
+    BuiltinRule(
+        id="E-TLS-OFF",
+        types="*",
+        paths=(
+            "**.EnforceHTTPS **.TransitEncryptionEnabled **.RequireTLS **.EncryptionInTransit "
+            "**.TransitEncryption"
+        ),
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="encryption in transit is not enforced",
+    ),
+    BuiltinRule(
+        id="E-CERT",
+        types="*",
+        paths="**.Certificates.** **.CertificateArn **.AcmCertificateArn **.IamCertificateId",
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="the certificate changed",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="E-DB-TLS",
+        types="RDS::DBParameterGroup RDS::DBClusterParameterGroup Redshift::ClusterParameterGroup",
+        paths="Parameters.*force_ssl Parameters.require_secure_transport Parameters.require_ssl",
+        when=lambda before, after: (
+            str(before).lower() in ("1", "on", "true") and str(after).lower() in ("0", "off", "false")
+        ),
+        level=SeverityLevel.HIGH,
+        reason="unencrypted connections are allowed",
+        controls="RDS.38 RDS.39 Redshift.2",
+    ),
+)

@@ -1,0 +1,203 @@
+"""Severity rules for audit trails, logging, threat detection and alarms."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.compare.severity.rule import (
+    BuiltinRule,
+    becomes,
+    becomes_unset,
+    changes_from,
+    decreases_or_clears,
+    increases,
+    is_changed,
+    is_replaced,
+    match_any,
+    turns_off,
+)
+from driftwarden.core.model import SeverityLevel
+
+RULES: Final = (
+    BuiltinRule(
+        id="L-TRAIL",
+        types="CloudTrail::Trail",
+        paths="IsLogging",
+        when=turns_off,
+        level=SeverityLevel.CRITICAL,
+        reason="API activity is no longer logged",
+        controls="CloudTrail.1 CIS-3.1",
+    ),
+    BuiltinRule(
+        id="L-TRAIL-CUT",
+        types="CloudTrail::Trail",
+        paths="IsMultiRegionTrail IncludeGlobalServiceEvents IsOrganizationTrail",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="the trail logs fewer events",
+        controls="CloudTrail.1 CIS-3.1",
+    ),
+    BuiltinRule(
+        id="L-TRAIL-CUT",
+        types="CloudTrail::Trail",
+        paths="EventSelectors.** AdvancedEventSelectors.**",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the trail's event selectors changed",
+        controls="CloudTrail.1 CIS-3.1",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="L-TRAIL-DEST",
+        types="CloudTrail::Trail",
+        paths="S3BucketName S3KeyPrefix SnsTopicName KMSKeyId",
+        when=is_changed,
+        level=SeverityLevel.HIGH,
+        reason="the trail's destination or key changed",
+        controls="CloudTrail.2 CIS-3.5",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="L-TRAIL-VAL",
+        types="CloudTrail::Trail",
+        paths="EnableLogFileValidation",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="log file validation is disabled",
+        controls="CloudTrail.4 CIS-3.2",
+    ),
+    BuiltinRule(
+        id="L-TRAIL-CW",
+        types="CloudTrail::Trail",
+        paths="CloudWatchLogsLogGroupArn",
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
+        reason="the trail no longer delivers to CloudWatch Logs",
+        controls="CloudTrail.5",
+    ),
+    BuiltinRule(
+        id="L-GD",
+        types="GuardDuty::Detector",
+        paths="Enable",
+        when=turns_off,
+        level=SeverityLevel.CRITICAL,
+        reason="threat detection is disabled",
+        controls="GuardDuty.1",
+    ),
+    BuiltinRule(
+        id="L-GD",
+        types="GuardDuty::Detector",
+        paths="Features.*.Status DataSources.**",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="threat detection is disabled",
+        controls="GuardDuty.9 GuardDuty.10",
+    ),
+    BuiltinRule(
+        id="L-ACCESS",
+        types=(
+            "S3::Bucket ElasticLoadBalancingV2::LoadBalancer CloudFront::Distribution "
+            "ApiGateway::Stage ApiGatewayV2::Stage"
+        ),
+        paths="LoggingConfiguration.** **.Logging.** **.AccessLogSetting.** **.AccessLogSettings.**",
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.MEDIUM,
+        reason="access logging was disabled or changed",
+        controls="S3.9 ELB.5 CloudFront.5 APIGateway.1 APIGateway.9",
+    ),
+    BuiltinRule(
+        id="L-DBLOG",
+        types="RDS::* DocDB::* Neptune::* Redshift::*",
+        paths="EnableCloudwatchLogsExports.* LoggingProperties.**",
+        when=becomes_unset,
+        level=SeverityLevel.MEDIUM,
+        reason="a database log export was disabled",
+        controls="RDS.9 RDS.34 DocumentDB.4 Neptune.2 Redshift.4",
+    ),
+    BuiltinRule(
+        id="L-SFN",
+        types="StepFunctions::StateMachine",
+        paths="LoggingConfiguration.Level",
+        when=match_any(becomes_unset, becomes("OFF")),
+        level=SeverityLevel.MEDIUM,
+        reason="execution logging is disabled",
+        controls="StepFunctions.1",
+    ),
+    BuiltinRule(
+        id="L-RET",
+        types="Logs::LogGroup",
+        paths="RetentionInDays",
+        when=lambda before, after: (
+            decreases_or_clears(before, after) and after != "" and isinstance(after, int | float | str)
+        ),
+        level=SeverityLevel.MEDIUM,
+        reason="log retention was shortened",
+        controls="CloudWatch.16",
+    ),
+    BuiltinRule(
+        id="L-ALARM-OFF",
+        types="CloudWatch::Alarm CloudWatch::CompositeAlarm",
+        paths="ActionsEnabled",
+        when=turns_off,
+        level=SeverityLevel.HIGH,
+        reason="alarm actions are disabled",
+        controls="CloudWatch.17",
+    ),
+    BuiltinRule(
+        id="L-ALARM-OFF",
+        types="CloudWatch::Alarm CloudWatch::CompositeAlarm",
+        paths="AlarmActions.*",
+        when=match_any(becomes_unset, is_replaced),
+        level=SeverityLevel.HIGH,
+        reason="an alarm action was removed or replaced",
+        controls="CloudWatch.15",
+    ),
+    BuiltinRule(
+        id="L-ALARM-THR",
+        types="CloudWatch::Alarm",
+        paths=(
+            "Threshold Period EvaluationPeriods DatapointsToAlarm ComparisonOperator MetricName "
+            "TreatMissingData Statistic"
+        ),
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="the alarm may trigger late or not at all",
+        symmetric=True,
+    ),
+    BuiltinRule(
+        id="L-BUDGET",
+        types="Budgets::Budget",
+        paths="**.BudgetLimit.Amount",
+        when=increases,
+        level=SeverityLevel.MEDIUM,
+        reason="the budget limit was raised",
+    ),
+    BuiltinRule(
+        id="D-SCAN",
+        types="ECR::Repository",
+        paths="**.ScanOnPush",
+        when=turns_off,
+        level=SeverityLevel.MEDIUM,
+        reason="image scanning on push is disabled",
+        controls="ECR.1",
+    ),
+    BuiltinRule(
+        id="D-IMAGE",
+        types="ECR::Repository",
+        paths="ImageTagMutability",
+        when=changes_from("IMMUTABLE"),
+        level=SeverityLevel.HIGH,
+        reason="image tags can be overwritten",
+        controls="ECR.2",
+    ),
+    BuiltinRule(
+        id="D-IMAGE",
+        types="ECR::Repository",
+        paths="LifecyclePolicy.**",
+        when=is_changed,
+        level=SeverityLevel.MEDIUM,
+        reason="the image lifecycle policy changed",
+        controls="ECR.3",
+        symmetric=True,
+    ),
+)

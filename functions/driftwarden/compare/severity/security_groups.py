@@ -1,0 +1,151 @@
+"""Classify changes to security group rules by the traffic that they allow."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from ipaddress import IPv4Network, IPv6Network, ip_network
+from typing import Any, Final
+
+from driftwarden.compare.severity.rule import parse_control_ids, parse_number
+from driftwarden.core.model import Severity, SeverityLevel
+
+_ADMIN_PORTS: Final = (22, 3389)
+# From Security Hub control EC2.19. _EXTRA_RISKY_PORTS adds similar ports that the control omits.
+_RISKY_PORTS: Final = (
+    *(20, 21, 23, 25, 110, 135, 143, 445, 1433, 1434, 3000, 3306, 4333, 5000, 5432, 5500, 5601),
+    *(8080, 8088, 8888, 9200, 9300),
+)
+_EXTRA_RISKY_PORTS: Final = (2375, 2376, 2379, 5985, 6379, 6443, 10250, 11211, 27017)
+_WEB_PORTS: Final = (80, 443)
+_MAX_PORT: Final = 65535
+_PEER_FIELDS: Final = (
+    "SourceSecurityGroupId",
+    "SourceSecurityGroupName",
+    "SourcePrefixListId",
+    "DestinationSecurityGroupId",
+    "DestinationPrefixListId",
+)
+_METADATA_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
+
+
+@dataclass(frozen=True)
+class TrafficRule:
+    """A security group rule: protocol, port range and peer (CIDR, security group or prefix list)."""
+
+    protocol: str
+    from_port: float
+    to_port: float
+    peer: str
+
+    @classmethod
+    def from_properties(cls, rule: Mapping[str, Any]) -> TrafficRule:
+        protocol = str(rule.get("IpProtocol", "-1")).lower()
+        first, last = parse_number(rule.get("FromPort")), parse_number(rule.get("ToPort"))
+        all_ports = protocol in ("-1", "all") or first is None or first < 0
+        peer = next((str(rule[key]) for key in ("CidrIp", "CidrIpv6", *_PEER_FIELDS) if rule.get(key)), "")
+        return cls(
+            protocol="-1" if protocol == "all" else protocol,
+            from_port=0 if all_ports or first is None else first,
+            to_port=_MAX_PORT if all_ports else (last if last is not None else _MAX_PORT),
+            peer=peer,
+        )
+
+    @cached_property
+    def network(self) -> IPv4Network | IPv6Network | None:
+        try:
+            return ip_network(self.peer, strict=False)
+        except ValueError:
+            return None
+
+    @property
+    def is_public(self) -> bool:
+        return self.network is not None and self.network.prefixlen == 0
+
+    @property
+    def allows_all_ports(self) -> bool:
+        return self.protocol == "-1" or (self.from_port <= 1 and self.to_port >= _MAX_PORT)
+
+    def includes_any_port(self, ports: Iterable[int]) -> bool:
+        return any(self.from_port <= port <= self.to_port for port in ports)
+
+    def covers(self, other: TrafficRule) -> bool:
+        """Return whether this rule allows all traffic that `other` allows."""
+        return (
+            self.protocol in ("-1", other.protocol)
+            and self.from_port <= other.from_port
+            and self.to_port >= other.to_port
+            and self._covers_peer(other)
+        )
+
+    def _covers_peer(self, other: TrafficRule) -> bool:
+        network, other_network = self.network, other.network
+        if isinstance(network, IPv4Network) and isinstance(other_network, IPv4Network):
+            return other_network.subnet_of(network)
+        if isinstance(network, IPv6Network) and isinstance(other_network, IPv6Network):
+            return other_network.subnet_of(network)
+        return self.peer == other.peer
+
+
+def classify_ingress(before: Any, after: Any) -> list[Severity]:
+    """Classify the differences between recorded and live ingress rules."""
+    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    was_public = any(rule.is_public for rule in old_rules)
+    severities = [_classify_added_ingress(rule, was_public) for rule in _find_added(old_rules, new_rules)]
+    return severities or _classify_not_widened(old_rules, new_rules)
+
+
+def classify_egress(before: Any, after: Any) -> list[Severity]:
+    """Classify the differences between recorded and live egress rules."""
+    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    if _find_added(old_rules, new_rules):
+        return [_build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")]
+    return _classify_not_widened(old_rules, new_rules)
+
+
+def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
+    if not rule.is_public:
+        return _build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+    if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
+        controls = "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4"
+        return _build_severity(
+            "P-SG-ADMIN", SeverityLevel.CRITICAL, "admin port open to the internet", controls
+        )
+    if rule.includes_any_port(_RISKY_PORTS):
+        return _build_severity(
+            "P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet", "EC2.19"
+        )
+    if rule.includes_any_port(_EXTRA_RISKY_PORTS):
+        return _build_severity("P-SG-RISK", SeverityLevel.CRITICAL, "high-risk port open to the internet")
+    if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
+        level = SeverityLevel.MEDIUM if was_public else SeverityLevel.HIGH
+        return _build_severity("P-SG-WEB", level, "service reachable from the internet")
+    return _build_severity("P-SG-OTHER", SeverityLevel.HIGH, "port open to the internet", "EC2.18")
+
+
+def _classify_not_widened(
+    old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]
+) -> list[Severity]:
+    if _find_added(new_rules, old_rules):
+        return [
+            _build_severity("P-SG-WIDE", SeverityLevel.LOW, "stricter than the template: may block clients")
+        ]
+    return [_build_severity("C-TEXT", SeverityLevel.LOW, "metadata only")]
+
+
+def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
+    return [rule for rule in new_rules if not any(other.covers(rule) for other in old_rules)]
+
+
+def _parse_rules(value: Any) -> list[TrafficRule]:
+    entries = value if isinstance(value, list | tuple) else [value]
+    return [
+        TrafficRule.from_properties(rule)
+        for rule in entries
+        if isinstance(rule, Mapping) and not {*rule} <= _METADATA_FIELDS
+    ]
+
+
+def _build_severity(rule: str, level: SeverityLevel, reason: str, controls: str = "") -> Severity:
+    return Severity(level=level, reason=reason, rule=rule, controls=parse_control_ids(controls))

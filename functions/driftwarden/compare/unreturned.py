@@ -1,0 +1,74 @@
+"""Find declared properties that cannot be compared because AWS does not return them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.compare.rules import get_root_context
+from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState, UnreturnedProperty
+
+NOT_RETURNED_REASON: Final = "missing from both the observed baseline and the AWS response"
+
+
+def find_unreturned(record: ResourceState, live: Properties) -> tuple[UnreturnedProperty, ...]:
+    """Return the declared properties that are missing from the AWS response.
+
+    Excludes write-only inputs (passwords, restore sources), create-only properties, and values that AWS omits
+    because they are false or the default.
+
+    Args:
+        record: The resource's entry in the state file.
+        live: Properties read from AWS, in CloudFormation format.
+
+    Returns:
+        The path and reason for each property, sorted by path.
+    """
+    root_context = get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+    reasons = {
+        path: root_context.rules.partly_compared[pattern]
+        for pattern in root_context.rules.partly_compared
+        for path in _expand_pattern(record.properties, pattern, ())
+        if path[0] not in live
+    }
+    baseline = record.observed if record.observed is not None else record.properties
+    for name, value in record.properties.items():
+        alternate = root_context.rules.alternates.get(name, "")
+        if {name, alternate} & (live.keys() | baseline.keys()) or _is_false_or_empty(value):
+            continue
+        prop = root_context.get_child(name)
+        if not (prop.never_read_back or prop.create_only or prop.get_default(record.properties) == value):
+            reasons.setdefault((name,), NOT_RETURNED_REASON)
+    return tuple(
+        UnreturnedProperty(path=path, reason=reason) for path, reason in sorted(reasons.items(), key=str)
+    )
+
+
+def is_deeply_empty(value: Any) -> bool:
+    """Return whether a value is None, empty or UNKNOWN, or contains only such values."""
+    if isinstance(value, Mapping):
+        return all(map(is_deeply_empty, value.values()))
+    if isinstance(value, list):
+        return all(map(is_deeply_empty, value))
+    return value is None or value == "" or value is UNKNOWN
+
+
+def _is_false_or_empty(value: Any) -> bool:
+    return value is False or str(value).lower() == "false" or is_deeply_empty(value)
+
+
+def _expand_pattern(value: Any, pattern: tuple[str, ...], path: Path) -> Iterator[Path]:
+    """Yield the paths that match a pattern and have a value. `*` matches any key or index."""
+    if not pattern:
+        if not _is_false_or_empty(value):
+            yield path
+        return
+    head, *rest = pattern
+    if isinstance(value, Mapping):
+        names = value if head == "*" else [head]
+        for name in names:
+            if name in value:
+                yield from _expand_pattern(value[name], tuple(rest), (*path, name))
+    elif isinstance(value, list) and head == "*":
+        for index, item in enumerate(value):
+            yield from _expand_pattern(item, tuple(rest), (*path, index))

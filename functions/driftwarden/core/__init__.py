@@ -1,0 +1,1 @@
+"""Data model, errors, exit codes, selectors and formatting. Makes no AWS calls."""

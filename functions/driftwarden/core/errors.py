@@ -1,0 +1,176 @@
+"""Driftwarden's exceptions. Every message says what failed, where, and what to do next."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+
+
+class DriftwardenError(Exception):
+    """Base class of expected errors. The message is safe to show after redaction."""
+
+
+class UsageError(DriftwardenError):
+    """The request is invalid, such as an unknown stack or conflicting flags."""
+
+
+class ConfigurationError(DriftwardenError):
+    """A configuration value is missing or invalid."""
+
+
+class RoleNotAssumed(ConfigurationError):
+    """sts:AssumeRole failed."""
+
+
+class StateError(DriftwardenError):
+    """Base class of errors in reading or writing cdkd state."""
+
+
+class StateBucketError(StateError):
+    """The state bucket is missing, denies access, or belongs to another account."""
+
+
+class StateNotFound(StateError):
+    """There is no state record for the stack."""
+
+
+class StateUnreadable(StateError):
+    """The state file exists but is invalid or unsupported."""
+
+
+class StateConflict(StateError):
+    """The state record changed between read and write; nothing was written."""
+
+
+class LockHeld(StateError):
+    """Another deploy, accept or revert holds the stack's lock."""
+
+
+class ReadError(DriftwardenError):
+    """A live resource could not be read.
+
+    `operation` is `service:Operation`, `code` the AWS error code, `action` the IAM action that the
+    operation needs (empty when permission is not the problem).
+    """
+
+    def __init__(self, message: str, *, operation: str = "", code: str = "", action: str = "") -> None:
+        super().__init__(message)
+        self.operation = operation
+        self.code = code
+        self.action = action
+
+
+class UpdateFailed(DriftwardenError):
+    """A write to a resource failed or got no response. `operation` is `service:Operation`."""
+
+    def __init__(self, message: str, *, operation: str = "", code: str = "") -> None:
+        super().__init__(message)
+        self.operation = operation
+        self.code = code
+
+
+class UpdateNotSupported(UpdateFailed):
+    """The change requires replacing the resource."""
+
+
+class UpdateWithheld(UpdateFailed):
+    """A write was blocked because it contained a secret mask or an unresolved reference."""
+
+
+class SecretError(DriftwardenError):
+    """A dynamic reference could not be resolved; the message never holds a secret's value."""
+
+
+class PublishError(DriftwardenError):
+    """A report or an alert could not be delivered."""
+
+
+class GateError(DriftwardenError):
+    """A revert request or a decision was refused; nothing was changed."""
+
+
+class UnknownPlan(GateError):
+    """No approval is pending for the plan."""
+
+
+class PlanMismatch(GateError):
+    """A stored plan does not match its id or belongs to a different stack."""
+
+
+class NotInPlan(GateError):
+    """A decision names a resource that the plan does not revert."""
+
+
+class AlreadyDecided(GateError):
+    """The plan has already been approved or rejected."""
+
+
+class ApprovalExpired(GateError):
+    """The approval deadline has passed."""
+
+
+class UnverifiedInvocationError(GateError):
+    """An approval function's input does not match a Step Functions execution."""
+
+
+class NotAllowed(GateError):
+    """The approver is not authorised, or is also the requester."""
+
+
+class IdentityUnknown(GateError):
+    """CloudTrail has no record yet of who started an execution."""
+
+
+class ServiceUnavailableError(GateError):
+    """A Step Functions request failed. Nothing was changed, so it is safe to retry."""
+
+
+class DeadlineExceededError(GateError):
+    """The invocation has no time for another resource. Progress is saved for the next one."""
+
+
+def summarize_error(error: BaseException) -> str:
+    """Describe an error in a form that is safe to print after redaction.
+
+    Returns:
+        The message of a DriftwardenError. For other errors, only `ClassName at module:line`, because their
+        messages may quote secrets.
+    """
+    if isinstance(error, DriftwardenError):
+        return str(error)
+    locations = list(_iter_frame_locations(error))
+    package_locations = [
+        location for location in locations if location.startswith("driftwarden.")
+    ] or locations
+    return f"{type(error).__name__} at {package_locations[-1]}" if package_locations else type(error).__name__
+
+
+def log_internal_error(log: logging.Logger, message: str, error: BaseException) -> str:
+    """Log the stack locations of an unexpected error and its causes, without any values.
+
+    Args:
+        log: Logger to write to, at INFO level.
+        message: What failed; prefixes each line.
+        error: The exception.
+
+    Returns:
+        The result of `summarize_error`.
+    """
+    cause: BaseException | None = error
+    while cause is not None:
+        log.info(
+            "%s: %s, call stack: %s",
+            message,
+            summarize_error(cause),
+            ", ".join(_iter_frame_locations(cause)) or "none",
+        )
+        cause = cause.__cause__ or (None if cause.__suppress_context__ else cause.__context__)
+    return summarize_error(error)
+
+
+def _iter_frame_locations(error: BaseException) -> Iterator[str]:
+    """Yield `module:line` for each frame, innermost last."""
+    trace = error.__traceback__
+    while trace is not None:
+        yield f"{trace.tb_frame.f_globals.get('__name__')}:{trace.tb_lineno}"
+        trace = trace.tb_next

@@ -1,0 +1,70 @@
+"""Summarizes a property change compactly enough for an SNS message."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.formatting.list_diff import diff_lists
+from driftwarden.core.formatting.truncate import (
+    fits_in_excerpt,
+    format_excerpt,
+    format_excerpt_pair,
+    format_json,
+    shorten,
+)
+
+_MAX_PATH_LENGTH: Final = 255
+_ABSENT_LABEL: Final = "(nothing)"
+
+
+def summarize_change(path: str, sides: Mapping[str, Any], *, max_elements: int) -> dict[str, Any]:
+    """Build a size-limited JSON summary of a change.
+
+    Args:
+        path: Dotted property path.
+        sides: The values under `from` and `to`; an absent side is omitted.
+        max_elements: Maximum number of removed, and of added, list elements.
+
+    Returns:
+        `{path, from, to}`. Long values become JSON excerpts, flagged by `shortened`. Long lists are
+        summarized as `removed` and `added`, with `removedMore` and `addedMore` counting the rest.
+    """
+    entry = {"path": shorten(path, _MAX_PATH_LENGTH)}
+    if all(map(fits_in_excerpt, sides.values())):
+        return {**entry, **sides}
+    before, after = sides.get("from"), sides.get("to")
+    if isinstance(before, list) and isinstance(after, list):
+        removed, added = diff_lists(before, after)
+        if removed or added:
+            return {
+                **entry,
+                **_summarize_elements("removed", removed, max_elements),
+                **_summarize_elements("added", added, max_elements),
+            }
+    formatted = dict(zip(("from", "to"), format_excerpt_pair(before, after), strict=True))
+    return {**entry, "shortened": True, **{name: formatted[name] for name in sides}}
+
+
+def format_change_summary(entry: Mapping[str, Any]) -> Iterator[str]:
+    """Yield indented text lines for a summary from `summarize_change`."""
+    if not {"removed", "added"} & set(entry):
+        yield f"    {entry['path']}: {_format_side(entry, 'from')} -> {_format_side(entry, 'to')}"
+        return
+    yield f"    {entry['path']}:"
+    for sign, name in (("-", "removed"), ("+", "added")):
+        yield from (f"      {sign} {element}" for element in entry.get(name, []))
+        if more := entry.get(f"{name}More"):
+            yield f"      {sign} and {more:,} more"
+
+
+def _summarize_elements(name: str, elements: list[Any], max_elements: int) -> dict[str, Any]:
+    formatted = {name: [format_excerpt(element) for element in elements[:max_elements]]} if elements else {}
+    return {**formatted, **({f"{name}More": more} if (more := len(elements) - max_elements) > 0 else {})}
+
+
+def _format_side(entry: Mapping[str, Any], name: str) -> str:
+    if name not in entry:
+        return _ABSENT_LABEL
+    text: str = entry[name] if "shortened" in entry else format_json(entry[name])
+    return text

@@ -1,0 +1,28 @@
+"""Formats untrusted names from the state bucket for use in messages."""
+
+from __future__ import annotations
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import StackRef
+
+_MAX_KEY_LENGTH = 1024
+
+
+def format_untrusted(value: object, limit: int = 200) -> str:
+    """Convert a value to a string, truncate it to `limit` characters and escape control characters."""
+    text = str(value)
+    return escape_controls(text if len(text) <= limit else f"{text[:limit]}...")
+
+
+def format_stack_name(ref: StackRef) -> str:
+    """Format `name (region)`, or only the name if the region is unknown."""
+    return (
+        f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)})"
+        if ref.region
+        else format_untrusted(ref.name)
+    )
+
+
+def format_s3_uri(bucket: str, key: str = "") -> str:
+    """Format `s3://bucket/key` for display, or `s3://bucket` without a key."""
+    return f"s3://{format_untrusted(bucket)}" + (f"/{format_untrusted(key, _MAX_KEY_LENGTH)}" if key else "")

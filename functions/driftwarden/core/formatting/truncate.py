@@ -1,0 +1,62 @@
+"""Truncates names and values for alerts."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from typing import Any, Final
+
+import orjson
+
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.formatting.sanitize import escape_controls, escape_json
+
+MAX_EXCERPT_LENGTH: Final = 160
+_CONTEXT_LENGTH: Final = 20
+
+
+def shorten(text: str, limit: int) -> str:
+    """Escape control characters and truncate to `limit` characters, appending the length if truncated."""
+    escaped = escape_controls(text[: 2 * limit])
+    if len(text) <= limit and len(escaped) <= limit:
+        return escaped
+    return f"{escaped[:limit]}... ({len(text):,} characters)"
+
+
+def format_json(value: Any) -> str:
+    """Format a value as compact JSON."""
+    return dumps(value).decode()
+
+
+def fits_in_excerpt(value: Any) -> bool:
+    """Return whether a value's JSON is short enough to show without truncation."""
+    raw = _dump_unescaped(value)
+    return len(raw) <= MAX_EXCERPT_LENGTH and len(escape_json(raw)) <= MAX_EXCERPT_LENGTH
+
+
+def format_excerpt(value: Any) -> str:
+    """Format a value as JSON, truncated to `MAX_EXCERPT_LENGTH` characters."""
+    return _truncate(_dump_unescaped(value), 0)
+
+
+def format_excerpt_pair(before: Any, after: Any) -> tuple[str, str]:
+    """Format two values as truncated JSON, starting shortly before their first difference."""
+    texts = _dump_unescaped(before), _dump_unescaped(after)
+    lengths = range(min(map(len, texts)) + 1)
+    common_length = bisect_left(lengths, True, key=lambda length: texts[0][:length] != texts[1][:length]) - 1
+    start = max(common_length - _CONTEXT_LENGTH, 0)
+    return _truncate(texts[0], start), _truncate(texts[1], start)
+
+
+def _dump_unescaped(value: Any) -> str:
+    """Serialize without escaping, which takes seconds for large values and is done after truncation."""
+    return orjson.dumps(to_json_value(value)).decode()
+
+
+def _truncate(raw: str, start: int) -> str:
+    start = max(min(start, len(raw) - MAX_EXCERPT_LENGTH), 0)
+    piece = escape_json(raw[start : start + MAX_EXCERPT_LENGTH])[:MAX_EXCERPT_LENGTH]
+    if len(raw) <= MAX_EXCERPT_LENGTH and piece == raw:
+        return raw
+    prefix = "..." if start else ""
+    suffix = "..." if start + MAX_EXCERPT_LENGTH < len(raw) else ""
+    return f"{prefix}{piece}{suffix} ({len(raw):,} characters)"

@@ -1,0 +1,39 @@
+"""Pydantic base classes for Driftwarden's JSON documents and events.
+
+Scanner modules that define models avoid `from __future__ import annotations`, because Pydantic would compile
+each string annotation on every cold start.
+"""
+
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict
+from pydantic.alias_generators import to_camel
+
+from driftwarden.core.formatting.safe_json import dumps
+
+
+class JsonModel(BaseModel):
+    """An immutable model with camelCase JSON keys that rejects unknown fields."""
+
+    # Defer schema building: most models are only validated as part of another model.
+    model_config = ConfigDict(
+        frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True, defer_build=True
+    )
+
+
+class LenientModel(JsonModel):
+    """A model that ignores unknown fields, for documents that a newer version may have written."""
+
+    model_config = ConfigDict(extra="ignore")
+
+
+class StoredModel(JsonModel):
+    """A model that omits unset fields, so adding a field does not change the JSON of older documents."""
+
+    def to_json_bytes(self) -> bytes:
+        """Serialize to indented UTF-8 JSON."""
+        return dumps(self.to_dict(), indent=True)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the fields that are set as JSON values with camelCase keys."""
+        return self.model_dump(mode="json", by_alias=True, exclude_unset=True)

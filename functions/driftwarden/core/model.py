@@ -1,0 +1,315 @@
+"""Immutable values passed through the pipeline: state -> read -> compare -> report."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import Enum, StrEnum
+from typing import Any, Final, TypeAlias
+
+Path: TypeAlias = tuple[str | int, ...]
+"""A property path, as map keys and list indexes."""
+
+Properties: TypeAlias = Mapping[str, Any]
+
+
+class Marker(Enum):
+    """Sentinels that are distinct from every JSON value."""
+
+    ABSENT = "absent"
+    UNKNOWN = "unknown"
+
+    def __repr__(self) -> str:
+        return f"<{self.value}>"
+
+
+ABSENT: Final = Marker.ABSENT
+"""The property has no value."""
+
+UNKNOWN: Final = Marker.UNKNOWN
+"""A value that is unresolved in a baseline, or that AWS hides from the caller. Matches any value."""
+
+
+class SecretText(str):
+    """A resolved secret inside a baseline. Compares as text; no repr or format string shows it."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return "'***'"
+
+    def __str__(self) -> str:
+        return "***"
+
+    def __format__(self, spec: str) -> str:
+        return "***"
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class StackRef:
+    """Identifies a stack within one state bucket."""
+
+    name: str
+    region: str
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class StackId:
+    """Identifies a stack across accounts, in reports, histories, snapshots and metrics."""
+
+    account: str
+    region: str
+    name: str
+
+    @classmethod
+    def from_ref(cls, ref: StackRef, account: str) -> StackId:
+        """Qualify a stack reference with its account id."""
+        return cls(account=account, region=ref.region, name=ref.name)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceState:
+    """One resource in cdkd state. `dependencies` are the logical ids that it depends on."""
+
+    logical_id: str
+    resource_type: str
+    physical_id: str
+    properties: Properties
+    observed: Properties | None = None
+    attributes: Properties = field(default_factory=dict)
+    provisioned_by: str = "sdk"
+    baseline_refused: bool = False
+    no_echo_leaves: tuple[Path, ...] = ()
+    dependencies: tuple[str, ...] = ()
+
+    @property
+    def baseline(self) -> Properties:
+        """The expected properties: those observed after the deploy, or else the template's."""
+        return self.properties if self.observed is None else self.observed
+
+
+class Outcome(StrEnum):
+    """The scan result for a resource. Values are the group names in the JSON report."""
+
+    DRIFTED = "drifted"
+    DELETED = "deleted"
+    CLEAN = "clean"
+    NOT_SUPPORTED = "notSupported"
+    SKIPPED = "skipped"
+    NOT_COMPARED = "notCompared"
+
+
+class NotComparedCause(StrEnum):
+    """Why a resource was not fully compared."""
+
+    REFUSED = "refused"
+    UNRESOLVED_TOKEN = "unresolvedToken"  # noqa: S105 - a cause, not a credential
+    READ_FAILED = "readFailed"
+    BASELINE_REFUSED = "baselineRefused"
+    UNREADABLE_RECORD = "unreadableRecord"
+    UNREADABLE_MAP = "unreadableMap"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnreadableRow:
+    """An invalid entry in the state's `resources` map."""
+
+    logical_id: str
+    resource_type: str
+    cause: NotComparedCause
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StateOrigin:
+    """The S3 object from which a state was loaded."""
+
+    bucket: str
+    key: str
+    etag: str
+    version_id: str | None = None
+    last_modified: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackState:
+    """One stack's cdkd state.
+
+    `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
+    a secret reference without a region ambiguous.
+    """
+
+    ref: StackRef
+    version: int
+    records: Mapping[str, ResourceState]
+    origin: StateOrigin
+    unreadable: tuple[UnreadableRow, ...] = ()
+    parent: StackRef | None = None
+    foreign_regions: frozenset[str] = frozenset()
+    warnings: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class LiveResource:
+    """Read result: the resource exists, with `properties` in CloudFormation shape."""
+
+    properties: Properties
+
+
+@dataclass(frozen=True, slots=True)
+class DeletedResource:
+    """Read result: AWS confirmed that the resource does not exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnsupportedResource:
+    """Read result: no reader supports the resource."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReadFailure:
+    """Read result: the read failed. `empty_response` marks a success response without the resource."""
+
+    reason: str
+    operation: str = ""
+    code: str = ""
+    action: str = ""
+    empty_response: bool = False
+
+
+ReadResult: TypeAlias = LiveResource | DeletedResource | UnsupportedResource | ReadFailure
+
+
+class SeverityLevel(StrEnum):
+    """The severity of a finding.
+
+    Attributes:
+        CRITICAL: Public access or full control is granted.
+        HIGH: A protection is disabled or access is broader.
+        MEDIUM: Behaviour, availability or auditing is affected.
+        LOW: The change is cosmetic or stricter than the template.
+    """
+
+    CRITICAL = "critical"
+    HIGH = "high"
+    MEDIUM = "medium"
+    LOW = "low"
+
+    @property
+    def rank(self) -> int:
+        """Sort order; 0 is the most severe."""
+        return _LEVELS.index(self)
+
+    def is_at_least(self, other: SeverityLevel) -> bool:
+        """Return whether this level is at least as severe as `other`."""
+        return self.rank <= other.rank
+
+
+_LEVELS: Final = tuple(SeverityLevel)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Severity:
+    """A severity level and the rule that assigned it.
+
+    `controls` are Security Hub and CIS control ids. `reason` never contains a property value.
+    """
+
+    level: SeverityLevel
+    reason: str
+    rule: str
+    controls: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Change:
+    """A difference at one path. A missing side is ABSENT; equality ignores `severity`."""
+
+    path: Path
+    state: Any = ABSENT
+    aws: Any = ABSENT
+    severity: Severity | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IgnoredChange:
+    """A change suppressed by an ignore rule, with the rule's reason."""
+
+    change: Change
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnreturnedProperty:
+    """A declared property that no read returns, and why."""
+
+    path: Path
+    reason: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SnapshotChange:
+    """A property outside the baseline that changed after the snapshot at `since` (ISO 8601, UTC)."""
+
+    path: Path
+    since: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Finding:
+    """The scan result for one resource.
+
+    Attributes:
+        cause: Set if the comparison was incomplete, even for a drifted resource.
+        appeared: Undeclared values that were empty after the deploy and that no sibling resource or AWS
+            default explains.
+        snapshot_changes: Changes detected only by comparison with a snapshot.
+        deletion: Severity of the deletion, for a deleted resource.
+        potential_severity: Potential severity of drift in what was not compared.
+    """
+
+    logical_id: str
+    resource_type: str
+    outcome: Outcome
+    changes: tuple[Change, ...] = ()
+    cause: NotComparedCause | None = None
+    reason: str = ""
+    references_unresolved: bool = False
+    masked: tuple[Path, ...] = ()
+    unreturned: tuple[UnreturnedProperty, ...] = ()
+    appeared: tuple[Change, ...] = ()
+    ignored: tuple[IgnoredChange, ...] = ()
+    snapshot_changes: tuple[SnapshotChange, ...] = ()
+    deletion: Severity | None = field(default=None, compare=False)
+    potential_severity: SeverityLevel | None = field(default=None, compare=False)
+
+    @property
+    def level(self) -> SeverityLevel | None:
+        """The highest severity, or None if nothing was found or classified."""
+        severities = [self.deletion, *(change.severity for change in (*self.changes, *self.appeared))]
+        return min(
+            (severity.level for severity in severities if severity),
+            key=lambda level: level.rank,
+            default=None,
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackReport:
+    """The findings for one stack, sorted by logical id.
+
+    Attributes:
+        during_deployment: Evidence that a deployment overlapped the scan, or "".
+        snapshot_reset: The previous snapshot could not be used.
+        account: Account id; set only when reporting on several accounts.
+    """
+
+    ref: StackRef
+    findings: tuple[Finding, ...]
+    origin: StateOrigin | None = None
+    warnings: tuple[str, ...] = ()
+    during_deployment: str = ""
+    snapshot_reset: bool = False
+    account: str = ""

@@ -1,0 +1,98 @@
+"""Select resources or property paths to scan, accept or revert."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.ignore_rules import parse_property_path
+from driftwarden.core.model import Change, Finding, IgnoredChange, Outcome, Path
+
+NOT_SELECTED: Final = "not selected"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceSelector:
+    """Selected paths by logical id. No paths selects the whole resource; no ids selects all resources."""
+
+    paths: Mapping[str, tuple[Path, ...]] = field(default_factory=dict)
+
+    @classmethod
+    def parse(cls, texts: Iterable[str]) -> ResourceSelector:
+        """Parse `LOGICAL_ID` and `LOGICAL_ID:PATH` arguments. Raises UsageError for any other form."""
+        selected: dict[str, tuple[Path, ...]] = {}
+        whole: set[str] = set()
+        for text in texts:
+            name, colon, path = text.partition(":")
+            if not name or (colon and not path):
+                raise UsageError(f"{text!r} is not a valid selector: use LOGICAL_ID or LOGICAL_ID:PATH.")
+            if not colon:
+                whole.add(name)
+            selected[name] = (*selected.get(name, ()), *([parse_path_argument(path)] if colon else []))
+        return cls(paths={name: () if name in whole else paths for name, paths in selected.items()})
+
+    def __bool__(self) -> bool:
+        return bool(self.paths)
+
+    def includes(self, logical_id: str) -> bool:
+        """Return whether any part of a resource is selected."""
+        return not self.paths or logical_id in self.paths
+
+    def covers(self, logical_id: str, path: Path) -> bool:
+        """Return whether a path or one of its ancestors is selected."""
+        if not self.paths:
+            return True
+        selected = self.paths.get(logical_id)
+        return selected is not None and (
+            not selected or any(path[: len(prefix)] == prefix for prefix in selected)
+        )
+
+    def filter_finding(self, finding: Finding) -> Finding:
+        """Move a finding's unselected changes to `ignored`, so that remediation skips them."""
+        unselected = [
+            IgnoredChange(change=change, reason=NOT_SELECTED)
+            for change in (*finding.changes, *finding.appeared)
+            if not self.covers(finding.logical_id, change.path)
+        ]
+        if not unselected:
+            return finding
+        changes = self._filter_changes(finding, finding.changes)
+        outcome = finding.outcome
+        if outcome is Outcome.DRIFTED and not changes:
+            outcome = Outcome.CLEAN if finding.cause is None else Outcome.NOT_COMPARED
+        return replace(
+            finding,
+            outcome=outcome,
+            changes=changes,
+            appeared=self._filter_changes(finding, finding.appeared),
+            ignored=(*finding.ignored, *unselected),
+        )
+
+    def describe_unmatched(self, findings: Iterable[Finding]) -> Iterator[str]:
+        """Yield a message for each selected path without a change, suggesting a changed ancestor."""
+        for finding in findings:
+            differing = [change.path for change in (*finding.changes, *finding.appeared)]
+            differing += [entry.change.path for entry in finding.ignored]
+            for path in self.paths.get(finding.logical_id, ()):
+                if any(changed[: len(path)] == path for changed in differing):
+                    continue
+                parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]
+                hint = f"; the change is reported at {parents[0]}: select that path" if parents else ""
+                yield f"nothing differs at {finding.logical_id}:{format_path(path)}{hint}"
+
+    def _filter_changes(self, finding: Finding, changes: Iterable[Change]) -> tuple[Change, ...]:
+        return tuple(change for change in changes if self.covers(finding.logical_id, change.path))
+
+
+SELECT_ALL: Final = ResourceSelector()
+
+
+def parse_path_argument(text: str) -> Path:
+    """Parse a property path in report notation. Raises UsageError if it is invalid."""
+    path = parse_property_path(text)
+    if not path:
+        raise UsageError(f"The path {text!r} is invalid; quote segments that contain dots or brackets.")
+    return path

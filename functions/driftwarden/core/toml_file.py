@@ -1,0 +1,78 @@
+"""Loading of TOML configuration, with errors that give the file, line and key."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from pathlib import Path
+from typing import Any, TypeVar
+
+from pydantic import BaseModel, ValidationError
+
+from driftwarden.core.errors import ConfigurationError
+
+M = TypeVar("M", bound=BaseModel)
+
+
+def read_toml(path: Path, model: type[M], *, example: str) -> M:
+    """Read a TOML file and validate it against a model.
+
+    Args:
+        path: The file to read.
+        model: Pydantic model. Its validators receive the file's directory as `context["folder"]`.
+        example: Path of an example file to mention in errors.
+
+    Raises:
+        ConfigurationError: The file is unreadable or invalid. The message has one line per problem.
+    """
+    try:
+        text = path.read_text(encoding="utf-8")
+    except OSError as error:
+        raise ConfigurationError(f"{path}: {error.strerror}. Copy {example} there and edit it.") from error
+    try:
+        values = tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        raise ConfigurationError(f"{path}: not valid TOML: {error}") from error
+    try:
+        return model.model_validate(values, context={"folder": path.parent})
+    except ValidationError as error:
+        raise ConfigurationError(_format_errors(path, text, error, example)) from error
+
+
+def _format_errors(path: Path, text: str, error: ValidationError, example: str) -> str:
+    messages = []
+    for detail in error.errors(include_url=False):
+        key = ".".join(str(part) for part in detail["loc"])
+        reason = _describe_error(detail["type"], detail["msg"], detail.get("ctx", {}), example)
+        messages.append(": ".join(filter(None, (f"{path}:{_find_line(text, detail['loc'])}", key, reason))))
+    return "\n".join(messages)
+
+
+def _describe_error(kind: str, message: str, context: dict[str, Any], example: str) -> str:
+    if kind == "extra_forbidden":
+        return f"no such setting; {example} shows all of them"
+    if kind == "string_pattern_mismatch":
+        return f"invalid value; expected the form {context['pattern']}"
+    return message.removeprefix("Value error, ")
+
+
+def _find_line(text: str, loc: tuple[int | str, ...]) -> int:
+    """Return the line number of the key at `loc`, or of its table, or 1.
+
+    tomllib keeps no positions, so this searches for headers and keys at the start of a line.
+    """
+    table, rest = str(loc[0]) if loc else "", loc[1:]
+    nth = 0
+    if rest and isinstance(rest[0], int):
+        nth, rest = rest[0], rest[1:]
+    key = str(rest[0]) if rest else ""
+    best_line, seen, inside = 1, -1, False
+    for number, line in enumerate(text.splitlines(), start=1):
+        header = re.match(r"\s*\[\[?\s*([\w.-]+)\s*\]", line)
+        if header:
+            seen += header[1] == table
+            inside = header[1] == table and seen == nth
+            best_line = number if inside else best_line
+        elif key and inside and re.match(rf"\s*[\"']?{re.escape(key)}[\"']?\s*=", line):
+            return number
+    return best_line

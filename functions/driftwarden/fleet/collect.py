@@ -1,0 +1,88 @@
+"""Collection of fleet report data: stored scan results, and unwatched buckets and accounts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from typing import Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.core.model import StackId
+from driftwarden.fleet.report import (
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+    build_row_from_history,
+    build_row_from_report,
+)
+from driftwarden.reports.history.store import load_history
+from driftwarden.reports.storage.keys import HISTORIES, LATEST
+from driftwarden.reports.storage.latest import load_latest_report
+from driftwarden.reports.storage.s3 import ReportSource
+
+_MAX_WORKERS: Final = 16
+_STATE_BUCKET_PREFIX: Final = "cdkd-state-"
+"""Prefix of cdkd's default state bucket names."""
+
+
+def collect_stack_rows(
+    reports: ReportSource, now: datetime, get_owner: Callable[[StackId], str] = lambda _: ""
+) -> Iterator[StackRow]:
+    """Yield a row for every stack that has a stored report or finding history.
+
+    Raises:
+        PublishError: The report storage could not be read.
+    """
+
+    def load_row(stack: StackId) -> StackRow | None:
+        history, last = load_history(reports, stack).history, load_latest_report(reports, stack)
+        if history.updated_at:
+            return build_row_from_history(history, last, now=now, owner=get_owner(stack))
+        return build_row_from_report(last, now=now, owner=get_owner(stack)) if last else None
+
+    stacks = sorted({*reports.list_stacks(HISTORIES), *reports.list_stacks(LATEST)})
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        yield from filter(None, pool.map(load_row, stacks))
+
+
+def find_unwatched_buckets(
+    clients: Clients, watched: Collection[str]
+) -> Iterator[UnwatchedItem | UnreadableSource]:
+    """Yield the account's `cdkd-state-*` buckets that are not in `watched`.
+
+    If ListBuckets fails, yield one UnreadableSource instead.
+    """
+    account = clients.account_id
+    try:
+        names = [bucket["Name"] for bucket in clients.retrying_client("s3").list_buckets()["Buckets"]]
+    except (BotoCoreError, ClientError) as error:
+        yield UnreadableSource(
+            place=f"the list of buckets of account {account}", reason=format_aws_error(error)
+        )
+        return
+    for name in names:
+        if name.startswith(_STATE_BUCKET_PREFIX) and name not in watched:
+            yield UnwatchedItem(kind="bucket", account=account, name=name)
+
+
+def find_unwatched_accounts(
+    clients: Clients, watched: Collection[str]
+) -> Iterator[UnwatchedItem | UnreadableSource]:
+    """Yield the organization's active accounts whose ids are not in `watched`.
+
+    Yield nothing outside an organization, and one UnreadableSource if ListAccounts otherwise fails.
+    """
+    try:
+        pages = clients.get_paginator("organizations", "list_accounts").paginate()
+        accounts = [account for page in pages for account in page["Accounts"]]
+    except (BotoCoreError, ClientError) as error:
+        if get_error_code(error) != "AWSOrganizationsNotInUseException":
+            yield UnreadableSource(place="the accounts of the organization", reason=format_aws_error(error))
+        return
+    for account in accounts:
+        if account["Status"] == "ACTIVE" and account["Id"] not in watched:
+            yield UnwatchedItem(kind="account", account=account["Id"], name=account["Name"])

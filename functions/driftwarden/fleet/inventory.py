@@ -1,0 +1,193 @@
+"""Discovery of a fleet's stacks, and comparison with the previous run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain, zip_longest
+from typing import Final, TypeAlias
+
+from pydantic import Field
+
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.json_model import LenientModel
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.fleet.sources import StateSource
+
+_MAX_WORKERS: Final = 16
+
+StackLister: TypeAlias = Callable[[StateSource], Sequence[StackRef]]
+"""Lists the stacks in a state source, or raises DriftwardenError."""
+
+
+class FleetMember(LenientModel):
+    """A stack in a fleet and the location of its state."""
+
+    account: str
+    region: str
+    stack: str
+    role_arn: str
+    state_bucket: str | None = None
+    state_prefix: str
+    owner: str = ""
+
+    @property
+    def stack_id(self) -> StackId:
+        """The stack's account, region and name."""
+        return StackId(account=self.account, region=self.region, name=self.stack)
+
+    @property
+    def source_key(self) -> tuple[str, str | None, str]:
+        """The role, bucket and prefix that identify the stack's state source."""
+        return self.role_arn, self.state_bucket, self.state_prefix
+
+
+class DiscoveryFailure(LenientModel):
+    """An account, bucket or state file that discovery could not use, and the reason."""
+
+    place: str
+    reason: str
+
+
+class StackInventory(LenientModel):
+    """The stacks of a fleet. Known stacks are retained while their source is unreadable."""
+
+    fleet: str
+    members: list[FleetMember] = Field(default=[])
+    gaps: list[DiscoveryFailure] = Field(default=[])
+
+    def to_json_bytes(self) -> bytes:
+        """Serialize as compact JSON, omitting default values."""
+        return dumps(self.model_dump(by_alias=True, exclude_defaults=True, mode="json")) + b"\n"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _SourceListing:
+    """The stacks in one state source. `was_read` is false if listing failed."""
+
+    members: tuple[FleetMember, ...] = ()
+    failures: tuple[DiscoveryFailure, ...] = ()
+    was_read: bool = True
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InventoryChanges:
+    """A new inventory and its differences from the previous one. `discovered` lists the stacks to scan."""
+
+    inventory: StackInventory
+    discovered: tuple[FleetMember, ...]
+    new: tuple[StackId, ...]
+    removed: tuple[StackId, ...]
+    new_failures: tuple[DiscoveryFailure, ...]
+
+    @property
+    def needs_notification(self) -> bool:
+        """Whether stacks were removed or new failures occurred. New stacks need no notification."""
+        return bool(self.removed or self.new_failures)
+
+
+def refresh_inventory(
+    fleet: str,
+    sources: Sequence[StateSource],
+    list_stacks: StackLister,
+    previous: StackInventory,
+    *,
+    redact: Callable[[str], str] = str,
+) -> InventoryChanges:
+    """List all state sources concurrently and compare the result with the previous inventory.
+
+    Args:
+        fleet: Name of the fleet.
+        sources: State sources, each with a role ARN.
+        list_stacks: Lists one source. If it fails, that source's previous stacks are retained.
+        previous: Inventory of the previous run.
+        redact: Applied to error messages.
+    """
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        listings = list(pool.map(partial(_list_source, list_stacks, redact), sources))
+    members: dict[StackId, FleetMember] = {}
+    failures = [failure for listing in listings for failure in listing.failures]
+    for member in chain.from_iterable(listing.members for listing in listings):
+        first = members.setdefault(member.stack_id, member)
+        if first is not member:
+            failures.append(_build_duplicate_failure(first, member))
+    unread = {
+        _get_source_key(source)
+        for source, listing in zip(sources, listings, strict=True)
+        if not listing.was_read
+    }
+    retained = [
+        member
+        for member in previous.members
+        if member.source_key in unread and member.stack_id not in members
+    ]
+    inventory = StackInventory(fleet=fleet, members=[*members.values(), *retained], gaps=failures)
+    known = {member.stack_id for member in previous.members}
+    already_reported = {failure.place for failure in previous.gaps}
+    return InventoryChanges(
+        inventory=inventory,
+        discovered=tuple(members.values()),
+        new=tuple(sorted(members.keys() - known)),
+        removed=tuple(sorted(known - {member.stack_id for member in inventory.members})),
+        new_failures=tuple(failure for failure in failures if failure.place not in already_reported),
+    )
+
+
+def interleave_members(members: Iterable[FleetMember]) -> Iterator[FleetMember]:
+    """Order stacks round-robin by account and region, so that concurrent scans share few API quotas."""
+    groups: dict[tuple[str, str], list[FleetMember]] = {}
+    for member in members:
+        groups.setdefault((member.account, member.region), []).append(member)
+    rounds = chain.from_iterable(zip_longest(*groups.values()))
+    return (member for member in rounds if member is not None)
+
+
+def _list_source(
+    list_stacks: StackLister, redact: Callable[[str], str], source: StateSource
+) -> _SourceListing:
+    try:
+        refs = [ref for ref in list_stacks(source) if source.includes(ref)]
+    except DriftwardenError as error:
+        return _SourceListing(
+            failures=(DiscoveryFailure(place=str(source), reason=redact(str(error))),), was_read=False
+        )
+    return _SourceListing(
+        members=tuple(_build_member(source, ref) for ref in refs if ref.region),
+        failures=tuple(_build_missing_region_failure(source, ref) for ref in refs if not ref.region),
+    )
+
+
+def _get_source_key(source: StateSource) -> tuple[str | None, str | None, str]:
+    return source.role_arn, source.state_bucket, source.state_prefix
+
+
+def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
+    role = source.role_arn or ""
+    return FleetMember(
+        account=role.split(":")[4],
+        region=ref.region,
+        stack=ref.name,
+        role_arn=role,
+        state_bucket=source.state_bucket,
+        state_prefix=source.state_prefix,
+        owner=source.get_owner(ref.name),
+    )
+
+
+def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
+    return DiscoveryFailure(
+        place=f"{source}, stack {ref.name}", reason="Its record names no region. Deploy the stack again."
+    )
+
+
+def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> DiscoveryFailure:
+    locations = (
+        f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
+    )
+    return DiscoveryFailure(
+        place=f"stack {second.stack} in {second.region} of account {second.account}",
+        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; exclude the other.",
+    )

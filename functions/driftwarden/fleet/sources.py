@@ -1,0 +1,208 @@
+"""State sources, from the `[[fleets]]` and `[[stacks]]` tables of a configuration file.
+
+    [[fleets]]
+    name = "shops"                          # used in messages; every key is optional
+    role_arns = ["arn:aws:iam::444455556666:role/driftwarden-reader"]   # one state bucket each
+    profile = "hub"                         # profile that the CLI uses to assume those roles
+    state_bucket = "states"                 # `cdkd-state-{account}` when left out
+    state_prefix = "cdkd"
+    regions = ["eu-*"]
+    include = ["Shop-*"]
+    exclude = ["*-preview"]
+    owner = "team-shop"
+    owners = { "Shop-pay*" = "team-payments" }   # the first pattern that matches wins over `owner`
+    # Used only by the deployment:
+    schedule = "rate(1 day)"
+    scans_at_once = 20
+    tolerated_failures = 25                 # percent; above this, the run stops until it is redriven
+    digest = true                           # one alert per run and owner, instead of one per stack
+    attribution = true                      # and `security_hub`, `event_bus`, `chat`, as for a single stack
+
+Only the name, region, role and state location are read from `[[stacks]]` tables.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from itertools import product
+from pathlib import Path
+from typing import Annotated, Any, Final, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+
+from driftwarden.core.model import StackRef
+from driftwarden.core.toml_file import read_toml
+
+EXAMPLE_PATH: Final = "infra/examples/fleets.toml"
+
+RoleArn = Annotated[str, StringConstraints(pattern=r"^arn:aws[a-z-]*:iam::\d{12}:role/[\w+=,.@/-]+$")]
+ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
+
+
+class FleetDefinition(BaseModel):
+    """A `[[fleets]]` table: stacks that are discovered by listing state buckets."""
+
+    model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
+
+    name: str = ""
+    profile: ShortString | None = None
+    role_arns: list[RoleArn] = []
+    state_bucket: ShortString | None = None
+    state_prefix: ShortString | None = None
+    regions: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    include: Annotated[list[ShortString], Field(min_length=1)] = ["*"]
+    exclude: list[ShortString] = []
+    owner: str = ""
+    owners: dict[ShortString, ShortString] = {}
+    undeclared: Literal["report", "drift", "ignore"] | None = None
+    schedule: ShortString | None = None
+    timezone: ShortString | None = None
+    scans_at_once: int = Field(default=20, ge=1, le=1000)
+    tolerated_failures: int = Field(default=25, ge=0, le=100)
+    shard_resources: int = Field(default=3000, ge=100)
+    attribution: bool = False
+    security_hub: bool = False
+    event_bus: ShortString | None = None
+    chat: bool = False
+    digest: bool = False
+
+
+DEPLOYMENT_ONLY_KEYS: Final = frozenset(
+    {
+        "attribution",
+        "chat",
+        "digest",
+        "event_bus",
+        "schedule",
+        "scans_at_once",
+        "security_hub",
+        "shard_resources",
+        "timezone",
+        "tolerated_failures",
+        "undeclared",
+    }
+)
+"""Keys that only the deployment uses. The CLI has its own options for them."""
+
+
+class _StateLocation(BaseModel):
+    # The deployment checks the whole table.
+    model_config = ConfigDict(extra="ignore", frozen=True, strict=True, defer_build=True)
+
+    state_bucket: ShortString | None = None
+    state_prefix: ShortString | None = None
+
+
+class _ListedStack(_StateLocation):
+    name: ShortString
+    region: ShortString
+    role_arn: RoleArn | None = None
+
+
+class _ConfigFile(BaseModel):
+    defaults: _StateLocation = _StateLocation()
+    fleets: list[FleetDefinition] = []
+    stacks: list[_ListedStack] = []
+
+    @model_validator(mode="after")
+    def _require_stacks(self) -> _ConfigFile:
+        if not self.fleets and not self.stacks:
+            raise ValueError(f"names no stacks: write [[fleets]] tables as in {EXAMPLE_PATH}")
+        return self
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StateSource:
+    """A state bucket, the credentials to read it, and a filter on its stacks.
+
+    Attributes:
+        include: `(name, region)` glob pairs.
+        exclude: Name globs.
+        owners: `(name glob, owner)` pairs. The first match wins.
+    """
+
+    fleet: str = ""
+    profile: str | None = None
+    role_arn: str | None = None
+    state_bucket: str | None = None
+    state_prefix: str
+    include: tuple[tuple[str, str], ...]
+    exclude: tuple[str, ...] = ()
+    owners: tuple[tuple[str, str], ...] = ()
+
+    def __str__(self) -> str:
+        parts = (
+            f"fleet {self.fleet}" if self.fleet else "",
+            f"profile {self.profile}" if self.profile else "",
+            f"role {self.role_arn}" if self.role_arn else "",
+            f"bucket {self.state_bucket}" if self.state_bucket else "",
+        )
+        return ", ".join(filter(None, parts)) or "the caller's own account"
+
+    def includes(self, ref: StackRef) -> bool:
+        """Return whether the stack passes the filter. Legacy state without a region matches any region."""
+        return any(_matches(ref, pair) for pair in self.include) and not any(
+            fnmatchcase(ref.name, pattern) for pattern in self.exclude
+        )
+
+    def get_owner(self, name: str) -> str:
+        """Return the stack's configured owner, or an empty string."""
+        return next((owner for pattern, owner in self.owners if fnmatchcase(name, pattern)), "")
+
+
+def find_unmatched_patterns(listings: Iterable[tuple[StateSource, Sequence[StackRef]]]) -> list[str]:
+    """Return the include patterns, other than `*`, that match no stack in any source that uses them."""
+    hits: dict[tuple[str, str], bool] = {}
+    for source, refs in listings:
+        for pair in source.include:
+            hits[pair] = hits.get(pair, False) or any(_matches(ref, pair) for ref in refs)
+    return [name for (name, _), hit in hits.items() if not hit and name != "*"]
+
+
+def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
+    name, region = patterns
+    return fnmatchcase(ref.name, name) and (not ref.region or fnmatchcase(ref.region, region))
+
+
+def read_sources(path: Path) -> list[StateSource]:
+    """Read the state sources of a TOML file: fleets first, then listed stacks.
+
+    Raises:
+        ConfigurationError: The file is unreadable or invalid.
+    """
+    file = read_toml(path, _ConfigFile, example=EXAMPLE_PATH)
+    return [*_iter_fleet_sources(file), *_iter_stack_sources(file)]
+
+
+def build_fleet_sources(fleet: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[StateSource]:
+    """Return one state source per role, from validated `[[fleets]]` and `[defaults]` tables."""
+    return [*_iter_fleet_sources(_ConfigFile.model_validate({"defaults": defaults, "fleets": [fleet]}))]
+
+
+def _iter_fleet_sources(file: _ConfigFile) -> Iterator[StateSource]:
+    for fleet in file.fleets:
+        role_arns: list[str | None] = [*fleet.role_arns] or [None]
+        for role_arn in role_arns:
+            yield StateSource(
+                fleet=fleet.name,
+                profile=fleet.profile,
+                role_arn=role_arn,
+                state_bucket=fleet.state_bucket or file.defaults.state_bucket,
+                state_prefix=fleet.state_prefix or file.defaults.state_prefix or "cdkd",
+                include=tuple(product(fleet.include, fleet.regions)),
+                exclude=tuple(fleet.exclude),
+                owners=(*fleet.owners.items(), *([("*", fleet.owner)] if fleet.owner else [])),
+            )
+
+
+def _iter_stack_sources(file: _ConfigFile) -> Iterator[StateSource]:
+    """Group the listed stacks by role, bucket and prefix."""
+    stacks_by_source: dict[tuple[str | None, str | None, str], list[tuple[str, str]]] = {}
+    for stack in file.stacks:
+        bucket = stack.state_bucket or file.defaults.state_bucket
+        prefix = stack.state_prefix or file.defaults.state_prefix or "cdkd"
+        stacks_by_source.setdefault((stack.role_arn, bucket, prefix), []).append((stack.name, stack.region))
+    for (role_arn, bucket, prefix), include in stacks_by_source.items():
+        yield StateSource(role_arn=role_arn, state_bucket=bucket, state_prefix=prefix, include=tuple(include))

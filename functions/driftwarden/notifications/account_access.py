@@ -1,0 +1,91 @@
+"""Sends one alert per account, instead of one per stack, when its role cannot be assumed.
+
+A conditional write to the reports bucket decides which of several concurrent scans sends the alert.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+from pydantic import ValidationError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.json_model import LenientModel
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.notifications.sinks.sns import publish_alert
+from driftwarden.reports.storage.conditional import delete_if_unchanged, get_versioned, put_if_unchanged
+from driftwarden.reports.storage.keys import build_account_key
+from driftwarden.reports.storage.s3 import ReportBucket
+
+REMINDER_INTERVAL: Final = timedelta(days=1)
+_MAX_TEXT_LENGTH: Final = 1_200
+
+
+class _AlertMarker(LenientModel):
+    told_at: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AccountAccessTracker:
+    """Alerts when a cross-account scan role stops or starts working. Methods raise `PublishError`."""
+
+    clients: Clients
+    bucket: ReportBucket
+    topic_arn: str
+    role_arn: str
+
+    def report_inaccessible(self, reason: str, now: datetime) -> None:
+        """Alert that the role cannot be assumed, at most once a day. `reason` must already be redacted."""
+        key = build_account_key(self.role_arn)
+        stored = get_versioned(self.bucket, key)
+        if stored.body and now - _parse_alert_time(stored.body, now) < REMINDER_INTERVAL:
+            return
+        marker = _AlertMarker(told_at=format_timestamp(now)).model_dump(by_alias=True)
+        if not put_if_unchanged(self.bucket, key, dumps(marker), stored.etag):
+            return
+        try:
+            self._publish("its stacks cannot be scanned", shorten(reason, _MAX_TEXT_LENGTH), "new")
+        except PublishError:
+            # The marker would otherwise suppress an alert that was never sent.
+            delete_if_unchanged(self.bucket, key, None)
+            raise
+
+    def report_accessible(self) -> None:
+        """Publish a recovery alert if the role was previously reported as inaccessible."""
+        key = build_account_key(self.role_arn)
+        stored = get_versioned(self.bucket, key)
+        if stored.etag and delete_if_unchanged(self.bucket, key, stored.etag):
+            self._publish(
+                "its stacks are scanned again", f"The role {self.role_arn} can be assumed again.", "resolved"
+            )
+
+    def _publish(self, summary: str, reason: str, change: str) -> None:
+        account = self.role_arn.split(":")[4]
+        payload = {
+            "schemaVersion": 1,
+            "kind": "account",
+            "account": account,
+            "change": change,
+            "reason": reason,
+        }
+        reminder_note = "" if change == "resolved" else " This alert covers all of them and repeats daily."
+        alert = Alert(
+            subject=f"[account] {account}: {summary}",
+            text=f"Account {account}: {summary}.{reminder_note}\n\n{reason}",
+            json=dumps(payload).decode(),
+            attributes={"kind": "account", "account": account, "change": change},
+        )
+        publish_alert(self.clients, self.topic_arn, alert)
+
+
+def _parse_alert_time(body: bytes, now: datetime) -> datetime:
+    try:
+        return parse_timestamp(_AlertMarker.model_validate_json(body).told_at)
+    except (ValidationError, ValueError):
+        return now - REMINDER_INTERVAL

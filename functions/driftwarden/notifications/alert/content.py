@@ -1,0 +1,239 @@
+"""The JSON payload of an alert, from which the plain-text version is also rendered."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass
+from typing import Any, Final, Literal, TypeAlias
+
+from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
+from driftwarden.core.formatting.change_summary import summarize_change
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.notifications.alert.advice import explain_outcome, list_next_steps
+from driftwarden.notifications.alert.severities import SeverityIndex
+from driftwarden.reports.document import ChangeEntry, ResourceEntry, ScanReport
+from driftwarden.reports.history.alert_policy import AlertableChanges
+from driftwarden.reports.history.lifecycle import TrackedFinding
+from driftwarden.reports.storage.location import ReportLocation
+
+AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved"]
+
+_MAX_NAME_LENGTH: Final = 255
+_MAX_TEXT_LENGTH: Final = 600
+_MAX_LIST_ELEMENTS: Final = 5
+_MAX_SUMMARY_ENTRIES: Final = 20
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AlertContext:
+    """Inputs to an alert that are not part of the scan report.
+
+    Attributes:
+        location: Location of the stored report, or None if storing it failed.
+        unchanged_since: For a reminder, when the findings last changed (ISO 8601).
+        storage_error: Redacted reason why the report could not be stored.
+        changes: The finding changes that triggered the alert.
+        unscanned_findings: Open findings outside the scope of a partial scan.
+        owner: Owner of the stack, if known.
+    """
+
+    location: ReportLocation | None = None
+    unchanged_since: str | None = None
+    storage_error: str = ""
+    changes: AlertableChanges | None = None
+    unscanned_findings: tuple[TrackedFinding, ...] = ()
+    owner: str = ""
+
+
+def get_stack_exit_status(document: ScanReport, context: AlertContext) -> int:
+    """Combine the scan's exit status with that of open findings outside its scope."""
+    unscanned_statuses = {DRIFTED if finding.type else INCOMPLETE for finding in context.unscanned_findings}
+    return min((status for status in (document.exit_status, *unscanned_statuses) if status), default=CLEAN)
+
+
+def get_alert_kind(document: ScanReport, status: int) -> AlertKind:
+    """Map a scan outcome to the value of the `kind` message attribute."""
+    if document.error:
+        return "failed"
+    if status == CLEAN:
+        return "resolved"
+    return "incomplete" if status == INCOMPLETE else "drift"
+
+
+def build_alert_content(document: ScanReport, context: AlertContext, *, limit: int) -> dict[str, Any]:
+    """Build the alert payload with at most `limit` entries per list; `omitted` counts the rest."""
+    lists, omitted = _build_finding_lists(document, limit)
+    status = get_stack_exit_status(document, context)
+    return {
+        "schemaVersion": document.schema_version,
+        "kind": get_alert_kind(document, status),
+        "stack": shorten(document.stack, _MAX_NAME_LENGTH),
+        "region": shorten(document.region, _MAX_NAME_LENGTH),
+        "account": document.account,
+        **({"owner": shorten(context.owner, _MAX_NAME_LENGTH)} if context.owner else {}),
+        "scanId": document.scan_id,
+        "startedAt": document.started_at,
+        "finishedAt": document.finished_at,
+        "exitStatus": status,
+        **_build_severity_fields(document),
+        **_build_partial_scan_fields(document, context),
+        **_build_repeat_fields(context),
+        **_build_history_fields(context),
+        **({"duringDeployment": document.during_deployment} if document.during_deployment else {}),
+        "summary": document.summary.model_dump(by_alias=True),
+        **_build_error_fields(document),
+        **lists,
+        "omitted": omitted,
+        "meaning": explain_outcome(document),
+        "nextSteps": [shorten(step, 2 * _MAX_TEXT_LENGTH) for step in list_next_steps(document)],
+        "report": _build_report_links(context),
+        **_build_html_links(document, context),
+    }
+
+
+def _build_severity_fields(document: ScanReport) -> dict[str, Any]:
+    if document.level is None:
+        return {}
+    return {
+        "severity": document.level.value,
+        "levels": {level.value: count for level, count in document.levels.items() if count},
+    }
+
+
+def _build_partial_scan_fields(document: ScanReport, context: AlertContext) -> dict[str, Any]:
+    if not document.is_partial:
+        return {}
+    return {
+        "lookedAt": [shorten(name, _MAX_NAME_LENGTH) for name in document.looked_at[:_MAX_SUMMARY_ENTRIES]],
+        "lookedAtCount": len(document.looked_at),
+        "openElsewhere": len(context.unscanned_findings),
+    }
+
+
+def _build_repeat_fields(context: AlertContext) -> dict[str, Any]:
+    since = context.unchanged_since
+    return {"repeat": True, "unchangedSince": since} if since else {"repeat": False}
+
+
+def _build_history_fields(context: AlertContext) -> dict[str, Any]:
+    changes = context.changes
+    if changes is None:
+        return {}
+    counts = {
+        name: len(getattr(changes, name)) for name in ("new", "changed", "raised", "over", "flapping", "held")
+    }
+    return {
+        "change": changes.change,
+        "news": {name: count for name, count in counts.items() if count},
+        "over": [
+            {
+                "logicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
+                "type": shorten(finding.type, _MAX_NAME_LENGTH),
+                "path": shorten(finding.path, _MAX_NAME_LENGTH),
+                "state": finding.state.value,
+                "firstSeen": finding.first_seen,
+            }
+            for finding in changes.over[:_MAX_SUMMARY_ENTRIES]
+        ],
+    }
+
+
+def _build_error_fields(document: ScanReport) -> dict[str, Any]:
+    if document.error is None:
+        return {}
+    return {
+        "error": {
+            "class": shorten(document.error.error_class, _MAX_NAME_LENGTH),
+            "message": shorten(document.error.message, 2 * _MAX_TEXT_LENGTH),
+        }
+    }
+
+
+def _build_report_links(context: AlertContext) -> dict[str, str]:
+    if context.location is None:
+        return {"problem": shorten(context.storage_error, _MAX_TEXT_LENGTH)}
+    return {"uri": context.location.uri, "console": context.location.console_url}
+
+
+def _build_html_links(document: ScanReport, context: AlertContext) -> dict[str, str]:
+    """Return the HTML report's URI and a download command, because the bucket is private."""
+    if context.location is None or document.report is None:
+        return {}
+    uri = context.location.page_uri
+    return {"page": uri, "openPage": f"aws s3 cp {shlex.quote(uri)} report.html"}
+
+
+def _build_finding_lists(document: ScanReport, limit: int) -> tuple[dict[str, Any], dict[str, int]]:
+    if document.report is None:
+        return {}, {}
+    report = document.report
+    severities = SeverityIndex(report)
+    reasons = {reason.logical_id: reason.reason for reason in document.reasons}
+    changes: list[tuple[ResourceEntry, ChangeEntry]] = sorted(
+        (
+            *((entry, change) for entry in report.drifted for change in entry.changes),
+            *((entry, change) for entry in report.appeared for change in entry.changes),
+        ),
+        key=lambda pair: severities.get_rank(pair[0], pair[1].path),
+    )
+    deleted = sorted(report.deleted, key=severities.get_rank)
+    not_compared = sorted(report.not_compared, key=severities.get_potential_rank)
+    lists = {
+        "changes": [
+            {**_build_resource_fields(entry), **_build_change_fields(change)}
+            for entry, change in changes[:limit]
+        ],
+        "deleted": [_build_resource_fields(entry) for entry in deleted[:limit]],
+        "notCompared": [
+            {
+                **_build_resource_fields(entry),
+                "cause": entry.cause.value,
+                "reason": shorten(reasons.get(entry.logical_id, ""), _MAX_TEXT_LENGTH),
+            }
+            for entry in not_compared[:limit]
+        ],
+    }
+    if report.partly_compared:
+        lists["partlyCompared"] = [
+            {
+                **_build_resource_fields(entry),
+                "paths": [path.model_dump() for path in entry.paths[:_MAX_LIST_ELEMENTS]],
+            }
+            for entry in report.partly_compared[:limit]
+        ]
+    lists["severities"] = [
+        *severities.build_entries(
+            (_build_resource_fields(entry), change.path) for entry, change in changes[:limit]
+        ),
+        *severities.build_entries((_build_resource_fields(entry), None) for entry in deleted[:limit]),
+        *severities.build_potential_entries(map(_build_resource_fields, not_compared[:limit])),
+    ]
+    findings = {(finding.logical_id, finding.path): finding for finding in document.lives}
+    for severity_entry in lists["severities"]:
+        if finding := findings.get((severity_entry["logicalId"], severity_entry.get("path", ""))):
+            severity_entry |= {"state": finding.state, "since": finding.since, "count": finding.count}
+            if finding.who:
+                severity_entry["who"] = finding.who.model_dump(by_alias=True)
+    totals = {
+        "changes": len(changes),
+        "deleted": len(report.deleted),
+        "notCompared": len(report.not_compared),
+    }
+    omitted = {name: total - len(lists[name]) for name, total in totals.items()}
+    return lists, {name: count for name, count in omitted.items() if count}
+
+
+def _build_resource_fields(entry: ResourceEntry) -> dict[str, str]:
+    return {
+        "logicalId": shorten(entry.logical_id, _MAX_NAME_LENGTH),
+        "type": shorten(entry.type, _MAX_NAME_LENGTH),
+    }
+
+
+def _build_change_fields(change: ChangeEntry) -> dict[str, Any]:
+    sides = {
+        name: getattr(change, field)
+        for name, field in (("from", "state_value"), ("to", "aws_value"))
+        if field in change.model_fields_set
+    }
+    return summarize_change(change.path, sides, max_elements=_MAX_LIST_ELEMENTS)

@@ -1,0 +1,172 @@
+"""Renders an alert as plain text for email."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.formatting.change_summary import format_change_summary
+from driftwarden.reports.document import ChangeActor
+
+_CHANGE_LABELS: Final = {
+    "new": "new",
+    "changed": "changed again",
+    "raised": "increased in severity",
+    "over": "resolved",
+    "flapping": "flapping (alerts are suppressed until stable for a day)",
+    "held": "deferred until the deployment ends",
+}
+
+
+def format_alert_text(content: dict[str, Any]) -> str:
+    """Render the payload from `build_alert_content` as plain text."""
+    parts = (
+        format_alert_header,
+        _format_changes,
+        _format_deleted,
+        _format_resolved,
+        _format_not_compared,
+        _format_partly_compared,
+        _format_footer,
+    )
+    return "\n".join(line for part in parts for line in part(content))
+
+
+def format_counts(summary: dict[str, int]) -> str:
+    """Format the non-zero counts, for example `2 drifted, 1 deleted, 3 not compared`."""
+    labels = (("drifted", "drifted"), ("deleted", "deleted"), ("notCompared", "not compared"))
+    return ", ".join(f"{summary[key]:,} {word}" for key, word in labels if summary[key])
+
+
+def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the summary lines: stack, counts, highest severity and changes since the last alert."""
+    label = f"Stack {content['stack']} in {content['region']} (account {content['account'] or 'unknown'})"
+    if "error" in content:
+        yield f"{label}: the scan failed."
+        yield ""
+        yield f"{content['error']['class']}: {content['error']['message']}"
+    else:
+        summary = content["summary"]
+        yield f"{label}: {format_counts(summary) or 'drift resolved'}."
+        yield from _format_partial_scope(content)
+        if "levels" in content:
+            levels = ", ".join(f"{number:,} {level}" for level, number in content["levels"].items())
+            yield f"Highest severity: {content['severity'].upper()} ({levels})."
+        yield f"{summary['checked']:,} of {summary['resources']:,} resources fully checked."
+    yield ""
+    yield f"Scanned {content['startedAt']} to {content['finishedAt']}."
+    if content["repeat"]:
+        yield f"Unchanged since {content['unchangedSince']}: this repeats an earlier alert."
+    if changes := content.get("news"):
+        change_counts = ", ".join(f"{number:,} {_CHANGE_LABELS[name]}" for name, number in changes.items())
+        yield f"Since the last alert: {change_counts}."
+    if "duringDeployment" in content:
+        yield f"During a deployment: {content['duringDeployment']}."
+
+
+def _format_partial_scope(content: Mapping[str, Any]) -> Iterator[str]:
+    if "lookedAt" not in content:
+        return
+    names = ", ".join(content["lookedAt"])
+    omitted = content["lookedAtCount"] - len(content["lookedAt"])
+    more = f" and {omitted:,} more" if omitted else ""
+    yield f"Only recently modified resources were scanned: {names}{more}."
+    if number := content["openElsewhere"]:
+        yield f"{number:,} other findings from earlier scans are still open and were not rescanned."
+
+
+def _format_changes(content: dict[str, Any]) -> Iterator[str]:
+    if not content.get("changes") and "changes" not in content["omitted"]:
+        return
+    yield from ("", "WHAT CHANGED (recorded -> live)")
+    resource = None
+    for entry in content["changes"]:
+        if resource != (resource := entry["logicalId"]):
+            yield f"  {resource} ({entry['type']})"
+        yield from format_change_summary(entry)
+        yield from _format_severity(content, entry, "      ")
+    yield from _format_omitted(content, "changes", "changes")
+
+
+def _format_severity(content: dict[str, Any], entry: dict[str, Any], indent: str) -> Iterator[str]:
+    for severity in _find_severity(content, entry, "severity"):
+        rule_ids = ", ".join((severity["rule"], *severity.get("controls", ())))
+        yield f"{indent}{severity['severity'].upper()}: {severity['why']} [{rule_ids}]"
+        if severity.get("state") not in (None, "new"):
+            seen = f"seen {severity['count']:,} times"
+            yield f"{indent}{severity['state']} since {severity['since']}, {seen}"
+        if actor := severity.get("who"):
+            yield f"{indent}By {ChangeActor.model_validate(actor).description}"
+
+
+def _find_severity(content: dict[str, Any], entry: dict[str, Any], kind: str) -> list[dict[str, Any]]:
+    """Return the severity entry that matches `entry`, as a list of at most one."""
+    return [
+        severity
+        for severity in content.get("severities", [])
+        if kind in severity
+        and severity["logicalId"] == entry["logicalId"]
+        and severity.get("path") == entry.get("path")
+    ][:1]
+
+
+def _format_deleted(content: dict[str, Any]) -> Iterator[str]:
+    if not content["summary"]["deleted"]:
+        return
+    yield from ("", "DELETED (not found in AWS)")
+    for entry in content["deleted"]:
+        yield f"  {entry['logicalId']} ({entry['type']})"
+        yield from _format_severity(content, entry, "    ")
+    yield from _format_omitted(content, "deleted", "deleted resources")
+
+
+def _format_resolved(content: dict[str, Any]) -> Iterator[str]:
+    if not content.get("over"):
+        return
+    yield from ("", "RESOLVED")
+    for entry in content["over"]:
+        label = f"{entry['logicalId']} ({entry['type']})" if entry["type"] else entry["logicalId"]
+        path = f" {entry['path']}" if entry["path"] else ""
+        yield f"  {label}{path}: {entry['state']}, first seen {entry['firstSeen']}"
+    if (more := content["news"]["over"] - len(content["over"])) > 0:
+        yield f"  ... and {more:,} more."
+
+
+def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
+    if not content["summary"]["notCompared"]:
+        return
+    yield from ("", "NOT FULLY COMPARED")
+    for entry in content["notCompared"]:
+        reason = f": {entry['reason']}" if entry["reason"] else ""
+        yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
+        for severity in _find_severity(content, entry, "mayHide"):
+            yield f"    Potential severity of undetected drift: {severity['mayHide']}."
+    yield from _format_omitted(content, "notCompared", "resources")
+
+
+def _format_partly_compared(content: dict[str, Any]) -> Iterator[str]:
+    if content.get("partlyCompared"):
+        yield from ("", "DECLARED PROPERTIES THAT AWS DOES NOT RETURN")
+    for entry in content.get("partlyCompared", []):
+        for unreturned in entry["paths"]:
+            yield f"  {entry['logicalId']} ({entry['type']}) {unreturned['path']}: {unreturned['reason']}"
+
+
+def _format_footer(content: dict[str, Any]) -> Iterator[str]:
+    yield from ("", "WHAT IT MEANS", f"  {content['meaning']}")
+    yield from ("", "NEXT STEP", *(f"  - {step}" for step in content["nextSteps"]))
+    yield from ("", "FULL REPORT")
+    report = content["report"]
+    if "uri" in report:
+        yield f"  {report['uri']}"
+        yield f"  {report['console']}"
+        if "openPage" in content:
+            yield f"  Download the HTML report: {content['openPage']}"
+    else:
+        yield f"  The report could not be stored: {report['problem']}"
+        yield f"  For details, search the scanner's log for {content['scanId']}."
+
+
+def _format_omitted(content: dict[str, Any], name: str, noun: str) -> Iterator[str]:
+    if name in content["omitted"]:
+        yield f"  ... and {content['omitted'][name]:,} more {noun}; see the full report."

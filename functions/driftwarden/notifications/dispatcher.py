@@ -1,0 +1,111 @@
+"""Sends finding updates to every configured sink and alerts on delivery failures."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.notifications.failure_alert import (
+    build_failure_alert,
+    select_failures_to_alert,
+    update_failing_sinks,
+)
+from driftwarden.notifications.sinks.base import DeliveryResult, Sink, send_updates
+from driftwarden.notifications.sinks.chat import build_chat_message
+from driftwarden.notifications.sinks.sns import publish_alert, publish_text
+from driftwarden.notifications.sinks.updates import mark_delivered
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.secrets.redact import Redactor
+
+CHAT: Final = "chat"
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DispatchResult:
+    """Delivery results by sink name, the last alert time of each failing sink, and redacted errors."""
+
+    results: Mapping[str, DeliveryResult] = field(default_factory=dict)
+    failing_sinks: Mapping[str, str] = field(default_factory=dict)
+    problems: tuple[str, ...] = ()
+
+    def apply_to(self, history: FindingHistory) -> FindingHistory:
+        """Return a copy of the history that records these deliveries and failures."""
+        if not self.results:
+            return history
+        after = mark_delivered(history, {name: result.fingerprints for name, result in self.results.items()})
+        return after.model_copy(update={"deaf": dict(self.failing_sinks)})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SinkDispatcher:
+    """Delivers findings to a stack's sinks. `chat_topic` is the ARN of the SNS topic for chat channels."""
+
+    clients: Clients
+    topic_arn: str
+    redactor: Redactor
+    sinks: Sequence[Sink] = ()
+    chat_topic: str | None = None
+
+    def dispatch(
+        self,
+        history: FindingHistory,
+        document: ScanReport,
+        *,
+        deferred_keys: Collection[str],
+        report: ReportLocation | None,
+        alert: Alert | None,
+    ) -> DispatchResult:
+        """Send finding updates to every configured sink.
+
+        A failing sink does not affect the others; the next scan retries its updates.
+
+        Args:
+            history: Finding history, including what each sink has received.
+            document: The scan report.
+            deferred_keys: Keys of findings to defer until the running deployment ends.
+            report: Location of the stored report, used for links.
+            alert: Alert to post to the chat topic, if one is due.
+
+        Returns:
+            The result per sink, with redacted error messages.
+        """
+        results = {
+            sink.name: result
+            for sink in self.sinks
+            if (result := send_updates(sink, history, document, deferred_keys=deferred_keys, report=report))
+        }
+        if self.chat_topic and alert:
+            results[CHAT] = self._post_to_chat(self.chat_topic, alert)
+        if not results:
+            return DispatchResult()
+        redact = self.redactor.sanitize_text
+        results = {name: replace(result, problem=redact(result.problem)) for name, result in results.items()}
+        problems = [result.problem for result in results.values() if result.problem]
+        due = select_failures_to_alert(history.deaf, results, document.finished_at)
+        alerted: Collection[str] = due
+        if due:
+            try:
+                publish_alert(self.clients, self.topic_arn, build_failure_alert(document, due))
+            except DriftwardenError as error:
+                problems.append(redact(str(error)))
+                alerted = ()
+        for problem in problems:
+            log.error("%s", problem)
+        failing_sinks = update_failing_sinks(history.deaf, results, alerted, document.finished_at)
+        return DispatchResult(results=results, failing_sinks=failing_sinks, problems=tuple(problems))
+
+    def _post_to_chat(self, topic_arn: str, alert: Alert) -> DeliveryResult:
+        try:
+            publish_text(self.clients, topic_arn, build_chat_message(alert))
+        except DriftwardenError as error:
+            return DeliveryResult(pending_count=1, problem=str(error))
+        return DeliveryResult()

@@ -1,0 +1,87 @@
+"""The alert that is sent when findings cannot be delivered to a sink."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
+from driftwarden.notifications.sinks.base import DeliveryResult
+from driftwarden.reports.document import ScanReport
+
+REMINDER_INTERVAL: Final = timedelta(days=7)
+_MAX_NAME_LENGTH: Final = 255
+_MAX_TEXT_LENGTH: Final = 1_000
+
+
+def select_failures_to_alert(
+    failing_sinks: Mapping[str, str], results: Mapping[str, DeliveryResult], now: str
+) -> dict[str, DeliveryResult]:
+    """Return the delivery failures that are new or due for a reminder, by sink name.
+
+    `failing_sinks` maps each sink name to the time of its last failure alert (ISO 8601).
+    """
+    return {
+        name: result
+        for name, result in results.items()
+        if result.problem
+        and (
+            name not in failing_sinks
+            or parse_timestamp(now) - parse_timestamp(failing_sinks[name]) >= REMINDER_INTERVAL
+        )
+    }
+
+
+def update_failing_sinks(
+    failing_sinks: Mapping[str, str],
+    results: Mapping[str, DeliveryResult],
+    alerted: Collection[str],
+    now: str,
+) -> dict[str, str]:
+    """Drop the sinks that recovered, and set the last alert time of those in `alerted` to `now`."""
+    recovered = {name for name, result in results.items() if not result.problem}
+    return {name: since for name, since in failing_sinks.items() if name not in recovered} | dict.fromkeys(
+        alerted, now
+    )
+
+
+def build_failure_alert(document: ScanReport, results: Mapping[str, DeliveryResult]) -> Alert:
+    """Build an `undelivered` alert from results by sink name. Their errors must already be redacted."""
+    stack, region = shorten(document.stack, _MAX_NAME_LENGTH), shorten(document.region, _MAX_NAME_LENGTH)
+    names, account = ", ".join(results), document.account or "unknown"
+    lines = [
+        f"Findings on stack {stack} in {region} (account {account}) could not be delivered to: {names}.",
+        "Reports and alerts are not affected. Delivery is retried on every scan.",
+        "",
+        *(
+            f"{name}, {result.pending_count:,} pending: {shorten(result.problem, _MAX_TEXT_LENGTH)}"
+            for name, result in results.items()
+        ),
+    ]
+    payload = {
+        "schemaVersion": document.schema_version,
+        "kind": "undelivered",
+        "stack": stack,
+        "region": region,
+        "account": document.account,
+        "scanId": document.scan_id,
+        "undelivered": [
+            {
+                "to": name,
+                "waiting": result.pending_count,
+                "problem": shorten(result.problem, _MAX_TEXT_LENGTH),
+            }
+            for name, result in results.items()
+        ],
+    }
+    subject = f"[undelivered] {region}: delivery to {names} failed for {stack}"
+    return Alert(
+        subject=subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH],
+        text="\n".join(lines),
+        json=dumps(payload).decode(),
+        attributes={"stack": stack, "region": region, "kind": "undelivered"},
+    )

@@ -1,0 +1,1 @@
+"""Destinations for alerts and finding updates."""

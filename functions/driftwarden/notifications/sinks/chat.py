@@ -1,0 +1,127 @@
+"""Formats alerts for Amazon Q Developer in chat applications (Slack and Teams).
+
+The service drops SNS messages that do not match its schema. The schema and length limits are from "Custom
+notifications" in its Administrator Guide.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from driftwarden.core.formatting.change_summary import format_change_summary
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.notifications.alert.text import format_alert_header
+from driftwarden.reports.document import ChangeActor
+from driftwarden.reports.formats.rows import compute_finding_key
+
+MAX_DESCRIPTION_LENGTH: Final = 8_000
+MAX_STEP_LENGTH: Final = 350
+_MAX_FINDINGS_LENGTH: Final = MAX_DESCRIPTION_LENGTH - 500
+"""Reserves 500 characters for the header and footer."""
+_MAX_RELATED_RESOURCES: Final = 10
+_ESCAPES: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;"})
+
+
+def build_chat_message(alert: Alert) -> str:
+    """Convert an alert to custom notification JSON. Messages about the same stack share a thread."""
+    payload = json.loads(alert.json)
+    severity = payload.get("severity")
+    stack_key = compute_finding_key(StackId(payload.get("account", ""), payload["region"], payload["stack"]))
+    findings = [*_format_findings(payload)]
+    body = {
+        "version": "1.0",
+        "source": "custom",
+        "id": payload["scanId"],
+        "content": {
+            "textType": "client-markdown",
+            "title": _escape(alert.subject),
+            "description": "\n".join(
+                (*_format_header(payload), *_truncate_findings(findings), *_format_footer(payload))
+            ),
+            "nextSteps": [
+                step for item in payload["nextSteps"] if len(step := _escape(item)) <= MAX_STEP_LENGTH
+            ],
+            "keywords": [word for word in (payload["kind"], payload.get("change"), severity) if word],
+        },
+        "metadata": {
+            "threadId": f"driftwarden-{payload['account'] or 'unknown'}-{stack_key}",
+            "summary": _escape(alert.subject),
+            "eventType": f"driftwarden.{payload['kind']}",
+            "relatedResources": [item["logicalId"] for item in _sort_by_severity(payload)][
+                :_MAX_RELATED_RESOURCES
+            ],
+            "additionalContext": {**alert.attributes, **payload["report"]},
+        },
+    }
+    return dumps(body).decode()
+
+
+def _format_header(payload: Mapping[str, Any]) -> Iterator[str]:
+    yield from (_escape(line) for line in format_alert_header(payload) if line)
+    if "error" not in payload and payload["summary"]["notCompared"]:
+        yield f"{payload['summary']['notCompared']:,} resources were not fully compared."
+
+
+def _format_findings(payload: Mapping[str, Any]) -> Iterator[str]:
+    for entry in _sort_by_severity(payload):
+        severity = _find_severity(payload, entry)
+        level = f"*{severity['severity'].upper()}* " if severity else ""
+        reason = f": {_escape(severity['why'])}" if severity else ""
+        lines = [f"{level}{_format_resource(entry)}{reason}"]
+        if "path" in entry:
+            change = "\n".join(line.strip() for line in format_change_summary(entry))
+            lines.append(f"```{_escape(change)}```")
+        else:
+            lines.append("Deleted in AWS, still recorded.")
+        if actor := severity.get("who"):
+            lines.append(f"By {_escape(ChangeActor.model_validate(actor).description)}")
+        yield "\n".join(lines)
+    for entry in payload.get("over", []):
+        yield f"Closed ({entry['state']}): {_format_resource(entry)} {_escape(entry['path'])}".rstrip()
+
+
+def _sort_by_severity(payload: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    levels = [level.value for level in SeverityLevel]
+
+    def rank(entry: Mapping[str, Any]) -> int:
+        severity = _find_severity(payload, entry)
+        return levels.index(severity["severity"]) if severity else len(levels)
+
+    return sorted((*payload.get("changes", []), *payload.get("deleted", [])), key=rank)
+
+
+def _find_severity(payload: Mapping[str, Any], entry: Mapping[str, Any]) -> Mapping[str, Any]:
+    location = entry["logicalId"], entry.get("path")
+    severities = (severity for severity in payload.get("severities", []) if "severity" in severity)
+    return next(
+        (severity for severity in severities if (severity["logicalId"], severity.get("path")) == location), {}
+    )
+
+
+def _truncate_findings(findings: Sequence[str]) -> Iterator[str]:
+    remaining = _MAX_FINDINGS_LENGTH
+    for number, text in enumerate(findings):
+        remaining -= len(text) + 1
+        if remaining < 0:
+            yield f"... and {len(findings) - number:,} more; see the full report."
+            return
+        yield text
+
+
+def _format_footer(payload: Mapping[str, Any]) -> Iterator[str]:
+    if more := sum(payload["omitted"].values()):
+        yield f"{more:,} more were omitted because of the message size limit."
+
+
+def _format_resource(entry: Mapping[str, Any]) -> str:
+    kind = f" ({_escape(entry['type'])})" if entry["type"] else ""
+    return f"`{_escape(entry['logicalId'])}`{kind}"
+
+
+def _escape(text: str) -> str:
+    """Escape text so that it cannot form a link or a mention, or close a code span."""
+    return text.translate(_ESCAPES).replace("](", "] (")

@@ -1,0 +1,228 @@
+"""Accept drift by writing live values to the stack's state."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.siblings import remove_sibling_values
+from driftwarden.core.errors import StateConflict, StateUnreadable
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import ABSENT, Change, Finding, Outcome, StackRef, StateOrigin
+from driftwarden.remediation.revert import format_unreadable_state
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.stack import StackScanDetails
+from driftwarden.secrets import Redactor, ResolvedBaseline, mask_changes
+from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.state_policy import check_state_write
+from driftwarden.state import LockOperation, StateStore
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StateEdit:
+    """One live value to accept. Only `redacted` is safe to print. An ABSENT `value` removes the key."""
+
+    path: tuple[str, ...]
+    redacted: Change
+    value: Any = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceAcceptance:
+    """The state edits for one resource.
+
+    Attributes:
+        replan: Reads the resource again and returns the edits that apply now.
+        refused: Redacted changes that cannot be accepted, each with the reason.
+    """
+
+    logical_id: str
+    resource_type: str
+    edits: tuple[StateEdit, ...]
+    replan: Callable[[], ResourceAcceptance] = field(repr=False, compare=False)
+    refused: tuple[tuple[Change, str], ...] = ()
+
+    @property
+    def is_current(self) -> bool:
+        """Whether AWS still has the values that would be written."""
+        if not self.edits:
+            return True
+        current = self.replan().edits
+        return [(edit.path, edit.value) for edit in current] == [
+            (edit.path, edit.value) for edit in self.edits
+        ]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AcceptPlan:
+    """The state edits for one stack. `deleted` resources stay in the state."""
+
+    ref: StackRef
+    origin: StateOrigin
+    acceptances: tuple[ResourceAcceptance, ...]
+    deleted: tuple[Finding, ...]
+
+    @property
+    def edit_count(self) -> int:
+        """The number of values to write."""
+        return sum(len(acceptance.edits) for acceptance in self.acceptances)
+
+
+def plan_accept(stack_scan: StackScanDetails) -> AcceptPlan:
+    """Plan the state edits for all drifted resources of a stack. Makes no AWS requests."""
+    findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
+    acceptances = [
+        _plan_acceptance(resource, stack_scan.scanner, findings[resource.record.logical_id])
+        for resource in stack_scan.results
+        if findings[resource.record.logical_id].outcome is Outcome.DRIFTED
+    ]
+    return AcceptPlan(
+        ref=stack_scan.report.ref,
+        origin=stack_scan.scanner.state.origin,
+        acceptances=tuple(sorted(acceptances, key=lambda resource: resource.logical_id)),
+        deleted=tuple(f for f in stack_scan.report.findings if f.outcome is Outcome.DELETED),
+    )
+
+
+def accept(store: StateStore, plan: AcceptPlan, redactor: Redactor) -> StateOrigin:
+    """Write the planned values to the state while holding the stack lock.
+
+    Args:
+        store: State store of the stack.
+        plan: Result of `plan_accept`.
+        redactor: The scan's redactor, used to keep resolved secrets out of the state.
+
+    Returns:
+        The location and ETag of the new state object.
+
+    Raises:
+        LockHeld: Another process holds the lock.
+        StateConflict: The state or the live values changed since the scan.
+        StateError: The state cannot be read or written.
+    """
+    with store.lock(plan.ref, LockOperation.ACCEPT) as lock:
+        loaded = store.load_document(plan.ref)
+        if loaded.state.unreadable:
+            raise StateUnreadable(format_unreadable_state(loaded.state))
+        if loaded.state.origin.etag != plan.origin.etag:
+            raise StateConflict(
+                f"The state of stack {plan.ref.name} changed since it was scanned; nothing was written. "
+                "Run the command again."
+            )
+        if changed := [acceptance.logical_id for acceptance in plan.acceptances if not acceptance.is_current]:
+            raise StateConflict(
+                f"{', '.join(changed)} of stack {plan.ref.name} changed in AWS since the scan; nothing was "
+                "written. Run the command again."
+            )
+        document = copy.deepcopy(dict(loaded.document))
+        for acceptance in plan.acceptances:
+            row = document["resources"][acceptance.logical_id]
+            observed = isinstance(row.get("observedProperties"), dict)
+            properties = row["observedProperties"] if observed else row["properties"]
+            for edit in acceptance.edits:
+                _apply_edit(properties, edit)
+        return store.save(loaded, document, lock=lock, redactor=redactor)
+
+
+def _plan_acceptance(
+    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> ResourceAcceptance:
+    edits: list[StateEdit] = []
+    refused: list[tuple[Change, str]] = []
+    for change, redacted, baseline in _iter_changes(resource, scanner, finding):
+        path, value = _locate_edit(resource, scanner, change)
+        reason = _find_refusal_reason(baseline, Change(path=path, aws=value), resource)
+        if reason:
+            refused.append((redacted, reason))
+        else:
+            edits.append(StateEdit(path=path, redacted=redacted, value=value))
+    return ResourceAcceptance(
+        logical_id=resource.record.logical_id,
+        resource_type=resource.record.resource_type,
+        edits=tuple(edits),
+        replan=lambda: _plan_acceptance(scanner.scan_resource(resource.record), scanner, finding),
+        refused=tuple(refused),
+    )
+
+
+def _iter_changes(
+    resource: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> Iterator[tuple[Change, Change, ResolvedBaseline]]:
+    """Yield (raw change, redacted change, baseline) for each change that is not ignored."""
+    if resource.resolved_baseline is None or resource.live is None:
+        return
+    redactor = resource.resolved_baseline.redactor
+    ignored = {entry.change.path for entry in finding.ignored}
+    changes = scanner.compare(resource.record, resource.resolved_baseline.values, resource.live).changes
+    for change, masked in zip(
+        changes, mask_changes(changes, resource.resolved_baseline, resource.record), strict=True
+    ):
+        if masked.path not in ignored:
+            yield change, redactor.redact_change(masked), resource.resolved_baseline
+
+
+def _locate_edit(
+    resource: ResourceScanResult, scanner: ResourceScanner, change: Change
+) -> tuple[tuple[str, ...], Any]:
+    """Return the baseline path to edit and the live value to store there.
+
+    A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
+    that the baseline can store.
+    """
+    path: tuple[str, ...] = ()
+    properties: Any = resource.record.baseline
+    for step in change.path:
+        if not isinstance(properties, Mapping) or not isinstance(step, str):
+            break
+        name = (
+            step if step in properties else next((k for k in properties if k.lower() == step.lower()), step)
+        )
+        path = (*path, name)
+        properties = properties.get(name, ABSENT)
+    if len(path) == len(change.path):
+        return path, _drop_sibling_elements(resource, scanner, change)
+    top = str(change.path[0])
+    names = (top, *get_aliases(resource.record.resource_type, top))
+    live: Any = next(
+        (resource.live[name] for name in names if resource.live and name in resource.live), ABSENT
+    )
+    for step in change.path[1 : len(path)]:
+        live = live.get(step, ABSENT) if isinstance(live, Mapping) else ABSENT
+    return path, live
+
+
+def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Change) -> Any:
+    if not isinstance(change.aws, list) or resource.resolved_baseline is None:
+        return change.aws
+    differ = ResourceDiffer.from_record(resource.record, resource.resolved_baseline.values, scanner.context)
+    prop = differ.root
+    for step in change.path:
+        prop = prop.get_child(str(step))
+    return remove_sibling_values(
+        resource.record, scanner.context, prop, change.state, change.aws, differ.matches_template
+    )
+
+
+def _find_refusal_reason(baseline: ResolvedBaseline, change: Change, resource: ResourceScanResult) -> str:
+    """Return why a live value must not be stored in the state, or ""."""
+    recorded = get_nested_value(resource.record.baseline, change.path)
+    if reason := check_state_write(resource.record, change.path, recorded, change.aws, baseline.redactor):
+        return reason
+    (masked,) = mask_changes([change], baseline, resource.record)
+    if baseline.redactor.redact(masked.aws) != change.aws:
+        return "the value in AWS may be a secret; put a reference into the template and deploy"
+    return ""
+
+
+def _apply_edit(properties: dict[str, Any], edit: StateEdit) -> None:
+    *parents, last = edit.path
+    for step in parents:
+        properties = properties[step]
+    if edit.value is ABSENT:
+        properties.pop(last, None)
+    else:
+        properties[last] = to_json_value(edit.value)

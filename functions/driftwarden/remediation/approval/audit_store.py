@@ -1,0 +1,266 @@
+"""Storage of the approval gate's documents in the reports bucket.
+
+Write-once documents use conditional writes. Encryption at rest is the bucket's default.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, TypeVar
+
+from pydantic import ValidationError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import get_error_code
+from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.json_model import StoredModel
+from driftwarden.core.model import StackRef
+from driftwarden.remediation.approval import keys
+from driftwarden.remediation.approval.documents import (
+    ApprovalRequest,
+    Decision,
+    PlanDocument,
+    ResourceResult,
+    RunOutcome,
+    Verification,
+)
+from driftwarden.remediation.approval.rules import build_already_decided_error, validate_plan
+from driftwarden.remediation.digest import compute_digest
+from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_PRECONDITION_FAILED: Final = "PreconditionFailed"
+# Returned during a concurrent write to the same key. A retry shows which writer won.
+_CONFLICT: Final = "ConditionalRequestConflict"
+_MAX_ATTEMPTS: Final = 4
+
+M = TypeVar("M", bound=StoredModel)
+
+
+class AuditStore:
+    """Reads and writes plans, approval requests, decisions and results in S3.
+
+    Every method raises PublishError if an S3 call fails.
+
+    Args:
+        clients: AWS client factory.
+        bucket: Name of the reports bucket.
+        owner: Account id to send as `ExpectedBucketOwner`.
+    """
+
+    def __init__(self, clients: Clients, bucket: str, *, owner: str | None = None) -> None:
+        self._bucket = ReportBucket(clients, bucket, owner=owner)
+
+    def get_location(self, key: str) -> ReportLocation:
+        """Return the location of the object at `key`, for use in links."""
+        return self._bucket.get_location(key)
+
+    def put_plan(self, plan: PlanDocument) -> str:
+        """Store a plan unless it already exists, and return its object key."""
+        key = keys.build_plan_key(plan.plan.ref, plan.plan_id)
+        self._put_if_absent(key, plan)
+        return key
+
+    def get_plan(self, ref: StackRef, plan_id: str) -> PlanDocument:
+        """Load a plan and verify that its content matches its id and stack.
+
+        Raises:
+            UnknownPlan: The plan does not exist or is not accessible.
+            PlanMismatch: The stored plan was modified or belongs to another stack.
+        """
+        stored = self._get(keys.build_plan_key(ref, plan_id), PlanDocument)
+        if stored is None:
+            raise UnknownPlan(
+                f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or access was denied."
+            )
+        return validate_plan(stored, plan_id, ref)
+
+    def put_approval(self, approval: ApprovalRequest) -> None:
+        """Store an approval request. Idempotent per task token."""
+        self._put_if_absent(
+            keys.build_approval_key(approval.plan_id, approval.number, approval.task_token), approval
+        )
+
+    def list_approvals(self, plan_id: str) -> list[ApprovalRequest]:
+        """Return the approval requests for a plan, newest first.
+
+        Raises:
+            UnknownPlan: Approval was never requested for the plan.
+        """
+        stored = [
+            self._get(key, ApprovalRequest) for key in self._list_keys(keys.build_approval_prefix(plan_id))
+        ]
+        approvals = [item for item in stored if item is not None]
+        if not approvals:
+            raise UnknownPlan(
+                f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
+            )
+        return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
+
+    def put_decision(self, decision: Decision) -> Decision:
+        """Store a run's decision unless one already exists.
+
+        Returns:
+            `decision`, or an existing decision that already counts it as a vote.
+
+        Raises:
+            AlreadyDecided: A different decision was stored first.
+        """
+        if self._put_if_absent(keys.build_decision_key(decision.plan_id, decision.number), decision):
+            return decision
+        existing = self.get_decision(decision.plan_id, decision.number)
+        if existing is None or decision.execution not in existing.executions:
+            raise build_already_decided_error(existing or decision)
+        return existing
+
+    def get_decision(self, plan_id: str, number: int) -> Decision | None:
+        """Return the decision for run `number` of a plan, or None if there is none."""
+        return self._get(keys.build_decision_key(plan_id, number), Decision)
+
+    def is_decided(self, plan_id: str, number: int) -> bool:
+        """Return whether any object, valid or not, exists at the run's decision key."""
+        return self._bucket.get(keys.build_decision_key(plan_id, number)) is not None
+
+    def put_vote(self, decision: Decision) -> None:
+        """Store one of several required approvals. Idempotent per `decide` execution."""
+        self._put_if_absent(
+            keys.build_vote_key(decision.plan_id, decision.number, decision.execution), decision
+        )
+
+    def list_votes(self, plan_id: str, number: int) -> list[Decision]:
+        """Return the individual approvals stored for a run, skipping malformed objects."""
+        stored = [self._bucket.get(key) for key in self._list_keys(keys.build_vote_prefix(plan_id, number))]
+        decisions = (_parse_decision(item[0]) for item in stored if item is not None)
+        return [item for item in decisions if item is not None]
+
+    def get_decision_with_etag(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
+        """Load a run's decision without failing on malformed content.
+
+        Returns:
+            `(decision, etag)`; `(None, etag)` if the object is malformed; `(None, "")` if it does not exist.
+        """
+        key = keys.build_decision_key(plan_id, number)
+        stored = self._bucket.get(key)
+        if stored is None:
+            return None, ""
+        return _parse_decision(stored[0]), stored[1]
+
+    def replace_forged_decision(self, decision: Decision, forged_etag: str) -> None:
+        """Overwrite a forged decision, provided that it still has the given ETag.
+
+        Raises:
+            AlreadyDecided: Another writer replaced the object first.
+        """
+        try:
+            self._put(
+                keys.build_decision_key(decision.plan_id, decision.number), decision, IfMatch=forged_etag
+            )
+        except PublishError as error:
+            if get_error_code(error.__cause__) not in (_PRECONDITION_FAILED, _CONFLICT):
+                raise
+            raise build_already_decided_error(
+                self.get_decision(decision.plan_id, decision.number) or decision
+            ) from error
+
+    def put_initial_result(self, result: ResourceResult) -> None:
+        """Record that a resource's revert has started, unless it already has a result."""
+        self._put_if_absent(_build_key_for_result(result), result)
+
+    def put_final_result(self, result: ResourceResult) -> None:
+        """Store a resource's final result, overwriting any earlier one."""
+        self._put(_build_key_for_result(result), result)
+
+    def get_results(self, decision: Decision) -> dict[str, ResourceResult]:
+        """Return the stored results of the approved resources, keyed by logical id."""
+        ref, plan_id, number = decision.ref, decision.plan_id, decision.number
+        stored = {
+            name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceResult)
+            for name in decision.logical_ids
+        }
+        return {name: result for name, result in stored.items() if result is not None}
+
+    def put_verification(self, verification: Verification) -> None:
+        """Store the result of the rescan that follows a revert."""
+        key = keys.build_verification_key(verification.ref, verification.plan_id, verification.number)
+        self._put(key, verification)
+
+    def get_verification(self, ref: StackRef, plan_id: str, number: int) -> Verification | None:
+        """Return the result of a run's post-revert rescan, or None if there is none."""
+        return self._get(keys.build_verification_key(ref, plan_id, number), Verification)
+
+    def put_outcome(self, outcome: RunOutcome, run: str) -> str:
+        """Store the outcome of the execution named `run`, and return its object key."""
+        key = keys.build_outcome_key(outcome.ref, run)
+        self._put(key, outcome)
+        return key
+
+    def get_outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
+        """Return the outcome of the execution named `run`, or None if there is none."""
+        return self._get(keys.build_outcome_key(ref, run), RunOutcome)
+
+    def find_plan(self, plan_id: str) -> PlanDocument:
+        """Search all stacks for a plan by id. Requires s3:ListBucket.
+
+        Raises:
+            UnknownPlan: No plan has this id.
+            PlanMismatch: The stored plan was modified.
+        """
+        for key in self._list_keys("plans/"):
+            if key.endswith(f"/{plan_id}.json") and (stored := self._get(key, PlanDocument)):
+                return validate_plan(stored, plan_id, stored.plan.ref)
+        raise UnknownPlan(f"There is no plan {plan_id} in s3://{self._bucket.name}/plans/.")
+
+    def _put_if_absent(self, key: str, document: StoredModel) -> bool:
+        """Write the object unless it exists, and return whether it was written."""
+        for attempt in range(1, _MAX_ATTEMPTS + 1):
+            try:
+                self._put(key, document, IfNoneMatch="*")
+            except PublishError as error:
+                code = get_error_code(error.__cause__)
+                if code == _PRECONDITION_FAILED:
+                    return False
+                if code != _CONFLICT or attempt == _MAX_ATTEMPTS:
+                    raise
+            else:
+                return True
+        raise AssertionError("the last attempt returns or raises")
+
+    def _put(self, key: str, document: StoredModel, **condition: str) -> None:
+        self._bucket.put(key, document.to_json_bytes(), **condition)
+
+    def _get(self, key: str, model: type[M]) -> M | None:
+        stored = self._bucket.get(key)
+        if stored is None:
+            return None
+        try:
+            return model.model_validate_json(stored[0])
+        except ValidationError:
+            raise PlanMismatch(
+                f"s3://{self._bucket.name}/{key} is not a valid document. No action was taken. "
+                "Check the object's version history to find who wrote it."
+            ) from None
+
+    def _list_keys(self, prefix: str) -> Iterator[str]:
+        return (entry["Key"] for entry in self._bucket.list_objects(prefix))
+
+
+def _parse_decision(body: bytes) -> Decision | None:
+    try:
+        return Decision.model_validate_json(body)
+    except ValidationError:
+        return None
+
+
+def compute_decision_digest(decision: Decision) -> str:
+    """Return the digest that Step Functions carries to detect tampering with the stored decision."""
+    return compute_digest(decision.to_dict())
+
+
+def is_final(result: ResourceResult) -> bool:
+    """Return whether the resource's revert has finished, successfully or not."""
+    return result.status is not RevertStatus.STARTED
+
+
+def _build_key_for_result(result: ResourceResult) -> str:
+    return keys.build_result_key(result.ref, result.plan_id, result.number, result.logical_id)

@@ -1,0 +1,212 @@
+"""Models of the redacted audit documents that a revert stores in the reports bucket.
+
+Run this module to regenerate the JSON Schemas in `schemas/`.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import StrEnum
+from pathlib import Path
+from typing import Final, Literal, TypeAlias
+
+from pydantic import Field
+
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.json_model import StoredModel
+from driftwarden.core.model import StackRef
+from driftwarden.remediation.plan_models import PlanContent, PlannedChange, RevertStatus
+
+SCHEMA_VERSION: Final = 1
+PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
+
+
+class PlanDocument(StoredModel):
+    """A revert plan, stored at `plans/{stack}/{region}/{planId}.json`."""
+
+    schema_version: Literal[1]
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
+    planned_at: str
+    plan: PlanContent
+
+
+class _RunDocument(StoredModel):
+    """Base class for documents about one run of a plan. `number` counts the plan's runs from 1."""
+
+    schema_version: Literal[1]
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
+    number: int = Field(ge=1)
+    stack: str
+    region: str
+
+    @property
+    def ref(self) -> StackRef:
+        """The stack's name and region."""
+        return StackRef(self.stack, self.region)
+
+
+class ApprovalRequest(_RunDocument):
+    """A request for approval and its task token, stored at `approvals/{planId}/{number}-{hash}.json`.
+
+    `requested_by` is self-reported. Use the `execution` ARN to find the verified identity in CloudTrail.
+    """
+
+    task_token: str
+    execution: str
+    requested_by: str | None
+    reason: str
+    requested_at: str
+    expires_at: str
+    hidden_warnings: int = 0
+    """Number of plan warnings that did not fit in the notification."""
+
+
+class SelectedPaths(StoredModel):
+    """Selected property paths of one resource. A path includes its descendants."""
+
+    logical_id: str = Field(min_length=1)
+    paths: list[str] = Field(min_length=1)
+
+
+SelectionEntry: TypeAlias = str | SelectedPaths
+"""A logical id, which selects the whole resource, or individual paths of a resource."""
+
+DecisionType: TypeAlias = Literal["approve", "reject", "cancel"]
+"""Approvers may `approve` or `reject`; requesters may `cancel`."""
+
+
+class Decision(_RunDocument):
+    """The decision on a run, stored at `decisions/{planId}/{number}.json`.
+
+    `resources` lists everything that may be reverted, and `removals` the undeclared values that may be
+    removed.
+    """
+
+    decision: DecisionType
+    resources: list[SelectionEntry]
+    removals: list[SelectionEntry] = Field(default=[])
+    votes: list[str] = Field(default=[])
+    """ARNs of the other `decide` executions that approved this selection, if several are required."""
+    reason: str
+    decided_by: str | None
+    decided_at: str
+    execution: str
+
+    @property
+    def executions(self) -> list[str]:
+        """The distinct ARNs of all executions that contributed to the decision."""
+        return list(dict.fromkeys((self.execution, *self.votes)))
+
+    @property
+    def logical_ids(self) -> list[str]:
+        """The sorted logical ids of all resources that may be modified."""
+        entries = (*self.resources, *self.removals)
+        return sorted({entry if isinstance(entry, str) else entry.logical_id for entry in entries})
+
+
+class ResourceResult(_RunDocument):
+    """The result of reverting one resource. `remaining` lists the properties that still differ.
+
+    Stored at `results/{stack}/{region}/{planId}/{number}/{logicalId}.json`.
+    """
+
+    logical_id: str
+    type: str
+    status: RevertStatus
+    reason: str
+    remaining: list[PlannedChange]
+    at: str
+    execution: str
+
+
+class VerificationStatus(StrEnum):
+    """Drift status of a resource when it is rescanned after a revert."""
+
+    IN_SYNC = "inSync"
+    DRIFTED = "drifted"
+    UNKNOWN = "unknown"
+
+
+class VerifiedResource(StoredModel):
+    """The post-revert drift status of one approved resource."""
+
+    logical_id: str
+    proof: VerificationStatus
+    reason: str
+
+
+class Verification(_RunDocument):
+    """The post-revert rescan, stored at `verifications/{stack}/{region}/{planId}/{number}.json`."""
+
+    verified_at: str
+    resources: list[VerifiedResource]
+
+
+class RunStatus(StrEnum):
+    """Final status of a run."""
+
+    REVERTED = "reverted"
+    PARTIALLY_REVERTED = "partiallyReverted"
+    REJECTED = "rejected"
+    EXPIRED = "expired"
+    CANCELLED = "cancelled"
+    STOPPED = "stopped"
+    FAILED = "failed"
+
+
+class RunOutcome(StoredModel):
+    """A run's final status, decision and results, stored under `outcomes/{stack}/{region}/`.
+
+    `plan_id` and `number` are null if the request failed before a plan was created.
+    """
+
+    schema_version: Literal[1]
+    ending: RunStatus
+    stack: str
+    region: str
+    plan_id: str | None
+    number: int | None
+    execution: str
+    ended_at: str
+    requested_by: str | None
+    reason: str
+    decision: Decision | None
+    results: list[ResourceResult]
+    verification: Verification | None
+    error: str | None
+    requester: str | None = None
+    """The requester's ARN from CloudTrail, if already available. `requested_by` is self-reported."""
+    approver: str | None = None
+
+    @property
+    def ref(self) -> StackRef:
+        """The stack's name and region."""
+        return StackRef(self.stack, self.region)
+
+
+DOCUMENT_MODELS: Final[dict[str, type[StoredModel]]] = {
+    "plan": PlanDocument,
+    "approval": ApprovalRequest,
+    "decision": Decision,
+    "result": ResourceResult,
+    "verification": Verification,
+    "outcome": RunOutcome,
+}
+
+
+_SCHEMA_NAMES: Final = {"RefusalKind": "Kind", "RunOutcome": "Outcome"}
+"""Maps class names to the names that version 1 of the schemas uses."""
+
+
+def render_schema(name: str) -> str:
+    """Return the JSON Schema text for `name`, a key of `DOCUMENT_MODELS`."""
+    text = dumps(DOCUMENT_MODELS[name].model_json_schema(by_alias=True), indent=True).decode()
+    for class_name, published in _SCHEMA_NAMES.items():
+        text = re.sub(rf'(["/]){class_name}"', rf'\1{published}"', text)
+    return text + "\n"
+
+
+if __name__ == "__main__":
+    for document_name in DOCUMENT_MODELS:
+        path = Path(__file__).parent / "schemas" / f"{document_name}.schema.json"
+        path.write_text(render_schema(document_name), encoding="utf-8")

@@ -1,0 +1,238 @@
+"""Idempotent execution of the approved part of a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from driftwarden.core.errors import GateError, PlanMismatch
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.remediation.approval.audit_store import AuditStore, is_final
+from driftwarden.remediation.approval.documents import (
+    SCHEMA_VERSION,
+    Decision,
+    PlanDocument,
+    ResourceResult,
+    SelectionEntry,
+)
+from driftwarden.remediation.approval.rules import PlanEntry, describe_plan_change, is_unchanged
+from driftwarden.remediation.approval.selection import (
+    build_removal_selector,
+    build_revert_selector,
+    get_logical_id,
+)
+from driftwarden.remediation.approval.stack_settings import RevertibleStack
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlannedChange,
+    PlannedResource,
+    RefusalKind,
+    RefusedResource,
+    RemovableResource,
+    RevertStatus,
+)
+from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, STATE_CHANGED_REASON, RevertResult
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanExecutor:
+    """Executes one approved plan. Results are recorded under the `execution` ARN."""
+
+    audit_store: AuditStore
+    stack: RevertibleStack
+    execution: str
+    clock: Callable[[], datetime]
+    before_batch: Callable[[], None]
+    """Called before each batch of resources. It raises to stop the revert."""
+
+    def __call__(self, plan: PlanDocument, decision: Decision) -> list[ResourceResult]:
+        """Revert the approved resources, storing each result as it completes.
+
+        Resources that an earlier call finished are skipped, so the call is safe to retry after any error.
+
+        Returns:
+            The results of all approved resources, sorted by logical id.
+
+        Raises:
+            GateError: The plan is not approved, the run was stopped, or the invocation is out of time.
+            LockHeld: Another process holds the stack's lock.
+            StateError: The stack's state could not be loaded.
+            PublishError: A result could not be read or stored.
+        """
+        if (
+            decision.decision != "approve"
+            or decision.plan_id != plan.plan_id
+            or decision.ref != plan.plan.ref
+        ):
+            raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
+        previous_results = self.audit_store.get_results(decision)
+        approved = [
+            task
+            for task in _build_tasks(plan.plan, decision)
+            if not _is_finished(previous_results, task.logical_id)
+        ]
+        if approved:
+            self._execute_tasks(plan, decision, approved, previous_results)
+        return sorted(self.audit_store.get_results(decision).values(), key=lambda result: result.logical_id)
+
+    def _execute_tasks(
+        self,
+        plan: PlanDocument,
+        decision: Decision,
+        approved: list[RevertTask],
+        previous_results: dict[str, ResourceResult],
+    ) -> None:
+        if previous_results:
+            self.stack.check_unlocked()
+        current = self.stack.create_plan()
+        if current.account != plan.plan.account:
+            raise PlanMismatch(
+                f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
+                f"{current.account}. No action was taken."
+            )
+        record = _ResultRecorder(self, decision)
+        ready = []
+        for task in approved:
+            remaining, conflict = _revalidate_task(task, current)
+            if conflict and task.logical_id in previous_results:
+                record(
+                    task,
+                    RevertStatus.FAILED,
+                    "an earlier attempt was interrupted while reverting this resource, which now matches "
+                    "neither the plan nor the baseline; inspect it, then request a new revert",
+                )
+            elif conflict:
+                record(
+                    task, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
+                )
+            elif remaining is None and current.state != plan.plan.state:
+                record(task, RevertStatus.CHANGED, STATE_CHANGED_REASON)
+            elif remaining is None:
+                record(task, RevertStatus.REVERTED, "already matches the baseline; no update was sent")
+            else:
+                ready.append(remaining)
+        self._revert_in_batches(current, decision, ready, record)
+
+    def _revert_in_batches(
+        self, current: PlanContent, decision: Decision, tasks: list[RevertTask], record: _ResultRecorder
+    ) -> None:
+        """Revert one batch at a time, so that a stop or a deadline takes effect between batches."""
+        tasks_by_id = {task.logical_id: task for task in tasks}
+        tasks = [tasks_by_id[name] for name in current.order if name in tasks_by_id]
+        for start in range(0, len(tasks), DEFAULT_CONCURRENCY):
+            batch = tasks[start : start + DEFAULT_CONCURRENCY]
+            self.before_batch()
+            self.stack.create_reverter().revert(
+                current,
+                only=build_revert_selector(
+                    current, [entry.selected_changes for entry in batch if entry.selected_changes is not None]
+                ),
+                removals=build_removal_selector(
+                    current,
+                    [entry.selected_removals for entry in batch if entry.selected_removals is not None],
+                ),
+                before_write=lambda logical_id: record.record_start(tasks_by_id[logical_id]),
+                on_result=lambda result: record.record_finish(tasks_by_id[result.logical_id], result),
+            )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertTask:
+    """One resource's planned changes and removals, with the approved selection of each."""
+
+    logical_id: str
+    type: str
+    selected_changes: SelectionEntry | None = None
+    step: PlannedResource | None = None
+    selected_removals: SelectionEntry | None = None
+    removal: RemovableResource | None = None
+
+
+def _build_tasks(plan: PlanContent, decision: Decision) -> list[RevertTask]:
+    selected_changes = {get_logical_id(entry): entry for entry in decision.resources}
+    selected_removals = {get_logical_id(entry): entry for entry in decision.removals}
+    steps = {entry.logical_id: entry for entry in plan.resources if entry.logical_id in selected_changes}
+    removals = {entry.logical_id: entry for entry in plan.removals if entry.logical_id in selected_removals}
+    return [
+        RevertTask(
+            logical_id=name,
+            type=(steps.get(name) or removals[name]).type,
+            selected_changes=selected_changes.get(name),
+            step=steps.get(name),
+            selected_removals=selected_removals.get(name),
+            removal=removals.get(name),
+        )
+        for name in sorted(steps.keys() | removals.keys())
+    ]
+
+
+def _revalidate_task(task: RevertTask, current: PlanContent) -> tuple[RevertTask | None, str]:
+    """Compare a task with a fresh plan. Return the remaining work and the conflict, if any."""
+    name = task.logical_id
+    step = next((entry for entry in current.resources if entry.logical_id == name), None)
+    removal = next((entry for entry in current.removals if entry.logical_id == name), None)
+    refused = [entry for entry in current.refused if entry.logical_id == name]
+    unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
+    reasons = (_find_conflict(task.step, step, refused), _find_conflict(task.removal, removal, unreadable))
+    conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
+    remaining = replace(
+        task,
+        selected_changes=None if step is None else task.selected_changes,
+        selected_removals=None if removal is None else task.selected_removals,
+    )
+    is_done = remaining.selected_changes is None and remaining.selected_removals is None
+    return (None if conflict or is_done else remaining), conflict
+
+
+def _find_conflict(
+    before: PlanEntry | None, current: PlanEntry | None, refused: Sequence[RefusedResource]
+) -> str:
+    """Describe the conflict, or return an empty string if the step is unchanged or already done."""
+    if before is None or (current is not None and is_unchanged(before, current)):
+        return ""
+    if current is None:
+        return refused[0].reason if refused else ""
+    return describe_plan_change(before, current)
+
+
+@dataclass(frozen=True, slots=True)
+class _ResultRecorder:
+    """Stores the per-resource results of one decision."""
+
+    executor: PlanExecutor
+    decision: Decision
+
+    def __call__(self, task: RevertTask, status: RevertStatus, reason: str) -> None:
+        self.executor.audit_store.put_final_result(self.build_result(task, status, reason))
+
+    def record_start(self, task: RevertTask) -> None:
+        """Record that an update is about to be sent, unless an earlier attempt already did."""
+        self.executor.audit_store.put_initial_result(self.build_result(task, RevertStatus.STARTED, ""))
+
+    def record_finish(self, task: RevertTask, result: RevertResult) -> None:
+        """Store the result that the reverter reported."""
+        document = self.build_result(task, result.status, result.reason)
+        remaining = [PlannedChange.from_change(change) for change in result.remaining]
+        self.executor.audit_store.put_final_result(document.model_copy(update={"remaining": remaining}))
+
+    def build_result(self, task: RevertTask, status: RevertStatus, reason: str) -> ResourceResult:
+        """Build a result document with a redacted reason."""
+        return ResourceResult(
+            schema_version=SCHEMA_VERSION,
+            plan_id=self.decision.plan_id,
+            number=self.decision.number,
+            stack=self.decision.stack,
+            region=self.decision.region,
+            logical_id=task.logical_id,
+            type=task.type,
+            status=status,
+            reason=self.executor.stack.redactor.redact_text(reason),
+            remaining=[],
+            at=format_timestamp(self.executor.clock()),
+            execution=self.executor.execution,
+        )
+
+
+def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:
+    return name in previous_results and is_final(previous_results[name])

@@ -1,0 +1,73 @@
+"""S3 keys of the approval gate's documents in the reports bucket."""
+
+from __future__ import annotations
+
+import hashlib
+
+from driftwarden.core.model import StackRef
+from driftwarden.reports.storage.keys import encode_segment
+
+
+def build_plan_key(ref: StackRef, plan_id: str) -> str:
+    """Return the key of a plan. Plans are immutable."""
+    return f"plans/{_build_stack_path(ref)}/{encode_segment(plan_id)}.json"
+
+
+def build_approval_prefix(plan_id: str) -> str:
+    """Return the key prefix of all approval requests for a plan."""
+    return f"approvals/{encode_segment(plan_id)}/"
+
+
+def build_approval_key(plan_id: str, number: int, task_token: str) -> str:
+    """Return the key of an approval request. Each retry has a new task token and therefore a new key."""
+    token_digest = hashlib.sha256(task_token.encode()).hexdigest()[:16]
+    return f"{build_approval_prefix(plan_id)}{number}-{token_digest}.json"
+
+
+def build_decision_key(plan_id: str, number: int) -> str:
+    """Return the key of a run's single decision."""
+    return f"decisions/{encode_segment(plan_id)}/{number}.json"
+
+
+def build_vote_prefix(plan_id: str, number: int) -> str:
+    """Return the key prefix of a run's individual approvals, used when several are required."""
+    return f"decisions/{encode_segment(plan_id)}/{number}/"
+
+
+def build_vote_key(plan_id: str, number: int, execution: str) -> str:
+    """Return the key of the approval given by one `decide` execution."""
+    token_digest = hashlib.sha256(execution.encode()).hexdigest()[:32]
+    return f"{build_vote_prefix(plan_id, number)}{token_digest}.json"
+
+
+def build_result_key(ref: StackRef, plan_id: str, number: int, logical_id: str) -> str:
+    """Return the key of one resource's revert result."""
+    return (
+        f"results/{_build_stack_path(ref)}/{encode_segment(plan_id)}/{number}/"
+        f"{encode_segment(logical_id)}.json"
+    )
+
+
+def build_verification_key(ref: StackRef, plan_id: str, number: int) -> str:
+    """Return the key of a run's post-revert verification."""
+    return f"verifications/{_build_stack_path(ref)}/{encode_segment(plan_id)}/{number}.json"
+
+
+def build_outcome_key(ref: StackRef, run: str) -> str:
+    """Return the key of the outcome of the execution named `run`."""
+    return f"outcomes/{_build_stack_path(ref)}/{encode_segment(run)}.json"
+
+
+def build_request_name(execution: str) -> str:
+    """Return the outcome name for a request that started no run. It cannot collide with a run name."""
+    return f"request-{execution}"
+
+
+def build_run_name(plan_id: str, number: int) -> str:
+    """Return a run's execution name. It is deterministic, so that a run cannot be started twice."""
+    return f"{plan_id}-{number}"
+
+
+def _build_stack_path(ref: StackRef) -> str:
+    """Return `{stack}/{region}`. The account is omitted because the plan id already depends on it."""
+    return f"{encode_segment(ref.name)}/{encode_segment(ref.region)}"

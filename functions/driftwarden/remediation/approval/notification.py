@@ -1,0 +1,361 @@
+"""Builders of the approval gate's SNS notifications. They perform no I/O."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any, Final
+
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import StackRef
+from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert
+from driftwarden.remediation.approval.console_links import build_execution_url, build_state_machine_url
+from driftwarden.remediation.approval.documents import (
+    SCHEMA_VERSION,
+    ApprovalRequest,
+    PlanDocument,
+    RunOutcome,
+    RunStatus,
+)
+from driftwarden.remediation.approval.notification_fields import (
+    MAX_NAME_LENGTH,
+    MAX_TEXT_LENGTH,
+    build_refused_entry,
+    build_removal_entry,
+    build_resource_entry,
+    build_result_entry,
+    count_omitted,
+    format_count,
+    truncate_optional,
+)
+from driftwarden.remediation.approval.notification_text import (
+    render_approval_text,
+    render_outcome_text,
+    render_rejected_invocation_text,
+    render_waiting_text,
+)
+from driftwarden.remediation.approval.selection import get_removable_paths, get_revertible_paths
+from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.reports.storage.location import ReportLocation
+
+MAX_BYTES: Final = 250_000
+"""The SNS limit is 262,144 bytes, including message attributes."""
+WAITING_KIND: Final = "waitingForLock"
+"""The `kind` of a lock-wait notification. Outcome notifications use the run status as their `kind`."""
+_INITIAL_LIST_LIMIT: Final = 16
+"""List length to try first. Rendering a very large plan in full takes seconds."""
+_SUBJECTS: Final = {
+    RunStatus.REVERTED: "reverted",
+    RunStatus.PARTIALLY_REVERTED: "partially reverted",
+    RunStatus.REJECTED: "rejected, nothing was changed",
+    RunStatus.EXPIRED: "expired, nothing was changed",
+    RunStatus.CANCELLED: "cancelled, nothing was changed",
+    RunStatus.STOPPED: "the run was stopped",
+    RunStatus.FAILED: "the revert failed",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotificationLinks:
+    """Link targets of a notification: a stored document and the `decide` and `revert` state machine ARNs."""
+
+    document: ReportLocation
+    decide: str
+    revert: str = ""
+    approvals: int = 1
+    """Number of approvals required."""
+
+
+class GateNotification(Alert):
+    """An alert that sends its JSON only as the default SNS message, which leaves space for more detail."""
+
+    __slots__ = ()
+
+    def to_sns_message(self) -> str:
+        """Return the `MessageStructure=json` body: text for email, the subject for SMS, otherwise JSON."""
+        return json.dumps({"default": self.json, "email": self.text, "sms": self.subject}, ensure_ascii=False)
+
+
+def build_approval_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+) -> Alert:
+    """Build the notification that requests approval of a plan. It never includes the task token."""
+    return _build_request_notification(approval, plan, links, "approvalWanted", "to approve")
+
+
+def build_reminder_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+) -> Alert:
+    """Build the reminder that is sent before an approval request expires."""
+    return _build_request_notification(approval, plan, links, "approvalReminder", "still to approve")
+
+
+def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
+    """Build the notification of a run's outcome, truncated to the SNS size limit."""
+    return _build_largest_fitting(
+        lambda limit: _build_stack_notification(
+            _build_outcome_payload(outcome, links, limit), render_outcome_text, _SUBJECTS[outcome.ending]
+        ),
+        max(len(outcome.results), len(outcome.verification.resources) if outcome.verification else 0),
+    )
+
+
+def build_waiting_notification(
+    ref: StackRef, plan_id: str, number: int, execution: str, reason: str
+) -> Alert:
+    """Build the notification that an approved revert is waiting for the stack lock."""
+    payload = {
+        "schemaVersion": SCHEMA_VERSION,
+        "kind": WAITING_KIND,
+        "planId": plan_id,
+        "number": number,
+        "stack": shorten(ref.name, MAX_NAME_LENGTH),
+        "region": shorten(ref.region, MAX_NAME_LENGTH),
+        "reason": shorten(reason, MAX_TEXT_LENGTH),
+        "execution": execution,
+        "watch": build_execution_url(execution),
+    }
+    return _build_stack_notification(payload, render_waiting_text, "approved, waiting for the stack lock")
+
+
+def build_rejected_invocation_notification(reason: str, *, function: str) -> Alert:
+    """Build the notification that a gate function rejected an invocation that it could not verify."""
+    payload = {
+        "schemaVersion": SCHEMA_VERSION,
+        "kind": "callRefused",
+        "planId": None,
+        "stack": "-",
+        "region": "-",
+        "function": shorten(function, MAX_NAME_LENGTH),
+        "reason": shorten(reason, 2 * MAX_TEXT_LENGTH),
+    }
+    return _build_notification(
+        payload, render_rejected_invocation_text, "[revert] The approval gate rejected an invocation"
+    )
+
+
+def count_hidden_warnings(notification: Alert) -> int:
+    """Return the number of plan warnings omitted from an approval notification."""
+    return int(json.loads(notification.json)["hidden"].get("warnings", 0))
+
+
+def _build_request_notification(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks, kind: str, subject_suffix: str
+) -> Alert:
+    summary = f"{format_count(_count_affected_resources(plan.plan), 'resource')} {subject_suffix}"
+    warnings = _collect_warnings(plan.plan)
+
+    def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
+        payload = _build_request_payload(
+            approval, plan, links, limit=limit, warnings=warnings, warning_limit=warning_limit
+        )
+        return _build_stack_notification({**payload, "kind": kind}, render_approval_text, summary)
+
+    max_items = max(len(plan.plan.resources), len(plan.plan.refused), len(plan.plan.removals))
+    best = _build_largest_fitting(make, max_items)
+    # Warnings have priority. They are truncated only if they exceed the limit on their own.
+    return (
+        best
+        if _fits(best)
+        else _build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
+    )
+
+
+def _build_largest_fitting(make: Callable[[int], Alert], max_items: int) -> Alert:
+    """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
+    low, high, best = 0, min(max_items, _INITIAL_LIST_LIMIT), make(0)
+    while _fits(candidate := make(high)):
+        low, best = high, candidate
+        if high == max_items:
+            return best
+        high = min(max_items, 2 * high)
+    while low + 1 < high:
+        middle = (low + high) // 2
+        if _fits(candidate := make(middle)):
+            low, best = middle, candidate
+        else:
+            high = middle
+    return best
+
+
+def _fits(candidate: Alert) -> bool:
+    return len(candidate.to_sns_message().encode()) <= MAX_BYTES
+
+
+def _build_stack_notification(
+    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], summary: str
+) -> Alert:
+    tail = f" {payload['region']}: {summary}"
+    max_length = MAX_SUBJECT_LENGTH - len("[revert] ") - len(tail)
+    stack = (
+        payload["stack"]
+        if len(payload["stack"]) <= max_length
+        else f"{payload['stack'][: max(max_length - 3, 0)]}..."
+    )
+    return _build_notification(payload, render_text, f"[revert] {stack}{tail}")
+
+
+def _build_notification(
+    payload: dict[str, Any], render_text: Callable[[dict[str, Any]], str], subject: str
+) -> Alert:
+    attributes = {"stack": payload["stack"], "region": payload["region"], "kind": payload["kind"]}
+    return GateNotification(
+        subject=subject[:MAX_SUBJECT_LENGTH].encode("ascii", "replace").decode(),
+        text=render_text(payload),
+        json=dumps(payload).decode(),
+        attributes=attributes | ({"planId": payload["planId"]} if payload["planId"] else {}),
+    )
+
+
+def _build_request_payload(
+    approval: ApprovalRequest,
+    plan: PlanDocument,
+    links: NotificationLinks,
+    *,
+    limit: int,
+    warnings: list[dict[str, str]],
+    warning_limit: int,
+) -> dict[str, Any]:
+    content = plan.plan
+    ordered = sorted(content.resources, key=lambda entry: not entry.warnings)
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "planId": plan.plan_id,
+        "number": approval.number,
+        "stack": shorten(content.stack, MAX_NAME_LENGTH),
+        "region": shorten(content.region, MAX_NAME_LENGTH),
+        "account": content.account,
+        "requestedBy": truncate_optional(approval.requested_by),
+        "reason": shorten(approval.reason, MAX_TEXT_LENGTH),
+        "requestedAt": approval.requested_at,
+        "expiresAt": approval.expires_at,
+        "execution": approval.execution,
+        "warnings": warnings[:warning_limit],
+        "resources": [build_resource_entry(resource) for resource in ordered[:limit]],
+        "removals": [build_removal_entry(removal) for removal in content.removals[:limit]],
+        "refused": [build_refused_entry(resource) for resource in content.refused[:limit]],
+        "omitted": count_omitted(
+            limit,
+            resources=len(content.resources),
+            removals=len(content.removals),
+            refused=len(content.refused),
+        ),
+        "hidden": {
+            **_count_by_kind("resources", (entry.type for entry in ordered[limit:])),
+            **_count_by_kind("removals", (entry.type for entry in content.removals[limit:])),
+            **_count_by_kind("refused", (entry.kind.value for entry in content.refused[limit:])),
+            **({"warnings": len(warnings) - warning_limit} if len(warnings) > warning_limit else {}),
+        },
+        "decide": {
+            "approvals": links.approvals,
+            "stateMachine": links.decide,
+            "console": build_state_machine_url(links.decide),
+            **_build_example_inputs(plan),
+        },
+        "plan": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(approval.execution),
+    }
+
+
+def _count_affected_resources(content: PlanContent) -> int:
+    return len(get_revertible_paths(content).keys() | get_removable_paths(content).keys())
+
+
+def _collect_warnings(content: PlanContent) -> list[dict[str, str]]:
+    revert_warnings = [(entry.logical_id, text) for entry in content.resources for text in entry.warnings]
+    removal_warnings = [
+        (entry.logical_id, f"if {item.path} is removed: {text}")
+        for entry in content.removals
+        for item in entry.items
+        for text in item.warnings
+    ]
+    return [
+        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, MAX_TEXT_LENGTH)}
+        for name, text in revert_warnings + removal_warnings
+    ]
+
+
+def _build_example_inputs(plan: PlanDocument) -> dict[str, Any]:
+    """Build `decide` inputs for approvers to paste. Only `approveRemovals` removes undeclared values."""
+    content, removable_ids = plan.plan, sorted(get_removable_paths(plan.plan))
+    approve_input: dict[str, Any] = {"planId": plan.plan_id, "decision": "approve", "reason": "..."}
+    example_ids = [entry.logical_id for entry in content.resources[:1]]
+    revert_inputs = (
+        {"approve": approve_input, "approveSome": {**approve_input, "resources": example_ids}}
+        if example_ids
+        else {}
+    )
+    removal_inputs = (
+        {"approveRemovals": {**approve_input, "resources": example_ids, "removals": removable_ids[:1]}}
+        if removable_ids
+        else {}
+    )
+    return {**revert_inputs, **removal_inputs, "reject": {**approve_input, "decision": "reject"}}
+
+
+def _count_by_kind(name: str, kinds: Iterable[str]) -> dict[str, dict[str, int]]:
+    counts = Counter(kinds)
+    return (
+        {name: {shorten(kind, MAX_NAME_LENGTH): number for kind, number in counts.most_common()}}
+        if counts
+        else {}
+    )
+
+
+def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
+    """Return the link and input for a new request, or None if a retry does not apply."""
+    has_changed = any(result.status is RevertStatus.CHANGED for result in outcome.results)
+    if not links.revert or not (
+        has_changed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+    ):
+        return None
+    execution_input = {"stack": outcome.stack, "region": outcome.region, "reason": outcome.reason or "..."}
+    return {"console": build_state_machine_url(links.revert), "input": execution_input}
+
+
+def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
+    decision, verification = outcome.decision, outcome.verification
+    results = sorted(outcome.results, key=lambda entry: (entry.status == "reverted", entry.logical_id))
+    verified = verification.resources if verification else []
+    unverified = [entry for entry in verified if entry.proof != "inSync"]
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "kind": outcome.ending.value,
+        "planId": outcome.plan_id,
+        "number": outcome.number,
+        "stack": shorten(outcome.stack, MAX_NAME_LENGTH),
+        "region": shorten(outcome.region, MAX_NAME_LENGTH),
+        "requestedBy": truncate_optional(outcome.requested_by),
+        "reason": shorten(outcome.reason, MAX_TEXT_LENGTH),
+        "requester": truncate_optional(outcome.requester),
+        "approver": truncate_optional(outcome.approver),
+        "endedAt": outcome.ended_at,
+        "execution": outcome.execution,
+        "decision": None
+        if decision is None
+        else {
+            "decision": decision.decision,
+            "decidedBy": truncate_optional(decision.decided_by),
+            "decidedAt": decision.decided_at,
+            "reason": shorten(decision.reason, MAX_TEXT_LENGTH),
+            "execution": decision.execution,
+            "resources": len(decision.resources),
+            "removals": len(decision.removals),
+        },
+        "results": [build_result_entry(result) for result in results[:limit]],
+        "unproved": [
+            {
+                "logicalId": shorten(entry.logical_id, MAX_NAME_LENGTH),
+                "reason": shorten(entry.reason, MAX_TEXT_LENGTH),
+            }
+            for entry in unverified[:limit]
+        ],
+        "omitted": count_omitted(limit, results=len(results), unproved=len(unverified)),
+        "error": None if outcome.error is None else shorten(outcome.error, 2 * MAX_TEXT_LENGTH),
+        "outcome": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(outcome.execution),
+        "again": _build_retry_instructions(outcome, links),
+    }

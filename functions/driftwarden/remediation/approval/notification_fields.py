@@ -1,0 +1,112 @@
+"""JSON fields of gate notifications, truncated to fit in an SNS message."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from driftwarden.core.formatting.change_summary import summarize_change
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.approval.documents import ResourceResult
+from driftwarden.remediation.plan_models import (
+    PlannedChange,
+    PlannedResource,
+    RefusedResource,
+    RemovableResource,
+)
+
+MAX_NAME_LENGTH: Final = 255
+MAX_TEXT_LENGTH: Final = 600
+_MAX_ITEMS: Final = 10
+
+
+def build_resource_entry(resource: PlannedResource) -> dict[str, Any]:
+    """Build the entry for a resource that will be reverted."""
+    return {
+        **_build_id_fields(resource),
+        "physicalId": shorten(resource.physical_id, MAX_NAME_LENGTH),
+        "changes": [_build_change_fields(change) for change in resource.changes[:_MAX_ITEMS]],
+        **_build_overflow_field(len(resource.changes) - _MAX_ITEMS),
+        "warnings": _truncate_list(resource.warnings),
+        "stays": {
+            "preserved": _truncate_list(resource.preserved),
+            "leftAlone": _truncate_list(resource.left_alone),
+            "kept": _truncate_list(resource.kept),
+        },
+    }
+
+
+def build_refused_entry(resource: RefusedResource) -> dict[str, Any]:
+    """Build the entry for a resource that cannot be reverted."""
+    return {
+        **_build_id_fields(resource),
+        "kind": resource.kind.value,
+        "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
+    }
+
+
+def build_removal_entry(removal: RemovableResource) -> dict[str, Any]:
+    """Build the entry that lists a resource's undeclared values and how each would be removed."""
+    return {
+        **_build_id_fields(removal),
+        "physicalId": shorten(removal.physical_id, MAX_NAME_LENGTH),
+        "items": [
+            {
+                **summarize_change(item.path, {"from": item.from_}, max_elements=_MAX_ITEMS),
+                "how": shorten(item.how, MAX_NAME_LENGTH),
+                "cannot": shorten(item.cannot, MAX_TEXT_LENGTH),
+            }
+            for item in removal.items[:_MAX_ITEMS]
+        ],
+        **_build_overflow_field(len(removal.items) - _MAX_ITEMS),
+    }
+
+
+def build_result_entry(result: ResourceResult) -> dict[str, Any]:
+    """Build the entry for a resource's revert result."""
+    return {
+        **_build_id_fields(result),
+        "status": result.status.value,
+        "reason": shorten(result.reason, MAX_TEXT_LENGTH),
+        "remaining": [_build_change_fields(change) for change in result.remaining[:_MAX_ITEMS]],
+    }
+
+
+def _build_id_fields(
+    resource: PlannedResource | RefusedResource | RemovableResource | ResourceResult,
+) -> dict[str, str]:
+    return {
+        "logicalId": shorten(resource.logical_id, MAX_NAME_LENGTH),
+        "type": shorten(resource.type, MAX_NAME_LENGTH),
+    }
+
+
+def _build_change_fields(change: PlannedChange) -> dict[str, Any]:
+    sides = {"from": change.live, "to": change.recorded}
+    present = {name: value for name, value in sides.items() if value is not ABSENT}
+    return summarize_change(change.path, present, max_elements=_MAX_ITEMS)
+
+
+def _truncate_list(texts: Sequence[str]) -> list[str]:
+    shown = [shorten(text, MAX_NAME_LENGTH) for text in texts[:_MAX_ITEMS]]
+    return [*shown, f"and {len(texts) - _MAX_ITEMS:,} more"] if len(texts) > _MAX_ITEMS else shown
+
+
+def _build_overflow_field(number: int) -> dict[str, int]:
+    return {"changesMore": number} if number > 0 else {}
+
+
+def truncate_optional(text: str | None) -> str | None:
+    """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
+    return None if text is None else shorten(text, MAX_NAME_LENGTH)
+
+
+def count_omitted(limit: int, **totals: int) -> dict[str, int]:
+    """Return the number of items beyond `limit` for each list that exceeds it."""
+    return {name: total - limit for name, total in totals.items() if total > limit}
+
+
+def format_count(number: int, noun: str) -> str:
+    """Format a count with its noun, such as `1 resource` or `2 resources`."""
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

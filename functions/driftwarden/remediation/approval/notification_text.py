@@ -1,0 +1,275 @@
+"""Plain-text email bodies of gate notifications."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any, Final
+
+from driftwarden.core.formatting.change_summary import format_change_summary
+from driftwarden.core.formatting.truncate import shorten
+
+_MAX_CAUSES: Final = 20
+"""A cause is limited to 32,768 characters (Step Functions API reference, StopExecution)."""
+_UNCHANGED_LABELS: Final = {
+    "preserved": "tags that AWS services wrote",
+    "leftAlone": "live values that are not in the baseline",
+    "kept": "properties whose recorded value is masked or cannot be resolved",
+}
+_INPUT_LABELS: Final = {
+    "approve": "approve all changes",
+    "approveSome": "approve some resources",
+    "approveRemovals": "also remove undeclared values",
+    "reject": "reject it",
+}
+_STATUS_MESSAGES: Final = {
+    "reverted": "all approved changes were reverted and verified by a rescan.",
+    "partiallyReverted": "some approved changes could not be reverted or verified.",
+    "rejected": "the revert was rejected. Nothing was changed.",
+    "expired": "the request expired without a decision. Nothing was changed.",
+    "cancelled": "the request was cancelled. Nothing was changed.",
+    "stopped": "the run was stopped. Any results so far are listed below.",
+    "failed": "the revert failed.",
+}
+
+
+def render_approval_text(payload: dict[str, Any]) -> str:
+    """Render an approval notification's JSON payload as plain text."""
+    parts = (
+        _render_request,
+        _render_warnings,
+        _render_changes,
+        _render_undeclared,
+        _render_unchanged,
+        _render_refused,
+        _render_instructions,
+    )
+    return "\n".join(line for part in parts for line in part(payload))
+
+
+def render_outcome_text(payload: dict[str, Any]) -> str:
+    """Render an outcome notification's JSON payload as plain text."""
+    parts = (_render_status, _render_results, _render_next_steps)
+    return "\n".join(line for part in parts for line in part(payload))
+
+
+def render_cause(outcome: dict[str, Any], uri: str) -> str:
+    """Summarize an outcome for the `Cause` field of a Step Functions execution.
+
+    Args:
+        outcome: A RunOutcome in its stored JSON form.
+        uri: S3 URI of that document.
+    """
+    verified = (outcome["verification"] or {"resources": []})["resources"]
+    problems = [
+        f"{entry['logicalId']}: {entry['status']}: {entry['reason']}"
+        for entry in outcome["results"]
+        if entry["status"] != "reverted"
+    ]
+    problems += [
+        f"{entry['logicalId']}: unverified: {entry['reason']}"
+        for entry in verified
+        if entry["proof"] != "inSync"
+    ]
+    if not verified and outcome["results"]:
+        problems.append("the revert could not be verified")
+    if outcome["error"]:
+        problems.append(outcome["error"])
+    shown = [shorten(text, 600) for text in problems[:_MAX_CAUSES]]
+    more = [f"and {len(problems) - _MAX_CAUSES:,} more"] if len(problems) > _MAX_CAUSES else []
+    return (
+        f"{'; '.join([*shown, *more]) or 'All approved changes were reverted and verified'}. Details: {uri}"
+    )
+
+
+def render_waiting_text(payload: dict[str, Any]) -> str:
+    """Render a lock-wait notification's JSON payload as plain text."""
+    return "\n".join(
+        (
+            f"The approved revert of stack {payload['stack']} in {payload['region']} is waiting: "
+            f"{payload['reason']}",
+            "",
+            "It resumes automatically if the lock is released within an hour, and fails otherwise. "
+            "No action is needed.",
+            f"  {payload['watch']}",
+        )
+    )
+
+
+def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
+    """Render a rejected-invocation notification's JSON payload as plain text."""
+    return "\n".join(
+        (
+            f"The approval gate function {payload['function'] or '(unnamed)'} rejected input that "
+            f"could not be "
+            "verified against Step Functions.",
+            "",
+            payload["reason"],
+            "",
+            "NEXT STEP",
+            "  - Find out in CloudTrail who invoked the function, or who wrote to the reports bucket.",
+        )
+    )
+
+
+def _render_request(payload: dict[str, Any]) -> Iterator[str]:
+    yield (
+        f"A revert to the recorded values was requested for stack {payload['stack']} in {payload['region']} "
+        + (f"(account {payload['account'] or 'unknown'}). Nothing happens unless you approve it.")
+    )
+    yield ""
+    actor = payload["requestedBy"]
+    yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated'}; verify in CloudTrail"
+    yield f"Reason: {payload['reason'] or '(none given)'}"
+    yield f"Decide by {payload['expiresAt']}. After that the request expires and nothing is changed."
+
+
+def _render_warnings(payload: dict[str, Any]) -> Iterator[str]:
+    hidden = payload["hidden"].get("warnings", 0)
+    if payload["warnings"] or hidden:
+        yield from ("", "READ THIS FIRST")
+    yield from (f"  {entry['logicalId']}: WARNING: {entry['warning']}" for entry in payload["warnings"])
+    if hidden:
+        yield f"  ... and {hidden:,} more warnings. Read them in the plan. To approve the whole plan,"
+        yield '  acknowledge them by adding "digest" with the plan id to the input.'
+
+
+def _render_changes(payload: dict[str, Any]) -> Iterator[str]:
+    if not payload["resources"] and "resources" not in payload["omitted"]:
+        return
+    yield from ("", "WHAT WILL CHANGE (live -> recorded)")
+    for resource in payload["resources"]:
+        yield f"  {resource['logicalId']} ({resource['type']}, {resource['physicalId']})"
+        for change in resource["changes"]:
+            yield from format_change_summary(change)
+        if "changesMore" in resource:
+            yield f"    ... and {resource['changesMore']:,} more changes; see the plan"
+        yield from (f"    WARNING: {warning}" for warning in resource["warnings"])
+    yield from _render_omitted_by_kind(payload, "resources")
+
+
+def _render_undeclared(payload: dict[str, Any]) -> Iterator[str]:
+    if not payload["removals"] and "removals" not in payload["omitted"]:
+        return
+    yield from ("", "UNDECLARED VALUES (kept unless your decision lists them in removals)")
+    for removal in payload["removals"]:
+        yield f"  {removal['logicalId']} ({removal['type']}, {removal['physicalId']})"
+        for item in removal["items"]:
+            yield from format_change_summary(item)
+            method = (
+                f"cannot be removed: {item['cannot']}" if item["cannot"] else f"removable by {item['how']}"
+            )
+            yield f"      {method}"
+        if "changesMore" in removal:
+            yield f"    ... and {removal['changesMore']:,} more; see the plan"
+    yield from _render_omitted_by_kind(payload, "removals")
+
+
+def _render_unchanged(payload: dict[str, Any]) -> Iterator[str]:
+    lines = [
+        f"  {resource['logicalId']}: {meaning}: {', '.join(resource['stays'][name])}"
+        for resource in payload["resources"]
+        for name, meaning in _UNCHANGED_LABELS.items()
+        if resource["stays"][name]
+    ]
+    if lines:
+        yield from ("", "WHAT WILL NOT CHANGE", *lines)
+
+
+def _render_refused(payload: dict[str, Any]) -> Iterator[str]:
+    if not payload["refused"] and "refused" not in payload["omitted"]:
+        return
+    yield from ("", "WHAT CANNOT BE REVERTED")
+    for resource in payload["refused"]:
+        yield f"  {resource['logicalId']} ({resource['type']}), {resource['kind']}: {resource['reason']}"
+    yield from _render_omitted_by_kind(payload, "refused")
+
+
+def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
+    decide = payload["decide"]
+    yield from ("", "HOW TO DECIDE")
+    if decide["approvals"] > 1:
+        yield f"  {decide['approvals']} different approvers must approve the same changes."
+    yield "  1. Open the decide state machine and choose Start execution:"
+    yield f"     {decide['console']}"
+    yield "  2. Paste one of these as the input, with your own reason:"
+    yield from (
+        f"     {f'{label}:':<36}{json.dumps(decide[name])}"
+        for name, label in _INPUT_LABELS.items()
+        if name in decide
+    )
+    if "approveSome" in decide or "approveRemovals" in decide:
+        yield '     To select individual changes, replace a name with {"logicalId": NAME, "paths": [PATH]}.'
+    yield "  The execution succeeds if your decision is accepted; otherwise it fails with the reason."
+    yield f"  Or: driftwarden revert approve {payload['planId']} --reason TEXT"
+    yield from ("", "FULL PLAN", f"  {payload['plan']['uri']}", f"  {payload['plan']['console']}")
+    yield from ("", "THE REQUEST", f"  {payload['watch']}")
+
+
+def _render_status(payload: dict[str, Any]) -> Iterator[str]:
+    yield f"Stack {payload['stack']} in {payload['region']}: {_STATUS_MESSAGES[payload['kind']]}"
+    yield ""
+    if payload["error"]:
+        yield from (payload["error"], "")
+    yield f"Requested by: {payload['requestedBy'] or 'not stated'} ({payload['reason'] or 'no reason given'})"
+    if payload["requester"]:
+        yield f"          CloudTrail: {payload['requester']}"
+    decision = payload["decision"]
+    if decision:
+        actor = decision["decidedBy"] or "an unnamed caller"
+        yield f"Decision: {decision['decision']} at {decision['decidedAt']}, by {actor}"
+        if payload["approver"]:
+            yield f"          CloudTrail: {payload['approver']}"
+        yield f"          {decision['execution']}"
+        yield f"          {decision['reason'] or '(no reason given)'}"
+    yield f"Ended:    {payload['endedAt']}"
+
+
+def _render_results(payload: dict[str, Any]) -> Iterator[str]:
+    if payload["results"]:
+        yield from ("", "WHAT HAPPENED")
+    for result in payload["results"]:
+        reason = f": {result['reason']}" if result["reason"] else ""
+        yield f"  {result['logicalId']} ({result['type']}): {result['status']}{reason}"
+        for change in result["remaining"]:
+            yield "    still to change:"
+            yield from format_change_summary(change)
+    yield from _render_omitted(payload, "results", "the outcome")
+    if payload["unproved"]:
+        yield from ("", "NOT VERIFIED BY THE RESCAN")
+    for entry in payload["unproved"]:
+        yield f"  {entry['logicalId']}: {entry['reason']}"
+    yield from _render_omitted(payload, "unproved", "the outcome")
+
+
+def _render_next_steps(payload: dict[str, Any]) -> Iterator[str]:
+    if payload["kind"] in ("partiallyReverted", "failed"):
+        yield from (
+            "",
+            "NEXT STEP",
+            "  - Fix the problems above, then request a new revert to create a new plan.",
+        )
+    if payload["kind"] == "expired":
+        yield from ("", "NEXT STEP", "  - Request the revert again if it is still wanted.")
+    if payload["again"]:
+        yield f"    Open {payload['again']['console']}"
+        yield f"    and start it with: {json.dumps(payload['again']['input'])}"
+    yield from (
+        "",
+        "AUDIT RECORD",
+        f"  {payload['outcome']['uri']}",
+        f"  {payload['outcome']['console']}",
+        f"  {payload['watch']}",
+    )
+
+
+def _render_omitted_by_kind(payload: dict[str, Any], name: str) -> Iterator[str]:
+    kinds = payload["hidden"].get(name)
+    if kinds:
+        counts = ", ".join(f"{number:,} {kind}" for kind, number in kinds.items())
+        yield f"  ... and {payload['omitted'][name]:,} more ({counts}); see the plan."
+
+
+def _render_omitted(payload: dict[str, Any], name: str, document_name: str) -> Iterator[str]:
+    if name in payload["omitted"]:
+        yield f"  ... and {payload['omitted'][name]:,} more; see {document_name}."

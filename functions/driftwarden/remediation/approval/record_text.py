@@ -1,0 +1,94 @@
+"""Text and JSON output of a plan and its latest run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.truncate import format_excerpt
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.approval.client import PlanRecord
+from driftwarden.remediation.approval.documents import SelectionEntry
+from driftwarden.remediation.plan_models import PlanContent, PlannedChange
+
+
+def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
+    """Return the record as a JSON object with `plan` and the nullable `run`, `decision` and `outcome`."""
+    run = {"number": record.number, "execution": record.execution, "status": record.status}
+    return {
+        "plan": record.plan.to_dict(),
+        "run": run if record.number else None,
+        "decision": record.decision.to_dict() if record.decision else None,
+        "outcome": record.outcome.to_dict() if record.outcome else None,
+    }
+
+
+def render_plan_record(record: PlanRecord) -> Iterator[str]:
+    """Yield the record as terminal lines, with control characters escaped."""
+    content = record.plan.plan
+    yield f"Plan {record.plan.plan_id}"
+    yield f"  for {_escape(content.stack)} in {content.region}, account {content.account},"
+    yield f"  created {record.plan.planned_at} from {_escape(content.state.key)} ({content.state.etag})"
+    yield ""
+    yield "To revert (live -> recorded):"
+    for resource in content.resources:
+        yield f"  {_escape(resource.logical_id)} ({resource.type}, {_escape(resource.physical_id)})"
+        yield from (f"    {_format_change(change)}" for change in resource.changes)
+        yield from (f"    warning: {_escape(warning)}" for warning in resource.warnings)
+        unchanged = (*resource.preserved, *resource.left_alone, *resource.kept)
+        if unchanged:
+            yield f"    unchanged: {_escape(', '.join(unchanged))}"
+    yield from _render_undeclared(content)
+    if content.refused:
+        yield from ("", "Cannot be reverted:")
+    for refused in content.refused:
+        yield (
+            f"  {_escape(refused.logical_id)} ({refused.type}), {refused.kind.value}: "
+            f"{_escape(refused.reason)}"
+        )
+    yield from ("", *_render_run(record))
+
+
+def _render_undeclared(content: PlanContent) -> Iterator[str]:
+    if content.removals:
+        yield from ("", "Undeclared values (kept unless a decision lists them in removals):")
+    for removal in content.removals:
+        yield f"  {_escape(removal.logical_id)} ({removal.type}, {_escape(removal.physical_id)})"
+        for item in removal.items:
+            method = f"cannot be removed: {item.cannot}" if item.cannot else f"removable by {item.how}"
+            yield f"    {_escape(item.path)}: {format_excerpt(item.from_)}; {_escape(method)}"
+            yield from (f"    warning: {_escape(warning)}" for warning in item.warnings)
+
+
+def _format_selection(entry: SelectionEntry) -> str:
+    return _escape(entry if isinstance(entry, str) else f"{entry.logical_id}: {', '.join(entry.paths)}")
+
+
+def _render_run(record: PlanRecord) -> Iterator[str]:
+    if not record.number:
+        yield "Approval was not requested for this plan."
+        return
+    yield f"Run {record.number}: {record.status} ({record.execution})"
+    if record.decision:
+        actor = record.decision.decided_by or "not stated"
+        yield f"Decision: {record.decision.decision} at {record.decision.decided_at} by {_escape(actor)}"
+        yield f"  {_escape(record.decision.reason)}"
+        yield from (f"  revert {_format_selection(entry)}" for entry in record.decision.resources)
+        yield from (f"  remove {_format_selection(entry)}" for entry in record.decision.removals)
+    if record.outcome:
+        yield f"Ended: {record.outcome.ending.value} at {record.outcome.ended_at}"
+        for result in record.outcome.results:
+            reason = f": {_escape(result.reason)}" if result.reason else ""
+            yield f"  {_escape(result.logical_id)}: {result.status.value}{reason}"
+
+
+def _format_change(change: PlannedChange) -> str:
+    live, recorded = (
+        "(nothing)" if side is ABSENT else format_excerpt(side) for side in (change.live, change.recorded)
+    )
+    return f"{_escape(change.path)}: {live} -> {recorded}"
+
+
+def _escape(text: str) -> str:
+    return escape_controls(text)

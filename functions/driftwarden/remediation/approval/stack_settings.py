@@ -1,0 +1,158 @@
+"""Settings, credentials and planning for a stack that allows reverts."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import Properties, ResourceState, StackRef, StackState
+from driftwarden.remediation.approval.session_policy import ArnScope, build_sessions
+from driftwarden.remediation.permissions import list_cloud_control_read_types
+from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.revert import Reverter
+from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.scan.resource import UndeclaredMode
+from driftwarden.scan.stack import ScanSettings, scan_with_details
+from driftwarden.secrets import Redactor
+from driftwarden.state import LockOperation
+from driftwarden.state.keys import DEFAULT_PREFIX
+from driftwarden.state.store import StateStore
+
+log = logging.getLogger(__name__)
+
+_MAX_WORKERS: Final = 8
+
+# Must fit within Lambda's 15-minute timeout.
+_TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackRevertSettings:
+    """One stack's revert configuration. `role_arn` is the role to assume in another account."""
+
+    state_bucket: str | None = None
+    state_prefix: str = DEFAULT_PREFIX
+    role_arn: str | None = None
+    undeclared: UndeclaredMode = "drift"
+    writer_arn: str | None = None
+    """Role in this account that is assumed once per resource to write. `role_arn` takes precedence."""
+    extra_actions: tuple[str, ...] = ()
+    """Additional IAM actions for Cloud Control handlers, and iam:PassRole."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertibleStack:
+    """A stack that allows reverts, bound to one invocation's redactor."""
+
+    ref: StackRef
+    settings: StackRevertSettings
+    redactor: Redactor
+    sibling_stacks: tuple[StackRef, ...] = ()
+    """Other stacks that allow reverts in the same region, account and state bucket."""
+    timeouts: RevertTimeouts = field(default=_TIMEOUTS)
+
+    def create_plan(self) -> PlanContent:
+        """Scan the stack and plan a revert of its current drift.
+
+        Raises:
+            StateError: The stack's state could not be loaded.
+            ConfigurationError: The credentials are not valid.
+        """
+        clients = self._get_clients()
+        store = self._create_store(clients)
+        settings = self._build_scan_settings(store)
+        (scan_result,) = scan_with_details(
+            [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
+        )
+        return plan_stack(scan_result, self._load_sibling_states(store))
+
+    def _load_sibling_states(self, store: StateStore) -> Iterator[StackState]:
+        """Load the states lazily, because only a plan with changes needs them."""
+
+        def try_load(ref: StackRef) -> StackState | None:
+            try:
+                return store.load(ref)
+            except StateError as error:
+                # These states only add warnings, so a failure must not block the plan.
+                log.warning("Failed to load the state of %s: %s", ref.name, error)
+                return None
+
+        with ThreadPoolExecutor(max_workers=_MAX_WORKERS) as pool:
+            yield from filter(None, pool.map(try_load, self.sibling_stacks))
+
+    def is_empty(self) -> bool:
+        """Return whether the stack's state contains no resources."""
+        return not self._create_store(self._get_clients()).load(self.ref).records
+
+    def create_reverter(self) -> Reverter:
+        """Create the reverter that applies a plan to the stack's resources."""
+        clients = self._get_clients()
+        store = self._create_store(clients)
+        return Reverter(
+            store=store,
+            clients=clients,
+            redactor=self.redactor,
+            settings=self._build_scan_settings(store),
+            timeouts=self.timeouts,
+            get_write_clients=self._create_scoped_client_factory(clients.account_id),
+        )
+
+    def _create_scoped_client_factory(
+        self, account: str
+    ) -> Callable[[ResourceState, Properties], Clients] | None:
+        """Return a factory of clients that may update only one resource, or None without a role."""
+        role = self.settings.role_arn or self.settings.writer_arn
+        if role is None:
+            return None
+        scope = ArnScope(partition=role.split(":")[1], region=self.ref.region, account=account)
+
+        def create_scoped_clients(record: ResourceState, live: Properties) -> Clients:
+            is_cross_account_cloud_control = bool(
+                self.settings.role_arn and list_cloud_control_read_types([record.resource_type])
+            )
+            # Only the other account's role defines which actions its Cloud Control handlers need.
+            policy = (
+                None
+                if is_cross_account_cloud_control
+                else self._build_policy(replace(record, observed=live), scope)
+            )
+            return Clients(
+                region=self.ref.region,
+                role_arn=role,
+                session_policy=policy,
+                session_name=build_session_name("revert", self.ref.name, record.logical_id),
+            )
+
+        return create_scoped_clients
+
+    def _build_policy(self, record: ResourceState, scope: ArnScope) -> str:
+        (session,) = build_sessions([record], scope, extra_actions=self.settings.extra_actions)
+        return session.policy
+
+    def check_unlocked(self) -> None:
+        """Check that the stack lock is free by acquiring and releasing it.
+
+        Raises:
+            LockHeld: A deployment or an earlier revert attempt holds the lock.
+        """
+        with self._create_store(self._get_clients()).lock(self.ref, LockOperation.REVERT):
+            pass
+
+    def _get_clients(self) -> Clients:
+        region, role = self.ref.region, self.settings.role_arn
+        if role is None:
+            return get_default_clients(region)
+        return Clients(region=region, role_arn=role, session_name=build_session_name("gate", self.ref.name))
+
+    def _create_store(self, clients: Clients) -> StateStore:
+        return StateStore(clients, bucket=self.settings.state_bucket, prefix=self.settings.state_prefix)
+
+    def _build_scan_settings(self, store: StateStore) -> ScanSettings:
+        """Use the scanner's settings, so that ignored drift is not reverted."""
+        return ScanSettings(undeclared=self.settings.undeclared, ignore=store.load_ignore_rules())

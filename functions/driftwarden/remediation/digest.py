@@ -1,0 +1,74 @@
+"""Digests that detect changes between planning, approval and execution."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+import orjson
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.cloud_control import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.siblings import get_autoscaled_paths
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import Change, Properties, ResourceState
+from driftwarden.secrets import MASK, ResolvedBaseline, mask_changes
+
+_FINGERPRINTED_MASK: Final = re.compile(r"\*\*\* \(#[0-9a-f]+\)")
+"""Each process fingerprints masked values with its own key, so digests must exclude the fingerprint."""
+
+
+def compute_digest(value: Any) -> str:
+    """Return the hex SHA-256 of a JSON value, ignoring key order."""
+    return hashlib.sha256(_dump_canonical(to_json_value(value))).hexdigest()
+
+
+def compute_live_digest(
+    record: ResourceState, baseline: ResolvedBaseline, live: Properties, context: ComparisonContext
+) -> str:
+    """Return a digest of the live properties, with secrets masked.
+
+    Excludes what changes without an edit: service-written values, autoscaled values and list order.
+    """
+    rules = get_type_rules(record.resource_type)
+    skipped = rules.read_only | rules.service_written | frozenset(get_autoscaled_paths(record, context))
+    masked = mask_changes([Change(path=(key,), aws=value) for key, value in live.items()], baseline, record)
+    return compute_digest(
+        {
+            str(change.path[0]): _drop_volatile(change.aws, (str(change.path[0]),), skipped)
+            for change in masked
+            if change.path not in skipped and change.path[0] not in AWS_MANAGED_FIELDS
+        }
+    )
+
+
+def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:
+    if isinstance(value, Mapping):
+        return {
+            key: _drop_volatile(item, (*pattern, key), skipped)
+            for key, item in value.items()
+            if (*pattern, key) not in skipped and key not in AWS_MANAGED_FIELDS
+        }
+    if isinstance(value, list | tuple):
+        return sorted(
+            (to_json_value(_drop_volatile(item, (*pattern, "*"), skipped)) for item in value),
+            key=_dump_canonical,
+        )
+    return strip_fingerprints(value)
+
+
+def strip_fingerprints(value: Any) -> Any:
+    """Return a copy of a JSON value with each `*** (#1f3a)` replaced by `***`."""
+    if isinstance(value, str):
+        return _FINGERPRINTED_MASK.sub(MASK, value)
+    if isinstance(value, dict):
+        return {key: strip_fingerprints(item) for key, item in value.items()}
+    return [strip_fingerprints(item) for item in value] if isinstance(value, list) else value
+
+
+def _dump_canonical(value: Any) -> bytes:
+    text: bytes = orjson.dumps(value, option=orjson.OPT_SORT_KEYS)
+    return text

@@ -1,0 +1,96 @@
+"""Order reverts as a deployment does: dependencies first."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Collection, Iterator, Mapping
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from contextlib import contextmanager
+from graphlib import CycleError, TopologicalSorter
+from typing import TypeVar
+
+from driftwarden.core.model import ResourceState
+
+J = TypeVar("J")
+R = TypeVar("R")
+
+
+def find_dependencies(
+    names: Collection[str], records: Mapping[str, ResourceState]
+) -> dict[str, frozenset[str]]:
+    """Map each logical id to the others in `names` that it depends on, directly or transitively.
+
+    A cycle leaves the order undefined, so all dependencies are then dropped.
+    """
+    selected = frozenset(names)
+    dependencies = {
+        name: frozenset(_find_transitive_dependencies(name, records) & selected - {name}) for name in selected
+    }
+    try:
+        TopologicalSorter(dependencies).prepare()
+    except CycleError:
+        return dict.fromkeys(dependencies, frozenset())
+    return dependencies
+
+
+def sort_by_dependency(names: Collection[str], records: Mapping[str, ResourceState]) -> list[str]:
+    """Sort logical ids with dependencies first, breaking ties by name."""
+    sorter = TopologicalSorter(find_dependencies(names, records))
+    sorter.prepare()
+    order: list[str] = []
+    while sorter.is_active():
+        ready = sorted(sorter.get_ready())
+        order += ready
+        sorter.done(*ready)
+    return order
+
+
+def _find_transitive_dependencies(name: str, records: Mapping[str, ResourceState]) -> set[str]:
+    dependencies: set[str] = set()
+    pending = [name]
+    while pending:
+        record = records.get(pending.pop())
+        unvisited = set(record.dependencies) - dependencies if record else set()
+        dependencies |= unvisited
+        pending.extend(unvisited)
+    return dependencies
+
+
+def run_in_dependency_order(
+    jobs: Mapping[str, J],
+    dependencies: Mapping[str, frozenset[str]],
+    work: Callable[[J], R],
+    stop: threading.Event,
+    concurrency: int,
+    on_result: Callable[[R], None],
+) -> list[R]:
+    """Run `work` on all jobs concurrently and return the results in completion order.
+
+    A job starts when its dependencies have finished, successfully or not. `on_result` runs in the calling
+    thread. An interrupt sets `stop`, cancels pending jobs and waits for running ones.
+    """
+    results: list[R] = []
+    order = TopologicalSorter(dependencies)
+    order.prepare()
+    with _open_pool(concurrency, stop) as pool:
+        running: dict[Future[R], str] = {}
+        while order.is_active():
+            running |= {pool.submit(work, jobs[name]): name for name in sorted(order.get_ready())}
+            finished, _ = wait(running, return_when=FIRST_COMPLETED)
+            for future in finished:
+                results.append(future.result())
+                on_result(results[-1])
+                order.done(running.pop(future))
+    return results
+
+
+@contextmanager
+def _open_pool(concurrency: int, stop: threading.Event) -> Iterator[ThreadPoolExecutor]:
+    pool = ThreadPoolExecutor(concurrency, thread_name_prefix="revert")
+    try:
+        yield pool
+    except BaseException:
+        stop.set()
+        raise
+    finally:
+        pool.shutdown(wait=True, cancel_futures=True)

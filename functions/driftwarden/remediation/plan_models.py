@@ -1,0 +1,218 @@
+"""Models of a revert plan, shared by the CLI and the approval gate.
+
+All serialized values are redacted. Private attributes exist only in the process that created the plan.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import StrEnum
+from typing import Any, Self
+
+from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.json_model import StoredModel
+from driftwarden.core.model import ABSENT, Change, Path, StackRef, StateOrigin
+from driftwarden.remediation.digest import compute_digest, strip_fingerprints
+
+
+class RefusalKind(StrEnum):
+    """Why a resource is not reverted."""
+
+    DELETED = "deleted"
+    NOT_COMPARED = "notCompared"
+    UPDATE_NOT_SUPPORTED = "updateNotSupported"
+    UNRESOLVABLE = "unresolvable"
+    REFUSED = "refused"
+    LEFT_ALONE = "leftAlone"
+
+
+class RevertStatus(StrEnum):
+    """The status of one resource's revert. Every status except `started` is final."""
+
+    STARTED = "started"
+    REVERTED = "reverted"
+    NOT_CONVERGED = "didNotConverge"
+    UPDATE_NOT_SUPPORTED = "updateNotSupported"
+    UNRESOLVABLE = "unresolvable"
+    CHANGED = "changedSincePlanned"
+    FAILED = "failed"
+
+
+class PlannedChange(StoredModel):
+    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent."""
+
+    path: str
+    from_: Any = Field(default=None, alias="from")
+    to: Any = None
+    _at: Path = PrivateAttr(default=())
+
+    @classmethod
+    def from_change(cls, change: Change) -> Self:
+        """Create an entry that goes from the live value to the baseline value."""
+        sides = {"from": change.aws, "to": change.state}
+        present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
+        entry = cls.model_validate({"path": format_path(change.path), **present})
+        entry._at = change.path
+        return entry
+
+    @property
+    def path_segments(self) -> Path:
+        """The structured path. Empty in a plan loaded from storage."""
+        return self._at
+
+    @property
+    def live(self) -> Any:
+        """The live value, or ABSENT."""
+        return self.from_ if "from_" in self.model_fields_set else ABSENT
+
+    @property
+    def recorded(self) -> Any:
+        """The value after the revert, or ABSENT."""
+        return self.to if "to" in self.model_fields_set else ABSENT
+
+
+class StateObject(StoredModel):
+    """The S3 state object that the plan is based on."""
+
+    bucket: str
+    key: str
+    etag: str
+    version_id: str | None
+
+    @classmethod
+    def from_origin(cls, origin: StateOrigin) -> Self:
+        """Copy the fields that identify the object version."""
+        return cls(bucket=origin.bucket, key=origin.key, etag=origin.etag, version_id=origin.version_id)
+
+
+class _PlanEntry(StoredModel):
+    """A resource in a plan, identified as in the state."""
+
+    logical_id: str
+    type: str
+    physical_id: str
+
+    def matches(self, before: Self) -> bool:
+        """Compare with an entry planned earlier by this process. Null and absent values differ."""
+        return self == before and self.to_dict() == before.to_dict()
+
+    @model_serializer(mode="wrap")
+    def _strip_fingerprints(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        data: dict[str, Any] = strip_fingerprints(serialize(self))
+        return data
+
+
+class PlannedResource(_PlanEntry):
+    """A resource to revert.
+
+    `properties` names the top-level properties to write. Three lists name values that stay unchanged:
+    `preserved` (tag keys written by AWS services), `left_alone` (live-only values, if there is no observed
+    baseline) and `kept` (paths with an unknown baseline value).
+    """
+
+    properties: tuple[str, ...]
+    changes: tuple[PlannedChange, ...]
+    preserved: tuple[str, ...]
+    left_alone: tuple[str, ...]
+    kept: tuple[str, ...]
+    warnings: tuple[str, ...]
+    live_digest: str
+
+    def matches(self, before: Self) -> bool:
+        """Compare without warnings, because some depend on other stacks that execution does not load."""
+        return super().matches(before.model_copy(update={"warnings": self.warnings}))
+
+
+class RefusedResource(_PlanEntry):
+    """A resource that has drifted, or may have, and is not reverted."""
+
+    kind: RefusalKind
+    reason: str
+    changes: tuple[PlannedChange, ...]
+    left_alone: tuple[str, ...]
+
+
+class PlannedRemoval(StoredModel):
+    """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`)."""
+
+    path: str
+    from_: Any = Field(default=None, alias="from")
+    how: str
+    cannot: str
+    warnings: tuple[str, ...]
+    _at: Path = PrivateAttr(default=())
+
+    @classmethod
+    def from_change(
+        cls, redacted: Change, path_segments: Path, *, how: str, cannot: str, warnings: tuple[str, ...]
+    ) -> Self:
+        """Create an entry from a redacted change. `path_segments` is unredacted and never serialized."""
+        entry = cls.model_validate(
+            {
+                "path": format_path(redacted.path),
+                "from": to_json_value(redacted.aws),
+                "how": how,
+                "cannot": cannot,
+                "warnings": warnings,
+            }
+        )
+        entry._at = path_segments
+        return entry
+
+    @property
+    def path_segments(self) -> Path:
+        """The unredacted structured path. Empty in a plan loaded from storage."""
+        return self._at
+
+
+class RemovableResource(_PlanEntry):
+    """The undeclared values of one resource. Each is removed only if it is explicitly approved."""
+
+    items: tuple[PlannedRemoval, ...]
+    live_digest: str
+
+    @property
+    def removable(self) -> tuple[PlannedRemoval, ...]:
+        """The items that can be approved for removal."""
+        return tuple(item for item in self.items if not item.cannot)
+
+
+class PlanContent(StoredModel):
+    """The content that an approval covers. Its SHA-256 is the plan id."""
+
+    account: str
+    stack: str
+    region: str
+    state: StateObject
+    resources: tuple[PlannedResource, ...]
+    refused: tuple[RefusedResource, ...]
+    removals: tuple[RemovableResource, ...] = Field(default=())
+    _order: tuple[str, ...] = PrivateAttr(default=())
+
+    def set_order(self, names: Iterable[str]) -> Self:
+        """Set the execution order of the logical ids and return this plan."""
+        self._order = tuple(names)
+        return self
+
+    @property
+    def order(self) -> tuple[str, ...]:
+        """Logical ids, dependencies first. Empty in a plan loaded from storage."""
+        return self._order
+
+    @property
+    def ref(self) -> StackRef:
+        """The stack's name and region."""
+        return StackRef(self.stack, self.region)
+
+    @property
+    def removable_count(self) -> int:
+        """The number of undeclared values that can be removed."""
+        return sum(len(removal.removable) for removal in self.removals)
+
+    @property
+    def id(self) -> str:
+        """The hex SHA-256 of the serialized plan."""
+        return compute_digest(self.to_dict())

@@ -1,0 +1,275 @@
+"""Build a revert plan from a scan. Makes no AWS requests. All values in a plan are redacted."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.core.errors import log_internal_error
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
+    Change,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ResourceState,
+    StackState,
+)
+from driftwarden.remediation import preconditions
+from driftwarden.remediation.desired import DesiredProperties, build_desired, replace_masks_with_unknown
+from driftwarden.remediation.digest import compute_live_digest
+from driftwarden.remediation.order import sort_by_dependency
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlannedChange,
+    PlannedResource,
+    RefusalKind,
+    RefusedResource,
+    StateObject,
+)
+from driftwarden.remediation.preconditions import Blocker
+from driftwarden.remediation.removal import plan_removal
+from driftwarden.remediation.scope import is_within, list_written_paths, mask_path, overlaps
+from driftwarden.remediation.shared_resources import add_shared_resource_warnings
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.stack import StackScanDetails
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResolvedStep:
+    """A plan step with the values to write. Contains resolved secrets, so it is never stored.
+
+    `refusals` covers the resource's drifted properties that the step excludes, grouped by kind.
+    """
+
+    step: PlannedResource
+    desired: DesiredProperties
+    refusals: tuple[RefusedResource, ...] = ()
+
+
+def plan_stack(stack_scan: StackScanDetails, others: Iterable[StackState] = ()) -> PlanContent:
+    """Plan the revert of one stack.
+
+    Args:
+        stack_scan: The scan, including live properties.
+        others: Other stacks, used to warn about shared resources.
+    """
+    scanner = stack_scan.scanner
+    findings = {finding.logical_id: finding for finding in stack_scan.report.findings}
+    planned = [
+        plan_resource(resource, scanner, findings.get(resource.record.logical_id, resource.finding))
+        for resource in stack_scan.results
+    ]
+    resolved_removals = (
+        plan_removal(resource, scanner, findings.get(resource.record.logical_id, resource.finding))
+        for resource in stack_scan.results
+    )
+    steps = _sort_by_logical_id(resource.step for resource in planned if isinstance(resource, ResolvedStep))
+    removals = _sort_by_logical_id(resource.removal for resource in resolved_removals if resource is not None)
+    unreadable = [
+        _build_refusal(finding, "", RefusalKind.NOT_COMPARED, finding.reason)
+        for finding in stack_scan.report.findings
+        if finding.cause in (NotComparedCause.UNREADABLE_RECORD, NotComparedCause.UNREADABLE_MAP)
+    ]
+    return PlanContent(
+        account=scanner.context.account_id or "",
+        stack=scanner.state.ref.name,
+        region=scanner.state.ref.region,
+        state=StateObject.from_origin(scanner.state.origin),
+        resources=add_shared_resource_warnings(steps, scanner.state, others),
+        refused=_sort_by_logical_id([*_collect_refusals(planned), *unreadable]),
+        removals=removals,
+    ).set_order(
+        sort_by_dependency({resource.logical_id for resource in (*steps, *removals)}, scanner.state.records)
+    )
+
+
+def _collect_refusals(planned: Iterable[ResolvedStep | RefusedResource | None]) -> Iterator[RefusedResource]:
+    for resource in planned:
+        if isinstance(resource, ResolvedStep):
+            yield from resource.refusals
+        elif resource is not None:
+            yield resource
+
+
+def plan_resource(
+    scan_result: ResourceScanResult, scanner: ResourceScanner, finding: Finding
+) -> ResolvedStep | RefusedResource | None:
+    """Return the step or refusal for one resource, or None if it has not drifted.
+
+    `finding` must have ignore rules and the selector applied. Its ignored changes are not reverted.
+    """
+    record, baseline, live = scan_result.record, scan_result.resolved_baseline, scan_result.live
+    physical_id = scanner.resolver.redactor.redact_text(record.physical_id)
+    if finding.outcome is Outcome.DELETED:
+        return _build_refusal(
+            finding, physical_id, RefusalKind.DELETED, "the resource was deleted; deploy the stack"
+        )
+    if finding.outcome is Outcome.NOT_COMPARED:
+        return _build_refusal(finding, physical_id, RefusalKind.NOT_COMPARED, finding.reason)
+    if finding.outcome is not Outcome.DRIFTED or baseline is None or live is None:
+        return None
+    if baseline.cause is NotComparedCause.REFUSED:
+        return _build_refusal(finding, physical_id, RefusalKind.UNRESOLVABLE, baseline.reason)
+    try:
+        return _ResourcePlanner(record, baseline, live, scanner, finding, physical_id).plan()
+    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        # One malformed value must not block the revert of other resources.
+        fault = log_internal_error(
+            log, f"planning {record.logical_id} ({record.resource_type}) failed", error
+        )
+        reason = f"a value has an unexpected shape ({fault}); deploy the stack again"
+        return _build_refusal(finding, physical_id, RefusalKind.REFUSED, reason)
+
+
+class _ResourcePlanner:
+    """Plans the revert of one drifted resource."""
+
+    def __init__(
+        self,
+        record: ResourceState,
+        baseline: ResolvedBaseline,
+        live: Properties,
+        scanner: ResourceScanner,
+        finding: Finding,
+        physical_id: str,
+    ) -> None:
+        self.record = record
+        self.baseline = baseline
+        self.live = live
+        self.context: ComparisonContext = scanner.context
+        self.finding = finding
+        self.physical_id = physical_id
+        self.ignored = frozenset(mask_path(entry.change.path, record, baseline) for entry in finding.ignored)
+        comparison = compare(record, replace_masks_with_unknown(baseline.values), live, self.context)
+        self.changes = tuple(change for change in comparison.changes if not self._is_ignored(change.path))
+        self.undeclared_paths = {change.path for change in comparison.undeclared}
+        recorded_keys = baseline.values.keys() | record.properties.keys()
+        paths = [change.path for change in self.changes if change.path[0] in recorded_keys]
+        self.unrecorded = [change.path for change in self.changes if change.path[0] not in recorded_keys]
+        self.desired = build_desired(record, baseline, live, self.context, paths, self.ignored)
+        self.refused = self._exclude_blocked()
+
+    def plan(self) -> ResolvedStep | RefusedResource | None:
+        desired, refused = self.desired, self.refused
+        if not self.changes and {change.path for change in self.finding.changes} <= self.undeclared_paths:
+            return None  # Undeclared values are planned as removals.
+        if not desired.drifted and not refused:
+            return self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())
+        if not desired.drifted:
+            # Report one refusal with all reasons, under the kind with the highest priority.
+            kinds = [kind for kind, _ in refused.values()]
+            return self._refuse(min(kinds, key=_REFUSAL_PRIORITY.index), _join_reasons(refused.values()))
+        return ResolvedStep(
+            step=self._build_step(), desired=desired, refusals=tuple(self._iter_property_refusals())
+        )
+
+    def _exclude_blocked(self) -> dict[str, Blocker]:
+        """Reset blocked properties to their live values and return the blockers by name."""
+        desired = self.desired
+        blockers = {name: (RefusalKind.UNRESOLVABLE, reason) for name, reason in desired.refused.items()}
+        blockers |= preconditions.find_blockers(self.record, desired, self.live, self.context)
+        for name in blockers.keys() & desired.drifted:
+            if name in self.live:
+                desired.values[name] = self.live[name]
+            else:
+                desired.values.pop(name, None)
+        desired.drifted -= blockers.keys()
+        return blockers
+
+    def _iter_property_refusals(self) -> Iterator[RefusedResource]:
+        for kind in _REFUSAL_PRIORITY:
+            names = frozenset(name for name, blocker in self.refused.items() if blocker[0] is kind)
+            if names:
+                yield self._refuse(kind, _join_reasons(self.refused[name] for name in sorted(names)), names)
+
+    def _build_step(self) -> PlannedResource:
+        desired = self.desired
+        written = list_written_paths(self.record, self.live, desired.values)
+        return PlannedResource(
+            logical_id=self.record.logical_id,
+            type=self.record.resource_type,
+            physical_id=self.physical_id,
+            properties=tuple(sorted(desired.drifted)),
+            changes=self._redact_changes(change for change in self.changes if overlaps(change.path, written)),
+            preserved=self._redact_all(desired.preserved),
+            left_alone=self._redact_all(desired.left_alone),
+            kept=self._redact_all(map(format_path, [*desired.kept, *self.unrecorded])),
+            warnings=self._redact_all(preconditions.list_warnings(self.record, desired, self.live)),
+            live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
+        )
+
+    def _explain_empty_update(self) -> str:
+        if self.desired.left_alone:
+            return (
+                "only values that the template does not declare differ, and without an observed baseline "
+                "they cannot be distinguished from AWS defaults; deploy the stack to record one"
+            )
+        if self.desired.kept:
+            return "every drifted value is recorded as a mask or an unresolvable reference"
+        return (
+            "undeclared values are not removed by default; use --remove-undeclared, add them to the "
+            "template and deploy, or accept them"
+        )
+
+    def _refuse(self, kind: RefusalKind, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
+        refused = [change for change in self.changes if keys is None or change.path[0] in keys]
+        changes = self._redact_changes(refused) or _build_entries(self.finding.changes)
+        left_alone = self._redact_all(self.desired.left_alone)
+        return _build_refusal(self.finding, self.physical_id, kind, self._redact(reason), changes, left_alone)
+
+    def _redact_changes(self, changes: Iterable[Change]) -> tuple[PlannedChange, ...]:
+        return _build_entries(
+            map(self.baseline.redactor.redact_change, mask_changes(changes, self.baseline, self.record))
+        )
+
+    def _is_ignored(self, path: Path) -> bool:
+        return is_within(mask_path(path, self.record, self.baseline), self.ignored)
+
+    def _redact_all(self, texts: Iterable[str]) -> tuple[str, ...]:
+        return tuple(map(self._redact, texts))
+
+    def _redact(self, text: str) -> str:
+        return self.baseline.redactor.redact_text(text)
+
+
+_REFUSAL_PRIORITY: Final = (RefusalKind.UPDATE_NOT_SUPPORTED, RefusalKind.REFUSED, RefusalKind.UNRESOLVABLE)
+
+
+def _join_reasons(blockers: Iterable[Blocker]) -> str:
+    return "; ".join(dict.fromkeys(reason for _, reason in blockers))
+
+
+def _build_entries(changes: Iterable[Change]) -> tuple[PlannedChange, ...]:
+    return tuple(map(PlannedChange.from_change, changes))
+
+
+def _build_refusal(
+    finding: Finding,
+    physical_id: str,
+    kind: RefusalKind,
+    reason: str,
+    changes: tuple[PlannedChange, ...] = (),
+    left_alone: tuple[str, ...] = (),
+) -> RefusedResource:
+    return RefusedResource(
+        logical_id=finding.logical_id,
+        type=finding.resource_type,
+        physical_id=physical_id,
+        kind=kind,
+        reason=reason,
+        changes=changes,
+        left_alone=left_alone,
+    )
+
+
+def _sort_by_logical_id(planned: Iterable[Any]) -> tuple[Any, ...]:
+    return tuple(sorted(planned, key=lambda resource: resource.logical_id))

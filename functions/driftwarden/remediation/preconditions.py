@@ -1,0 +1,176 @@
+"""Find what blocks a revert or makes it risky, before any request is sent."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, TypeAlias
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.siblings import get_autoscaled_paths
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.update import list_write_operations
+from driftwarden.remediation.writes import find_unwritable_reason, get_written_properties
+from driftwarden.resources.registry import select_reader
+from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+Blocker: TypeAlias = tuple[RefusalKind, str]
+
+
+def find_blockers(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, Blocker]:
+    """Return (refusal kind, reason) by name for each top-level property that cannot be reverted."""
+    blockers = {
+        **_find_not_updatable(record, desired),
+        **_find_refused(record, desired, live, context),
+        **_find_create_only(record, desired, live),
+    }
+    return {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
+
+
+def _find_create_only(
+    record: ResourceState, desired: DesiredProperties, live: Properties
+) -> dict[str, Blocker]:
+    return {
+        pattern[0]: (
+            RefusalKind.UPDATE_NOT_SUPPORTED,
+            f"{format_path(pattern)} can only be set when the resource is created",
+        )
+        for pattern in sorted(get_type_rules(record.resource_type).create_only, reverse=True)
+        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
+    }
+
+
+def _find_not_updatable(record: ResourceState, desired: DesiredProperties) -> dict[str, Blocker]:
+    spec = select_reader(record)
+    if not spec.writes:
+        reason = "resources of this type cannot be updated in place"
+        return dict.fromkeys(desired.drifted, (RefusalKind.UPDATE_NOT_SUPPORTED, reason))
+    blockers = ((key, find_unwritable_reason(spec, key, desired.values)) for key in sorted(desired.drifted))
+    return {key: (RefusalKind.UPDATE_NOT_SUPPORTED, reason) for key, reason in blockers if reason}
+
+
+def _find_refused(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, Blocker]:
+    """Find properties that AWS may be able to update but that are unsafe to revert."""
+    blockers = {}
+    warnings = list(_iter_applicable(select_reader(record), lambda prop: prop.refuse, desired, live))
+    for path, text in reversed(warnings):
+        blockers[path.partition(".")[0]] = RefusalKind.REFUSED, f"{path}: {text}"
+    for pattern in get_autoscaled_paths(record, context):
+        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern):
+            reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
+            blockers[pattern[0]] = RefusalKind.REFUSED, reason
+    return blockers
+
+
+def _find_coupled(
+    spec: ResourceType, refused: Mapping[str, Blocker], drifted: frozenset[str]
+) -> dict[str, Blocker]:
+    """Find properties that must be sent in the same request as a blocked one."""
+    blockers: dict[str, Blocker] = {}
+    for write in spec.writes:
+        if not _is_one_request(write):
+            continue
+        names = {path.partition(".")[0] for path in get_written_properties(spec, write)} & drifted
+        for first in sorted(names & refused.keys())[:1]:
+            reason = (
+                f"{list_write_operations(write)[0].operation} sends it together with {first}, "
+                f"which is refused"
+            )
+            blockers |= {name: (RefusalKind.REFUSED, f"{name}: {reason}") for name in names - refused.keys()}
+    return blockers
+
+
+def _is_one_request(write: AnyWrite) -> bool:
+    """Return whether a write's properties are inseparable. Custom writes are assumed to be."""
+    if isinstance(write, CustomWrite):
+        return not write.writes_all_properties
+    return isinstance(write, Write) and (
+        write.style in {"whole", "put"} or write.finalize_request is not None
+    )
+
+
+def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
+    """Return the warnings that the plan shows for this update."""
+    warnings = _iter_applicable(select_reader(record), _get_warning, desired, live)
+    declared = tuple(f"{path}: {text}" for path, text in warnings)
+    conditional = [
+        f"{format_path(pattern)}: AWS may not be able to change it without a replacement"
+        for pattern in _get_conditional_create_only(record)
+        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
+    ]
+    return (*declared, *conditional)
+
+
+def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
+    """Return a description of each data loss that this update would cause."""
+    return tuple(
+        text for _, text in _iter_applicable(select_reader(record), _get_data_loss_warning, desired, live)
+    )
+
+
+def _get_warning(prop: Prop) -> str | RevertWarning:
+    return prop.warn
+
+
+def _get_data_loss_warning(prop: Prop) -> str | RevertWarning:
+    return prop.warn if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data else ""
+
+
+def _iter_applicable(
+    spec: ResourceType,
+    get_warning: Callable[[Prop], str | RevertWarning],
+    desired: DesiredProperties,
+    live: Properties,
+) -> Iterator[tuple[str, str]]:
+    for path, prop in spec.properties.items():
+        warning = get_warning(prop)
+        if not warning or path.partition(".")[0] not in desired.drifted:
+            continue
+        target, current = get_path(desired.values, path), get_path(live, path)
+        if target is ABSENT:
+            target = prop.reset_value
+        if target == current:
+            continue
+        if isinstance(warning, str):
+            yield path, warning
+        elif (warning.is_triggered_by if get_warning is _get_warning else warning.when)(target, current):
+            yield path, warning.text
+
+
+def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:
+    schema = get_schema(record.resource_type)
+    return schema.conditional_create_only if schema else ()
+
+
+def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
+    """Compare at a schema path. Paths inside lists never differ, because elements cannot be paired."""
+    return "*" not in pattern and get_path(desired, ".".join(pattern)) != get_path(live, ".".join(pattern))
+
+
+def _changes_scaled_value(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
+    target, current = (dict(_iter_values(properties, pattern, ())) for properties in (desired, live))
+    return any(target[location] != current[location] for location in target.keys() & current.keys())
+
+
+def _iter_values(
+    value: Any, pattern: SchemaPath, location: tuple[Any, ...]
+) -> Iterator[tuple[tuple[Any, ...], Any]]:
+    """Yield (location, value) for each match of a schema path. List elements are keyed by IndexName."""
+    if not pattern:
+        yield location, value
+    elif pattern[0] == "*":
+        for item in value if isinstance(value, list) else ():
+            name = item.get("IndexName") if isinstance(item, Mapping) else None
+            yield from _iter_values(item, pattern[1:], (*location, name))
+    elif isinstance(value, Mapping) and value.get(pattern[0], ABSENT) is not ABSENT:
+        yield from _iter_values(value[pattern[0]], pattern[1:], (*location, pattern[0]))

@@ -1,0 +1,245 @@
+"""Render remediation plans and results for the terminal, with all names and values escaped."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from driftwarden.core.formatting.lines import StyledLine, format_change_lines
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import ABSENT, Finding, NotComparedCause, Outcome, StackRef, StackReport
+from driftwarden.remediation.accept import AcceptPlan
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlannedResource,
+    RefusalKind,
+    RefusedResource,
+    RevertStatus,
+)
+from driftwarden.remediation.revert import RevertResult
+
+REPLACE_ADVICE: Final = "Deploy the stack with `cdkd deploy --replace`, or destroy it and deploy it again."
+
+_MAX_NAMES: Final = 8
+_GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
+_STATUS_LABELS: Final = {
+    RevertStatus.REVERTED: "reverted",
+    RevertStatus.UPDATE_NOT_SUPPORTED: "update-not-supported",
+    RevertStatus.NOT_CONVERGED: "failed",
+    RevertStatus.FAILED: "failed",
+    RevertStatus.CHANGED: "changed since planned",
+    RevertStatus.UNRESOLVABLE: "unresolvable",
+}
+_REFUSAL_LABELS: Final = {
+    RefusalKind.UPDATE_NOT_SUPPORTED: "update-not-supported",
+    RefusalKind.UNRESOLVABLE: "unresolvable",
+    RefusalKind.REFUSED: "refused",
+    RefusalKind.DELETED: "deleted",
+    RefusalKind.LEFT_ALONE: "left alone",
+}
+
+
+def render_revert_plan(plan: PlanContent) -> Iterator[StyledLine]:
+    """Render the steps and refusals of a revert plan."""
+    yield StyledLine(
+        f"{format_stack(plan.ref)}: --revert plan (AWS <- state), "
+        f"{_format_resource_count(len(plan.resources))}",
+        "title",
+    )
+    for step in plan.resources:
+        yield from _render_step(step)
+    for refusal in plan.refused:
+        if refusal.kind is not RefusalKind.NOT_COMPARED:
+            yield from _render_refusal(plan.ref, refusal)
+
+
+def render_removals(plan: PlanContent, *, requested: bool) -> Iterator[StyledLine]:
+    """Render the plan's undeclared values. `requested` is whether `--remove-undeclared` was given."""
+    if not plan.removals:
+        return
+    count = plan.removable_count
+    title = f"{count} undeclared value{'' if count == 1 else 's'} to REMOVE"
+    hint = "" if requested else "; left alone without --remove-undeclared"
+    yield StyledLine(f"{format_stack(plan.ref)}: {title}{hint}", "warn" if requested else "dim")
+    for removal in plan.removals:
+        yield StyledLine(f"  - {_format_resource(removal.logical_id, removal.type)}", "bad")
+        for item in removal.items:
+            yield from format_change_lines(item.path, item.from_, ABSENT)
+            method = f"NOT removable — {item.cannot}" if item.cannot else f"by {item.how}"
+            yield StyledLine(
+                f"      = {_escape(item.path)}: {_escape(method)}", "warn" if item.cannot else "dim"
+            )
+            for warning in item.warnings:
+                yield StyledLine(f"      ! {_escape(warning)}", "warn")
+
+
+def summarize_removals(plan: PlanContent) -> str:
+    """List removable values for a prompt: `Role.Policies, Group.SecurityGroupIngress, and 3 more`."""
+    names = [
+        f"{_escape(removal.logical_id)}.{_escape(item.path)}"
+        for removal in plan.removals
+        for item in removal.removable
+    ]
+    omitted = len(names) - _MAX_NAMES
+    return ", ".join([*names[:_MAX_NAMES], *([f"and {omitted} more"] if omitted > 0 else [])])
+
+
+def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
+    """Render the edits, refusals and deleted resources of an accept plan."""
+    drifted = [acceptance for acceptance in plan.acceptances if acceptance.edits]
+    yield StyledLine(
+        f"{format_stack(plan.ref)}: --accept plan (state <- AWS), {_format_resource_count(len(drifted))}",
+        "title",
+    )
+    for acceptance in plan.acceptances:
+        yield StyledLine(f"  ~ {_format_resource(acceptance.logical_id, acceptance.resource_type)}", "bad")
+        for edit in acceptance.edits:
+            yield from format_change_lines(
+                format_path(edit.redacted.path), edit.redacted.state, edit.redacted.aws
+            )
+        for change, reason in acceptance.refused:
+            yield StyledLine(
+                f"      ! {_escape(format_path(change.path))}: NOT accepted — {_escape(reason)}", "warn"
+            )
+    for finding in plan.deleted:
+        yield StyledLine(
+            f"  - {_format_resource(finding.logical_id, finding.resource_type)}: deleted in AWS; "
+            f"its record is kept. "
+            "Deploy the stack to create it again",
+            "bad",
+        )
+
+
+def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
+    """Render one resource's result and remaining differences."""
+    name = f"{_escape(ref.name)}/{_format_resource(result.logical_id, result.resource_type)}"
+    reason = f" — {_escape(result.reason)}" if result.reason else ""
+    match result.status:
+        case RevertStatus.REVERTED:
+            yield StyledLine(f"  ✓ {name}: reverted{reason}", "good")
+        case RevertStatus.UPDATE_NOT_SUPPORTED:
+            yield StyledLine(f"  ⊘ {name}: could not revert{reason}. {REPLACE_ADVICE}", "warn")
+        case RevertStatus.NOT_CONVERGED:
+            yield StyledLine(
+                f"  ✗ {name}: did not converge — AWS accepted the update, but these still differ:", "bad"
+            )
+        case RevertStatus.CHANGED:
+            yield StyledLine(f"  ✗ {name}: left alone{reason}", "bad")
+        case _:
+            yield StyledLine(f"  ✗ {name}: could not revert{reason}", "bad")
+    for change in result.remaining:
+        yield from format_change_lines(format_path(change.path), change.state, change.aws)
+    if result.status is RevertStatus.NOT_CONVERGED and result.reason:
+        yield StyledLine(f"      ! {_escape(result.reason)}", "warn")
+
+
+def render_summary(results: Iterable[RevertResult], refusals: Iterable[RefusedResource]) -> StyledLine:
+    """Render the totals: `Revert summary: 2 reverted, 1 update-not-supported`."""
+    counts = Counter(_STATUS_LABELS[result.status] for result in results)
+    counts.update(_REFUSAL_LABELS[r.kind] for r in refusals if r.kind in _REFUSAL_LABELS)
+    counts.setdefault("reverted", 0)
+    order = dict.fromkeys([*_STATUS_LABELS.values(), *_REFUSAL_LABELS.values()])
+    text = ", ".join(f"{counts[word]} {word}" for word in order if word in counts)
+    return StyledLine(
+        f"Revert summary: {text}", "good" if set(counts) <= {"reverted", "left alone"} else "warn"
+    )
+
+
+def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
+    """Report that there is nothing to `verb` (accept or revert), and warn if the scan was incomplete."""
+    uncertain = [f for f in report.findings if f.cause is not None]
+    by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
+    if not uncertain and not by_design:
+        yield StyledLine(f"{format_stack(report.ref)}: No drift detected — nothing to {verb}.", "good")
+        return
+    headline = f"Comparison INCOMPLETE — nothing to {verb}, and that is NOT a clean bill of health"
+    yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
+    yield from render_not_compared(report)
+
+
+def render_not_compared(report: StackReport) -> Iterator[StyledLine]:
+    """List the resources that were not fully compared."""
+    uncertain = [f for f in report.findings if f.cause is not None]
+    by_design = [f for f in report.findings if f.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
+    if not uncertain and not by_design:
+        return
+    count = len(uncertain) + len(by_design)
+    yield StyledLine(
+        f"  {count} of {_format_resource_count(len(report.findings))} not fully compared:", "warn"
+    )
+    if uncertain:
+        yield StyledLine(
+            f"    {len(uncertain)} uncertain (a read failed, or a reference was not resolved):", "warn"
+        )
+    for finding in uncertain:
+        yield StyledLine(f"      ! {_format_finding(finding)}", "warn")
+    if by_design:
+        yield StyledLine(f"    {len(by_design)} never drift-checked by design:", "dim")
+    for finding in by_design:
+        yield StyledLine(f"      ? {_format_resource(finding.logical_id, finding.resource_type)}", "dim")
+    if any(finding.cause is not NotComparedCause.UNRESOLVED_TOKEN for finding in uncertain):
+        yield StyledLine(
+            "    Run `driftwarden drift` without --accept or --revert: it reports this as exit 2.", "dim"
+        )
+
+
+def format_stack(ref: StackRef) -> str:
+    """Return `MyStack (eu-west-1)` with control characters escaped."""
+    return f"{_escape(ref.name)} ({_escape(ref.region)})"
+
+
+def _render_step(step: PlannedResource) -> Iterator[StyledLine]:
+    yield StyledLine(f"  ~ {_format_resource(step.logical_id, step.type)}", "bad")
+    for change in step.changes:
+        yield from format_change_lines(change.path, change.live, change.recorded)
+    for key in step.preserved:
+        yield StyledLine(f"      = preserves the tag {_escape(key)}, which an AWS service wrote", "dim")
+    yield from _render_left_alone(step.left_alone)
+    if step.kept:
+        yield StyledLine(f"      = keeps the live value (baseline unknown): {_format_list(step.kept)}", "dim")
+    for warning in step.warnings:
+        yield StyledLine(f"      ! {_escape(warning)}", "warn")
+
+
+def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledLine]:
+    glyph = _GLYPHS.get(refusal.kind, "✗")
+    verdict = "left alone" if refusal.kind is RefusalKind.LEFT_ALONE else "could not revert"
+    advice = f". {REPLACE_ADVICE}" if refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED else ""
+    name = f"{_escape(ref.name)}/{_format_resource(refusal.logical_id, refusal.type)}"
+    yield StyledLine(f"  {glyph} {name}: {verdict} — {_escape(refusal.reason)}{advice}", "warn")
+    for change in refusal.changes:
+        yield from format_change_lines(change.path, change.live, change.recorded)
+    yield from _render_left_alone(refusal.left_alone)
+
+
+def _render_left_alone(paths: tuple[str, ...]) -> Iterator[StyledLine]:
+    if paths:
+        values = "value" if len(paths) == 1 else "values"
+        yield StyledLine(
+            "      ! this resource has no observed-capture baseline, so the revert LEAVES "
+            f"{len(paths)} AWS-authored {values} untouched: {_format_list(paths)}",
+            "warn",
+        )
+
+
+def _format_finding(finding: Finding) -> str:
+    reason = f": {_escape(finding.reason)}" if finding.reason else ""
+    return f"{_format_resource(finding.logical_id, finding.resource_type)} [{finding.cause}]{reason}"
+
+
+def _format_resource(logical_id: str, resource_type: str) -> str:
+    return f"{_escape(logical_id)} ({_escape(resource_type)})"
+
+
+def _format_list(texts: Iterable[str]) -> str:
+    return ", ".join(map(_escape, texts))
+
+
+def _format_resource_count(count: int) -> str:
+    return f"{count} resource{'' if count == 1 else 's'}"
+
+
+def _escape(text: str) -> str:
+    return escape_controls(text)

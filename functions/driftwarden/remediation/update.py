@@ -1,0 +1,305 @@
+"""The context of one resource update. Every write to a live resource goes through it."""
+
+from __future__ import annotations
+
+import copy
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from botocore import xform_name
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.core.errors import UpdateFailed, UpdateWithheld
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.remediation.desired import format_placeholder_refusal
+from driftwarden.resources.spec.converters import tag_map
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.tags import is_aws_managed_tag
+from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ListWrite, ResourceType, Write
+from driftwarden.scan.read.context import ReadContext
+from driftwarden.scan.read.engine import refresh_main_response
+from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
+
+RETRYABLE_CODES: Final = frozenset(
+    {
+        "ConcurrentModification",
+        "ConcurrentModificationException",
+        "ConcurrentOperationException",
+        "ConcurrentUpdateException",
+        "ConflictException",
+        "InvalidCacheClusterState",
+        "InvalidDBClusterStateFault",
+        "InvalidDBInstanceState",
+        "InvalidDBInstanceStateFault",
+        "OperationAborted",
+        "PriorRequestNotComplete",
+        "RequestLimitExceeded",
+        "ResourceConflictException",
+        "ResourceInUseException",
+        "ScalingActivityInProgress",
+        "SlowDown",
+        "Throttling",
+        "ThrottlingException",
+        "TooManyRequestsException",
+        "TooManyUpdates",
+        "UpdateInProgressException",
+    }
+)
+"""Error codes that guarantee the request had no effect. Other errors are unsafe to retry."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertTimeouts:
+    """Delay schedules of a revert, in seconds.
+
+    Attributes:
+        retry_delays: Before each retry of a throttled or conflicting request.
+        poll_delays: Between reads of a resource that is being updated.
+        verify_delays: Before each read after the write. Some services are eventually consistent.
+    """
+
+    retry_delays: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
+    poll_delays: tuple[float, ...] = (1, 2, 3, 5, *([10.0] * 120))
+    verify_delays: tuple[float, ...] = (0, 1, 2, 4, 8)
+
+
+class UpdateContext:
+    """The values and API access for updating one resource.
+
+    Attributes:
+        desired: All desired properties. Contains plaintext secrets: use it only in requests.
+        live: All live properties.
+        drifted: Names of the top-level properties to write.
+        withheld: Reason, by name, for each property skipped because it contains a mask or reference.
+    """
+
+    def __init__(
+        self,
+        reading: ReadContext,
+        *,
+        clients: Clients,
+        desired: Properties,
+        live: Properties,
+        drifted: frozenset[str],
+        timeouts: RevertTimeouts,
+        pause: Callable[[float], None] = time.sleep,
+    ) -> None:
+        self.reading = reading
+        self.record: ResourceState = reading.record
+        self.id = reading.id
+        self.parts = reading.parts
+        self.region = reading.region
+        self.live = live
+        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, reading)
+        self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
+        for name in self.withheld.keys() - live.keys():
+            del self.desired[name]
+        self.drifted = drifted - self.withheld.keys()
+        self.spec = reading.spec
+        self._clients = clients
+        self._timeouts = timeouts
+        self._pause = pause
+        self._declared_operations = _index_operations(self.spec)
+
+    @property
+    def account(self) -> str:
+        """The caller's AWS account id."""
+        return self.reading.account
+
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
+        return self.reading.get(path, default)
+
+    def get_desired(self, path: str) -> Any:
+        """Return the desired value at a dotted path, or ABSENT."""
+        return get_path(self.desired, path)
+
+    def is_unset(self, path: str) -> bool:
+        """Return whether the baseline leaves a dotted path unconfigured."""
+        return is_unset(self.get_desired(path))
+
+    def differs(self, path: str) -> bool:
+        """Return whether the property or nested field at a dotted path drifted."""
+        top = path.partition(".")[0]
+        return top in self.drifted and (top == path or self.get_desired(path) != get_path(self.live, path))
+
+    def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
+        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
+        desired, live = (
+            _index_by_key(get_path(properties, path), key) for properties in (self.desired, self.live)
+        )
+        changed = [entry for name, entry in desired.items() if live.get(name) != entry]
+        return changed, [entry for name, entry in live.items() if name not in desired]
+
+    def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
+        """Return the tags to set and the keys to remove, excluding tags written by AWS."""
+        desired, live = (
+            get_user_tags(properties.get(property_name)) for properties in (self.desired, self.live)
+        )
+        changed = {key: value for key, value in desired.items() if live.get(key) != value}
+        return changed, sorted(live.keys() - desired.keys())
+
+    def fill(self, template: Any, **extra: Any) -> Any:
+        """Replace the placeholders in a request template. Keyword arguments define additional ones."""
+        reading = self.reading
+        if extra:
+            reading = copy.copy(reading)
+            reading.responses = {**self.reading.responses, **extra}
+        return reading.fill(template)
+
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
+        return self.reading.call(operation, params, not_configured_codes=not_configured_codes)
+
+    def call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        already_applied_codes: tuple[str, ...] = (),
+        region: str = "",
+    ) -> Any:
+        """Call a declared write operation, retrying only on retryable error codes.
+
+        Returns:
+            The response, or ABSENT on a listed error code that means the change is already applied.
+
+        Raises:
+            UpdateWithheld: The request contains a mask or reference that is not in the live value. Nothing
+                was sent.
+            UpdateFailed: The request failed.
+        """
+        service, action = self._declared_operations[operation]
+        placeholder = find_request_placeholder(params, (self.live, *self.reading.responses.values()))
+        if placeholder is not None:
+            raise UpdateWithheld(
+                f"{service}:{operation} was not sent: "
+                f"{format_path(placeholder.path)} would hold {placeholder.kind} instead "
+                "of the value",
+                operation=f"{service}:{operation}",
+            )
+        client = self._clients.single_attempt_client(service, region or self.region)
+        retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
+        delays = iter(self._timeouts.retry_delays)
+        while True:
+            self.reading.access.wait_for_quota(service, operation, region or self.region)
+            try:
+                return _check_failed_entries(
+                    getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
+                )
+            except ClientError as error:
+                code = get_error_code(error)
+                if code in already_applied_codes:
+                    return ABSENT
+                pause = next(delays, None) if code in retryable else None
+                if pause is None:
+                    raise _build_update_error(error, f"{service}:{operation}", code, action) from error
+                self._pause(pause)
+            except ParamValidationError as error:
+                raise UpdateFailed(
+                    f"{service}:{operation} was not sent, because parameter validation failed",
+                    operation=f"{service}:{operation}",
+                ) from error
+            except BotoCoreError as error:
+                raise UpdateFailed(
+                    f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
+                    "have taken effect",
+                    operation=f"{service}:{operation}",
+                ) from error
+
+    def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
+        """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
+
+        def look() -> bool:
+            refresh_main_response(self.reading)
+            return condition(self)
+
+        self.poll(look)
+
+    def poll(self, condition: Callable[[], bool]) -> None:
+        """Call a function until it returns true, raising UpdateFailed on timeout."""
+        for pause in self._timeouts.poll_delays:
+            if condition():
+                return
+            self._pause(pause)
+        raise UpdateFailed(f"{self.id} was still being updated when the wait timed out")
+
+
+def _find_withheld(
+    desired: Properties, live: Properties, drifted: frozenset[str], reading: ReadContext
+) -> dict[str, str]:
+    """Return the reason, by name, for each drifted property that contains a mask or reference."""
+    alternates = get_type_rules(reading.record.resource_type).alternates
+    reasons: dict[str, str] = {}
+    for name in sorted(drifted & desired.keys()):
+        live_value = live.get(name, live.get(alternates.get(name, ""), ABSENT))
+        placeholder = find_new_placeholder(desired[name], live_value)
+        if placeholder is not None:
+            reasons[name] = format_placeholder_refusal(name, placeholder)
+    return reasons
+
+
+def is_unset(value: Any) -> bool:
+    """Return whether a value is absent, null or empty."""
+    return value is ABSENT or value is None or value in ("", [], {})
+
+
+def get_user_tags(value: Any) -> dict[str, str]:
+    """Convert a tag list or map to a dict, excluding tags written by AWS."""
+    pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
+    return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key)}
+
+
+def _index_by_key(value: Any, key: str) -> dict[Any, Any]:
+    entries = value if isinstance(value, list) else []
+    return {entry[key]: entry for entry in entries if isinstance(entry, Mapping) and key in entry}
+
+
+def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
+    """Map each write operation of a type to (service, IAM action)."""
+    operations: dict[str, tuple[str, str]] = {}
+    for write in spec.writes:
+        for call in list_write_operations(write):
+            service = call.service or spec.service
+            operations[call.operation] = service, call.action or get_iam_action(service, call.operation)
+    return operations
+
+
+def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
+    """Return one `Write` for each API operation that a write declaration may call."""
+    if isinstance(write, CustomWrite):
+        return tuple(Write(call) if isinstance(call, str) else call for call in write.calls)
+    if isinstance(write, Write):
+        return (write,)
+    if isinstance(write, ListWrite):
+        return tuple(Write(operation) for operation in dict.fromkeys((write.add, write.remove)) if operation)
+    actions = write.actions or ("", "")
+    return tuple(
+        Write(operation, service=write.service, action=action)
+        for operation, action in zip((write.untag, write.tag), (actions[1], actions[0]), strict=True)
+    )
+
+
+def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
+    """Return the response, or raise if it reports a partial failure in `FailedEntryCount`."""
+    if response.get("FailedEntryCount"):
+        first: Mapping[str, Any] = next(iter(response.get("FailedEntries", ())), {})
+        detail = " ".join(text for text in first.values() if isinstance(text, str))
+        raise UpdateFailed(f"{operation} rejected some entries: {detail}", operation=operation)
+    return response
+
+
+def _build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
+    message = get_error_message(error)
+    detail = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    hint = f". Grant {action}" if code in ACCESS_DENIED_CODES else ""
+    return UpdateFailed(f"{detail}{hint}", operation=operation, code=code)

@@ -1,0 +1,406 @@
+"""Models and builders for the scan report stored in S3.
+
+Run this module to regenerate `report.schema.json` from the models.
+"""
+
+from collections import Counter
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+from typing import Any, Final, Literal
+
+from pydantic import Field
+
+from driftwarden.core.errors import summarize_error
+from driftwarden.core.exit_codes import DRIFTED, compute_exit_code, get_not_compared_cause
+from driftwarden.core.formatting.safe_json import dumps, to_json_value
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.json_model import JsonModel
+from driftwarden.core.model import (
+    NotComparedCause,
+    Outcome,
+    SeverityLevel,
+    StackId,
+    StackRef,
+    StackReport,
+    StateOrigin,
+)
+from driftwarden.reports.stack import build_stack_object
+from driftwarden.secrets.redact import Redactor
+from driftwarden.version import __version__
+
+SCHEMA_VERSION: Final = 1
+
+
+class ChangeEntry(JsonModel):
+    """A changed property. `stateValue` or `awsValue` is omitted if the property is absent on that side."""
+
+    path: str
+    state_value: Any = None
+    aws_value: Any = None
+
+
+class IgnoredChangeEntry(ChangeEntry):
+    """A change suppressed by an ignore rule."""
+
+    reason: str
+
+
+class ResourceEntry(JsonModel):
+    """A resource's logical id and type."""
+
+    logical_id: str
+    type: str
+
+
+class CleanEntry(ResourceEntry):
+    """A resource whose compared properties all match the baseline."""
+
+    references_unresolved: bool
+
+
+class DriftedEntry(CleanEntry):
+    """A resource that differs from its recorded state."""
+
+    changes: list[ChangeEntry]
+
+
+class NotComparedEntry(CleanEntry):
+    """A resource that was not fully compared."""
+
+    cause: NotComparedCause
+
+
+class MaskedEntry(ResourceEntry):
+    """Property paths that cannot be compared because their recorded values are masked (NoEcho)."""
+
+    paths: list[str]
+
+
+class UndeclaredEntry(ResourceEntry):
+    """Properties that the template does not declare, that were empty at deployment and are now set."""
+
+    changes: list[ChangeEntry]
+
+
+class SeverityEntry(ResourceEntry):
+    """The severity of a change, or of a deletion if `path` is omitted, with its rule and controls.
+
+    An uncompared resource has `mayHide` instead of `level`: the highest severity its drift could have.
+    """
+
+    path: str | None = None
+    level: SeverityLevel | None = None
+    reason: str = ""
+    rule: str = ""
+    controls: list[str] = Field(default=[])
+    may_hide: SeverityLevel | None = None
+
+
+class UnreturnedEntry(JsonModel):
+    """A declared property that AWS does not return, with the reason."""
+
+    path: str
+    reason: str
+
+
+class PartlyComparedEntry(ResourceEntry):
+    """A resource with declared properties that AWS does not return."""
+
+    paths: list[UnreturnedEntry]
+
+
+class SnapshotPath(JsonModel):
+    """The path of an unrecorded property and the time of its snapshot."""
+
+    path: str
+    since: str
+
+
+class SnapshotChangeEntry(ResourceEntry):
+    """The changes to a resource that were detected by comparing with a snapshot."""
+
+    paths: list[SnapshotPath]
+
+
+class IgnoredEntry(ResourceEntry):
+    """The changes to a resource that ignore rules suppress."""
+
+    changes: list[IgnoredChangeEntry]
+
+
+class StackObject(JsonModel):
+    """The results for one stack, as printed by `driftwarden drift --json`.
+
+    `account` is set only in multi-account scans.
+    """
+
+    stack: str
+    region: str
+    account: str = ""
+    drifted: list[DriftedEntry]
+    deleted: list[ResourceEntry]
+    clean: list[CleanEntry]
+    not_supported: list[ResourceEntry]
+    skipped: list[ResourceEntry]
+    not_compared: list[NotComparedEntry]
+    masked: list[MaskedEntry] = Field(default=[])
+    partly_compared: list[PartlyComparedEntry] = Field(default=[])
+    appeared: list[UndeclaredEntry] = Field(default=[])
+    recalled: list[SnapshotChangeEntry] = Field(default=[])
+    ignored: list[IgnoredEntry] = Field(default=[])
+    severities: list[SeverityEntry] = Field(default=[])
+    warnings: list[str] = Field(default=[])
+
+
+class ToolInfo(JsonModel):
+    """The name and version of the tool that generated the report."""
+
+    name: Literal["driftwarden"]
+    version: str
+
+
+class StateObject(JsonModel):
+    """The S3 state object used as the baseline."""
+
+    bucket: str
+    key: str
+    etag: str
+    version_id: str | None
+    last_modified: str | None
+
+
+class ScanSummary(JsonModel):
+    """Resource counts by outcome. `checked` counts fully compared and deleted resources."""
+
+    resources: int
+    checked: int
+    drifted: int
+    deleted: int
+    not_compared: int
+    not_supported: int
+    skipped: int
+    masked: int
+
+
+class ScanFailure(JsonModel):
+    """The exception that stopped a scan, with a redacted message."""
+
+    error_class: str = Field(alias="class")
+    message: str
+
+
+class NotComparedReason(JsonModel):
+    """A redacted explanation of why a resource was not fully compared."""
+
+    logical_id: str
+    reason: str
+
+
+class ChangeActor(JsonModel):
+    """The principal and CloudTrail event that most likely caused a change."""
+
+    person: str
+    role: str = ""
+    tool: str
+    event: str
+    time: str
+    certainty: Literal["exact", "operation", "resource only"]
+    url: str
+
+    @property
+    def description(self) -> str:
+        """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
+        role = f" (role {self.role})" if self.role else ""
+        return f"{self.person}{role}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
+
+
+class HistoryEntry(ResourceEntry):
+    """A finding's lifecycle state, timestamps and the number of scans that reported it."""
+
+    path: str = ""
+    state: str
+    since: str
+    first_seen: str
+    count: int
+    who: ChangeActor | None = None
+
+
+class ScanReport(JsonModel):
+    """The report of one scan of a stack. A failed scan has `error` instead of `report`.
+
+    `lookedAt` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
+    """
+
+    schema_version: Literal[1]
+    scan_id: str
+    tool: ToolInfo
+    account: str
+    stack: str
+    region: str
+    started_at: str
+    finished_at: str
+    exit_status: Literal[0, 1, 2]
+    state: StateObject | None = None
+    summary: ScanSummary
+    report: StackObject | None = None
+    reasons: list[NotComparedReason] = Field(default=[])
+    error: ScanFailure | None = None
+    during_deployment: str = ""
+    memory_lost: bool = False
+    looked_at: list[str] = Field(default=[])
+    lives: list[HistoryEntry] = Field(default=[])
+
+    def to_json_bytes(self) -> bytes:
+        """Serialize to indented UTF-8 JSON, omitting unset fields."""
+        return dumps(self.model_dump(by_alias=True, exclude_unset=True), indent=True)
+
+    @property
+    def level(self) -> SeverityLevel | None:
+        """The highest severity, or None if there are no findings or the scan failed."""
+        return next((level for level, number in self.levels.items() if number), None)
+
+    @property
+    def levels(self) -> dict[SeverityLevel, int]:
+        """Finding counts by severity, most severe first."""
+        entries = self.report.severities if self.report else []
+        counts = Counter(entry.level for entry in entries)
+        return {level: counts[level] for level in SeverityLevel}
+
+    @property
+    def stack_id(self) -> StackId:
+        """The account, region and name of the scanned stack."""
+        return StackId(account=self.account, region=self.region, name=self.stack)
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the scan was limited to selected resources."""
+        return bool(self.looked_at)
+
+    def covers(self, logical_id: str) -> bool:
+        """Return whether a resource is in the scope of the scan."""
+        return not self.looked_at or logical_id in self.looked_at
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanMetadata:
+    """The id, account, start time (UTC) and scope of a scan.
+
+    `scanned_resources` lists the logical ids of a partial scan, and is empty for a full scan.
+    """
+
+    scan_id: str
+    account: str
+    started: datetime
+    scanned_resources: tuple[str, ...] = ()
+
+
+def build_scan_report(
+    report: StackReport, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
+) -> ScanReport:
+    """Build the stored report for a completed scan.
+
+    Args:
+        report: The comparison results, which may still contain secrets.
+        scan: Metadata of the scan.
+        finished: End time in UTC.
+        redactor: Removes the secrets that were resolved during the scan.
+    """
+    report = redactor.redact_report(report)
+    return ScanReport.model_validate(
+        {
+            **_build_header(scan, report.ref, finished),
+            "exitStatus": compute_exit_code([report]),
+            "summary": summarize(report),
+            "report": build_stack_object(report),
+            **({"state": _build_state_object(report.origin)} if report.origin else {}),
+            **({"reasons": reasons} if (reasons := _list_reasons(report)) else {}),
+            **(
+                {"duringDeployment": to_json_value(report.during_deployment)}
+                if report.during_deployment
+                else {}
+            ),
+            **({"memoryLost": True} if report.snapshot_reset else {}),
+        }
+    )
+
+
+def build_failure_report(
+    ref: StackRef, error: BaseException, *, scan: ScanMetadata, finished: datetime, redactor: Redactor
+) -> ScanReport:
+    """Build the stored report for a failed scan: the redacted error, exit status 1 and no results."""
+    return ScanReport.model_validate(
+        {
+            **_build_header(scan, ref, finished),
+            "exitStatus": DRIFTED,
+            "summary": summarize(None),
+            "error": {
+                "class": type(error).__name__,
+                "message": to_json_value(redactor.redact_text(summarize_error(error))),
+            },
+        }
+    )
+
+
+def summarize(report: StackReport | None) -> ScanSummary:
+    """Count the resources by outcome. All counts are zero if `report` is None."""
+    findings = report.findings if report else ()
+    counts = Counter(finding.outcome for finding in findings)
+    compared = (Outcome.DRIFTED, Outcome.DELETED, Outcome.CLEAN)
+    return ScanSummary(
+        resources=len(findings),
+        checked=sum(
+            f.outcome in compared and get_not_compared_cause(f) is None and not f.unreturned for f in findings
+        ),
+        drifted=counts[Outcome.DRIFTED],
+        deleted=counts[Outcome.DELETED],
+        not_compared=sum(get_not_compared_cause(f) is not None for f in findings),
+        not_supported=counts[Outcome.NOT_SUPPORTED],
+        skipped=counts[Outcome.SKIPPED],
+        masked=sum(bool(f.masked) for f in findings),
+    )
+
+
+def render_schema() -> str:
+    """Return the contents of `report.schema.json`."""
+    return dumps(ScanReport.model_json_schema(by_alias=True), indent=True).decode() + "\n"
+
+
+def _build_header(scan: ScanMetadata, ref: StackRef, finished: datetime) -> dict[str, Any]:
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "scanId": scan.scan_id,
+        "tool": {"name": "driftwarden", "version": __version__},
+        "account": scan.account,
+        "stack": to_json_value(ref.name),
+        "region": to_json_value(ref.region),
+        "startedAt": format_timestamp(scan.started),
+        "finishedAt": format_timestamp(finished),
+        **(
+            {"lookedAt": [to_json_value(name) for name in scan.scanned_resources]}
+            if scan.scanned_resources
+            else {}
+        ),
+    }
+
+
+def _build_state_object(origin: StateOrigin) -> StateObject:
+    return StateObject(
+        bucket=origin.bucket,
+        key=to_json_value(origin.key),
+        etag=origin.etag,
+        version_id=origin.version_id,
+        last_modified=origin.last_modified,
+    )
+
+
+def _list_reasons(report: StackReport) -> list[dict[str, str]]:
+    return [
+        {"logicalId": to_json_value(finding.logical_id), "reason": to_json_value(finding.reason)}
+        for finding in report.findings
+        if finding.reason and get_not_compared_cause(finding) is not None
+    ]
+
+
+if __name__ == "__main__":
+    Path(__file__).with_name("report.schema.json").write_text(render_schema(), encoding="utf-8")

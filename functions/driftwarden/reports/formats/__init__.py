@@ -1,0 +1,45 @@
+"""Renders redacted reports in the formats of other tools, without calling AWS."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from importlib import import_module
+from typing import Final, TypeAlias
+
+from driftwarden.reports.formats.rows import ReportView
+
+ReportRenderer: TypeAlias = Callable[[Sequence[ReportView]], bytes]
+
+
+def _create_lazy_renderer(module: str, function: str = "render") -> ReportRenderer:
+
+    def write(scans: Sequence[ReportView]) -> bytes:
+        render: ReportRenderer = getattr(import_module(f"{__name__}.{module}"), function)
+        return render(scans)
+
+    return write
+
+
+FORMATS: Final[Mapping[str, ReportRenderer]] = {
+    "jsonl": _create_lazy_renderer("jsonl"),
+    "html": _create_lazy_renderer("html"),
+    "sarif": _create_lazy_renderer("sarif"),
+    "junit": _create_lazy_renderer("junit"),
+    "markdown": _create_lazy_renderer("markdown"),
+    "csv": _create_lazy_renderer("csv"),
+    "ocsf": _create_lazy_renderer("ocsf", "render_detections"),
+    "ocsf-compliance": _create_lazy_renderer("ocsf", "render_compliance"),
+    "asff": _create_lazy_renderer("asff"),
+}
+"""Renderers by `--format` name. The CLI implements `text` and `json` itself."""
+
+
+def render_chunks(name: str, scans: Iterable[ReportView]) -> Iterator[bytes]:
+    """Yield the output in the named format: one chunk per stack for JSON Lines, otherwise one in total."""
+    if name == "jsonl":
+        yield from (FORMATS[name]([scan]) for scan in scans)
+    else:
+        yield FORMATS[name]([*scans])
+
+
+__all__ = ["FORMATS", "ReportRenderer", "ReportView", "render_chunks"]

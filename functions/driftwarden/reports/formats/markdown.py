@@ -1,0 +1,90 @@
+"""Markdown output for pull request comments."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import accumulate
+from typing import Final
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.reports.formats.rows import FindingRow, ReportView
+
+MAX_TABLE_LENGTH: Final = 50_000
+MAX_NOTES_LENGTH: Final = 10_000
+"""Limits in characters. GitHub allows 65,536 per comment."""
+
+_MAX_TEXT_LENGTH: Final = 300
+_TABLE_HEADER: Final = ("| level | stack | resource | what | why |", "| --- | --- | --- | --- | --- |")
+_SAFE_TEXT: Final = re.compile(r"(?:[\w ,;:'()%-]|\.(?= |$))*", re.ASCII)
+_BACKTICKS: Final = re.compile("`+")
+
+
+def render(scans: Sequence[ReportView]) -> bytes:
+    """Render a table of findings, most severe first, followed by uncompared resources and warnings."""
+    rows = sorted((row for scan in scans for row in scan.rows), key=lambda row: row.severity.rank)
+    notes = [note for scan in scans for note in _format_notes(scan)]
+    lines = [f"### Driftwarden: {_format_summary(scans, len(rows))}"]
+    if rows:
+        lines += ["", *_TABLE_HEADER, *_truncate_lines([_format_row(row) for row in rows], MAX_TABLE_LENGTH)]
+    if notes:
+        lines += [
+            "",
+            "Warnings and resources that were not fully compared:",
+            "",
+            *_truncate_lines(notes, MAX_NOTES_LENGTH),
+        ]
+    return "\n".join((*lines, "")).encode()
+
+
+def _format_summary(scans: Sequence[ReportView], finding_count: int) -> str:
+    stacks = f"{len(scans):,} stack{'' if len(scans) == 1 else 's'}"
+    if finding_count:
+        return f"{finding_count:,} finding{'' if finding_count == 1 else 's'} in {stacks}"
+    partly = any(scan.stack["notCompared"] for scan in scans)
+    return f"no drift in {'the compared resources of ' if partly else ''}{stacks}"
+
+
+def _format_row(row: FindingRow) -> str:
+    difference = f": {_format_code_span(shorten(row.difference, _MAX_TEXT_LENGTH))}" if row.difference else ""
+    change = f"{_format_code_span(row.path)} {row.kind_label}{difference}".strip()
+    resource, reason = _format_code_span(row.logical_id), _escape(row.reason)
+    cells = (row.severity.value, _format_stack(row.stack, row.region), resource, change, reason)
+    # Even in a code span a bare pipe ends the cell.
+    inside = " | ".join(cell.replace("|", r"\|") for cell in cells)
+    return f"| {inside} |"
+
+
+def _format_notes(scan: ReportView) -> Iterator[str]:
+    stack = _format_stack(scan.name, scan.region)
+    for entry in scan.stack["notCompared"]:
+        yield (
+            f"- {stack}: {_format_code_span(entry['logicalId'])} "
+            f"({_format_code_span(entry['type'])}), {_escape(entry['cause'])}"
+        )
+    yield from (f"- {stack}: {_escape(shorten(text, _MAX_TEXT_LENGTH))}" for text in scan.reasons)
+
+
+def _format_stack(name: str, region: str) -> str:
+    return f"{_format_code_span(name)} ({_escape(region)})"
+
+
+def _truncate_lines(lines: Sequence[str], max_length: int) -> list[str]:
+    fit = sum(size <= max_length for size in accumulate(len(line) + 1 for line in lines))
+    omitted_note = [f"\n{len(lines) - fit:,} more are omitted."] if fit < len(lines) else []
+    return [*lines[:fit], *omitted_note]
+
+
+def _escape(text: str) -> str:
+    """Wrap text in a code span if it could be interpreted as markup, a link or a mention."""
+    return text if _SAFE_TEXT.fullmatch(text) else _format_code_span(text)
+
+
+def _format_code_span(text: str) -> str:
+    if not text:
+        return ""
+    escaped = escape_controls(text)
+    fence = "`" * (1 + max(map(len, _BACKTICKS.findall(escaped)), default=0))
+    space = " " if "`" in (escaped[0], escaped[-1]) else ""
+    return f"{fence}{space}{escaped}{space}{fence}"

@@ -1,0 +1,92 @@
+"""Object keys in the reports bucket. Names are encoded so that they cannot escape their prefix."""
+
+from __future__ import annotations
+
+from typing import Final
+from urllib.parse import quote, unquote
+
+from driftwarden.core.model import StackId
+
+ACCOUNTS: Final = "accounts/"
+FLEETS: Final = "fleets/"
+HISTORIES: Final = "findings/"
+LATEST: Final = "latest/"
+PAGES: Final = "pages/"
+REPORTS: Final = "reports/"
+RUNS: Final = "runs/"
+_STACK_PATH_SEGMENTS: Final = 3
+
+
+def build_report_key(stack: StackId, finished_at: str, scan_id: str) -> str:
+    """Return `reports/{account}/{region}/{stack}/{yyyy}/{mm}/{dd}/{utcTimestamp}-{scanId}.json`.
+
+    `finished_at` is `2025-01-31T08:15:00Z`; the key's timestamp is `20250131T081500Z`.
+    """
+    day = finished_at[:10].replace("-", "/")
+    timestamp = finished_at.replace("-", "").replace(":", "")
+    return f"{REPORTS}{build_stack_path(stack)}/{day}/{timestamp}-{encode_segment(scan_id)}.json"
+
+
+def build_html_key(report_key: str) -> str:
+    """Return the key of the HTML version of a JSON report."""
+    return f"{PAGES}{report_key.removeprefix(REPORTS).removesuffix('.json')}.html"
+
+
+def build_latest_key(stack: StackId) -> str:
+    """Return the key of a stack's latest report."""
+    return f"{LATEST}{build_stack_path(stack)}.json"
+
+
+def build_history_key(stack: StackId) -> str:
+    """Return the key of a stack's finding history."""
+    return f"{HISTORIES}{build_stack_path(stack)}.json"
+
+
+def build_snapshot_key(stack: StackId) -> str:
+    """Return the key of a stack's snapshot of unrecorded values."""
+    return f"memory/{build_stack_path(stack)}.json"
+
+
+def build_resource_index_key(stack: StackId) -> str:
+    """Return the key of the index that maps CloudTrail events to a stack's resources."""
+    return f"names/{build_stack_path(stack)}.json"
+
+
+def parse_stack_key(key: str, prefix: str) -> StackId | None:
+    """Parse `{prefix}{account}/{region}/{stack}.json`, or return None if the key has another form."""
+    parts = key.removeprefix(prefix).removesuffix(".json").split("/")
+    if not key.startswith(prefix) or not key.endswith(".json") or len(parts) != _STACK_PATH_SEGMENTS:
+        return None
+    return StackId(*map(unquote, parts))
+
+
+def build_fleet_key(fleet: str, name: str) -> str:
+    """Return the key of a fleet-wide object: `roster.json`, `latest.json` or `latest.html`."""
+    return f"{FLEETS}{encode_segment(fleet)}/{name}"
+
+
+def build_run_key(fleet: str, run: str, name: str) -> str:
+    """Return the key of an object that belongs to one fleet run."""
+    return f"{RUNS}{encode_segment(fleet)}/{encode_segment(run)}/{name}"
+
+
+def build_lease_key(stack: StackId) -> str:
+    """Return the key of the lease that is held while a stack is scanned."""
+    return f"running/{build_stack_path(stack)}.json"
+
+
+def build_account_key(role_arn: str) -> str:
+    """Return the key of the marker that records an alert about an inaccessible cross-account role."""
+    _, _, _, _, account, role = role_arn.split(":", 5)
+    return f"{ACCOUNTS}{account}/{encode_segment(role)}.json"
+
+
+def build_stack_path(stack: StackId) -> str:
+    """Return `{account}/{region}/{stack}`. The account id comes from AWS and needs no encoding."""
+    return f"{stack.account}/{encode_segment(stack.region)}/{encode_segment(stack.name)}"
+
+
+def encode_segment(name: str) -> str:
+    """Percent-encode a key segment. Letters, digits and `~_-.` are kept, unless the name is only dots."""
+    encoded = quote(name, safe="~", errors="replace")
+    return encoded.replace(".", "%2E") if not encoded.strip(".") else encoded

@@ -1,0 +1,43 @@
+"""Loads the latest report of each stack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from functools import partial
+from typing import Final
+
+from pydantic import ValidationError
+
+from driftwarden.core.model import StackId
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import LATEST, build_latest_key
+from driftwarden.reports.storage.s3 import ReportSource
+
+_MAX_CONCURRENT_READS: Final = 16
+
+
+def load_latest_report(reports: ReportSource, stack: StackId) -> ScanReport | None:
+    """Load a stack's latest report, or return None if it is missing or fails validation."""
+    stored = reports.get(build_latest_key(stack))
+    if stored is None:
+        return None
+    try:
+        return ScanReport.model_validate_json(stored[0])
+    except ValidationError:
+        return None
+
+
+def iter_scanned_since(reports: ReportSource, since: datetime) -> Iterator[StackId]:
+    """Yield the stacks whose latest scan completed without an error at or after `since`."""
+    recent = [stack for stack, modified in reports.list_stacks(LATEST).items() if modified >= since]
+    for stack, last in zip(recent, load_latest_reports(reports, recent), strict=True):
+        if last is not None and last.error is None:
+            yield stack
+
+
+def load_latest_reports(reports: ReportSource, stacks: Iterable[StackId]) -> Iterator[ScanReport | None]:
+    """Load the latest reports concurrently, yielding a report or None per stack in input order."""
+    with ThreadPoolExecutor(_MAX_CONCURRENT_READS) as pool:
+        yield from pool.map(partial(load_latest_report, reports), stacks)

@@ -1,0 +1,116 @@
+"""Reads and writes the reports bucket, relying on its default encryption.
+
+Requests are retried, because writing a report is idempotent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from typing import Any, Final, Protocol
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import NO_SUCH_KEY_OR_DENIED_CODES, format_aws_error, get_error_code
+from driftwarden.core.errors import PublishError
+from driftwarden.core.model import StackId
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import (
+    build_html_key,
+    build_latest_key,
+    build_report_key,
+    parse_stack_key,
+)
+from driftwarden.reports.storage.location import ReportLocation
+
+AWS_ERRORS: Final = (BotoCoreError, ClientError)
+
+
+class ReportSource(Protocol):
+    """Read access to the reports bucket or to a directory with the same layout."""
+
+    def list_stacks(self, prefix: str) -> dict[StackId, datetime]:
+        """Return the last-modified time of each stack's object under `HISTORIES` or `LATEST`."""
+
+    def get(self, key: str) -> tuple[bytes, str] | None:
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
+
+
+class ReportBucket:
+    """The S3 reports bucket. `owner` is sent as `ExpectedBucketOwner`.
+
+    Methods raise `PublishError` when an S3 request fails.
+    """
+
+    def __init__(self, clients: Clients, name: str, *, owner: str | None = None) -> None:
+        self.name = name
+        self.region = clients.region
+        self.client: Any = clients.retrying_client("s3")
+        self.bucket_params = {"Bucket": name} | ({"ExpectedBucketOwner": owner} if owner else {})
+
+    def store(self, document: ScanReport, page: bytes | None = None) -> ReportLocation:
+        """Upload the JSON report and the optional HTML page concurrently; return the report's location."""
+        key = build_report_key(document.stack_id, document.finished_at, document.scan_id)
+        with ThreadPoolExecutor(1) as pool:
+            page_upload = (
+                pool.submit(self.put, build_html_key(key), page, "text/html; charset=utf-8") if page else None
+            )
+            self.put(key, document.to_json_bytes())
+            if page_upload:
+                page_upload.result()
+        return self.get_location(key)
+
+    def get_location(self, key: str) -> ReportLocation:
+        """Return the location of an object, for use in links."""
+        return ReportLocation(bucket=self.name, key=key, region=self.region)
+
+    def store_latest(self, document: ScanReport) -> None:
+        """Overwrite the stack's report under `latest/`."""
+        self.put(build_latest_key(document.stack_id), document.to_json_bytes())
+
+    def list_stacks(self, prefix: str) -> dict[StackId, datetime]:
+        """Return the last-modified time of each stack's object under `prefix`."""
+        return {
+            stack: entry["LastModified"]
+            for entry in self.list_objects(prefix)
+            if (stack := parse_stack_key(entry["Key"], prefix)) is not None
+        }
+
+    def list_objects(self, prefix: str) -> Iterator[dict[str, Any]]:
+        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix."""
+        try:
+            for page in self.client.get_paginator("list_objects_v2").paginate(
+                **self.bucket_params, Prefix=prefix
+            ):
+                yield from page.get("Contents", [])
+        except AWS_ERRORS as error:
+            raise self.build_error("ListObjectsV2", prefix, error) from error
+
+    def get(self, key: str) -> tuple[bytes, str] | None:
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied."""
+        try:
+            response = self.client.get_object(**self.bucket_params, Key=key)
+            return response["Body"].read(), response["ETag"]
+        except AWS_ERRORS as error:
+            if get_error_code(error) in NO_SUCH_KEY_OR_DENIED_CODES:
+                return None
+            raise self.build_error("GetObject", key, error) from error
+
+    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: str) -> None:
+        """Call s3:PutObject, with `IfMatch` or `IfNoneMatch` as an optional `condition`."""
+        try:
+            self.client.put_object(
+                **self.bucket_params, Key=key, Body=body, ContentType=content_type, **condition
+            )
+        except AWS_ERRORS as error:
+            raise self.build_error("PutObject", key, error) from error
+
+    def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
+        """Wrap an S3 error in a `PublishError` that names the object and what to check."""
+        return PublishError(
+            f"{operation} on s3://{self.name}/{key} failed ({format_aws_error(error)}). "
+            f"Check that the bucket exists "
+            f"in {self.region} and belongs to the expected account, and that the role may use it and its key."
+        )

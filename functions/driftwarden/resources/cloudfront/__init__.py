@@ -1,7 +1,0 @@
-"""Amazon CloudFront."""
-
-from __future__ import annotations
-
-from driftwarden.resources.cloudfront import distribution, policies
-
-TYPES = (*distribution.TYPES, *policies.TYPES)

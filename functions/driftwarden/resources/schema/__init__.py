@@ -1,0 +1,11 @@
+"""Property metadata extracted from the CloudFormation registry schemas.
+
+Covers read-only, write-only, create-only and required properties, list ordering and defaults.
+"""
+
+from __future__ import annotations
+
+from driftwarden.resources.schema.store import get_schema, list_known_types
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
+
+__all__ = ["SchemaPath", "Shape", "TypeSchema", "get_schema", "list_known_types"]

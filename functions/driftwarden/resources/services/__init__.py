@@ -1,0 +1,1 @@
+"""Resource type declarations, one module per AWS service."""

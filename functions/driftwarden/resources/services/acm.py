@@ -1,0 +1,51 @@
+"""AWS Certificate Manager."""
+
+from __future__ import annotations
+
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import map_items, pick, tag_list
+from driftwarden.resources.spec.sources import DOMAIN_NAMES
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+CERTIFICATE = ResourceType(
+    name="AWS::CertificateManager::Certificate",
+    service="acm",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(
+        Call("DescribeCertificate", {"CertificateArn": "{id}"}, result_path="Certificate"),
+        Call(
+            "ListTagsForCertificate",
+            {"CertificateArn": "{id}"},
+            result_path="Tags",
+            result_key="tags",
+            default=[],
+            not_configured_codes=("ResourceNotFoundException",),
+        ),
+    ),
+    properties={
+        "CertificateAuthorityArn": Prop(),
+        "CertificateExport": Prop(response_path="Options.Export"),
+        "CertificateTransparencyLoggingPreference": Prop(
+            response_path="Options.CertificateTransparencyLoggingPreference"
+        ),
+        "DomainName": Prop(),
+        "DomainValidationOptions": Prop(
+            map_items(pick("DomainName", "ValidationDomain")),
+            kind=ComparisonKind.AT_LEAST,
+            evidence="AWS returns an entry for every name on the certificate",
+        ),
+        "Id": Prop(unreadable_reason="it is an alias of the ARN that identifies the certificate"),
+        "KeyAlgorithm": Prop(),
+        "SubjectAlternativeNames": Prop(
+            kind=ComparisonKind.AT_LEAST,
+            evidence="CertificateDetail reference: includes the primary domain name",
+        ),
+        "SubjectAlternativeNames.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+        "Tags": Prop(tag_list, response_path="tags"),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (CERTIFICATE,)

@@ -1,0 +1,72 @@
+"""REST APIs, authorizers, gateway responses and account settings."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_ACCOUNT = build_patch_write("UpdateAccount", {})
+
+ACCOUNT = ResourceType(
+    name="AWS::ApiGateway::Account",
+    service="apigateway",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetAccount"),),
+    properties={
+        "CloudWatchRoleArn": Prop(
+            response_path="cloudwatchRoleArn",
+            empty="",
+            write=_ACCOUNT,
+            request_path="/cloudwatchRoleArn",
+            unset=ABSENT,
+            warn="the logging role changes for every API in the region, including other stacks",
+        )
+    },
+    writes=(_ACCOUNT,),
+)
+
+_AUTHORIZER = build_patch_write("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"})
+
+AUTHORIZER = ResourceType(
+    name="AWS::ApiGateway::Authorizer",
+    service="apigateway",
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"}),),
+    properties={
+        "AuthType": Prop(write=_AUTHORIZER),
+        "AuthorizerCredentials": Prop(empty="", write=_AUTHORIZER),
+        "AuthorizerResultTtlInSeconds": Prop(write=_AUTHORIZER, unset=300),
+        "AuthorizerUri": Prop(
+            empty="",
+            write=_AUTHORIZER,
+            unset=ABSENT,
+            warn="a different function authorizes calls to the API",
+        ),
+        "IdentitySource": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
+        "IdentityValidationExpression": Prop(empty="", write=_AUTHORIZER),
+        "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
+        "ProviderARNs": Prop(empty=[], write=_AUTHORIZER, warn="the user pools that can call the API change"),
+        "RestApiId": Prop(response_path="props.RestApiId"),
+        "Type": Prop(),
+    },
+    writes=(_AUTHORIZER,),
+)
+
+GATEWAY_RESPONSE = ResourceType(
+    name="AWS::ApiGateway::GatewayResponse",
+    properties={
+        "ResponseTemplates": Prop(
+            initial_value={"application/json": '{"message":$context.error.messageString}'}, evidence=RECORDED
+        )
+    },
+)
+
+API = ResourceType(
+    name="AWS::ApiGateway::RestApi",
+    properties={
+        "Policy": Prop(never_defaulted=True, evidence=RECORDED),
+    },
+)

@@ -1,0 +1,65 @@
+"""Conversion of method integrations and responses between API and template formats."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import capitalize_keys, rename_fields
+from driftwarden.resources.spec.protocols import ResourceRead
+
+_KEY_CASING: Final = capitalize_keys(
+    "requestParameters", "requestTemplates", "responseModels", "responseParameters", "responseTemplates"
+)
+_METHOD: Final = rename_fields({"httpMethod": "integrationHttpMethod"})
+
+
+def read_integration(reading: ResourceRead) -> Any:
+    """Return the integration in the baseline's format: API names if captured, else template names."""
+    response = reading.get("main.methodIntegration")
+    if _baseline_uses_api_format(reading, "Integration"):
+        return {} if response is ABSENT else response
+    return ABSENT if response is ABSENT else _to_template_format(response)
+
+
+def read_method_responses(reading: ResourceRead) -> Any:
+    """Return the method responses in the baseline's format: a map by status code, or a template list."""
+    response = reading.get("main.methodResponses")
+    if _baseline_uses_api_format(reading, "MethodResponses"):
+        return {} if response is ABSENT else response
+    return ABSENT if response is ABSENT else _to_response_list(response)
+
+
+def _baseline_uses_api_format(reading: ResourceRead, name: str) -> bool:
+    """Detect the baseline's format. After an accept, a captured value may be in template format."""
+    observed = reading.record.observed
+    if observed is None:
+        return name not in reading.properties
+    captured = observed.get(name)
+    return not (isinstance(captured, list) or (isinstance(captured, dict) and _is_template_format(captured)))
+
+
+def _is_template_format(integration: Mapping[str, Any]) -> bool:
+    return any(name[:1].isupper() for name in integration)
+
+
+def _to_response_list(by_status: Mapping[str, Any]) -> list[Any]:
+    return [_KEY_CASING(by_status[status]) for status in sorted(by_status)]
+
+
+def _to_template_format(response: Mapping[str, Any]) -> dict[str, Any]:
+    result: dict[str, Any] = _KEY_CASING(_METHOD(response))
+    if "integrationResponses" in response:
+        result["IntegrationResponses"] = _to_response_list(response["integrationResponses"])
+    return result
+
+
+def to_api_format(value: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert an integration in either format to API Gateway's format."""
+    if not _is_template_format(value):
+        return dict(value)
+    result: dict[str, Any] = _METHOD.write(_KEY_CASING.write(value))
+    if isinstance(result.get("integrationResponses"), list):
+        result["integrationResponses"] = {str(r.get("statusCode")): r for r in result["integrationResponses"]}
+    return result

@@ -1,0 +1,141 @@
+"""REST API stages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
+from driftwarden.resources.spec.converters import capitalize_keys, pick, tag_list, tag_map, to_request_value
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite
+from driftwarden.resources.spec.warnings import RevertWarning
+
+
+def _read_method_settings(reading: ResourceRead) -> Any:
+    """Read only the declared settings; AWS returns every setting for each method."""
+    responses = reading.get("main.methodSettings", {})
+    declared = reading.properties.get("MethodSettings")
+    if not isinstance(declared, list) or not declared:
+        return ABSENT
+    return [_read_method_setting(entry, responses) for entry in declared]
+
+
+def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
+    """Return a setting's (path, method) key. `~1` is the root and `*/*` means all methods."""
+    path = declared.get("ResourcePath", "/*")
+    return "~1" if path == "/" else path.removeprefix("/"), declared.get("HttpMethod", "*")
+
+
+def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, Any]) -> dict[str, Any]:
+    response = responses.get("/".join(_build_method_key(declared)), {})
+    setting = {name: declared[name] for name in ("ResourcePath", "HttpMethod") if name in declared}
+    for name in declared.keys() - setting.keys():
+        value = response.get(f"{name[0].lower()}{name[1:]}")
+        if value is not None:
+            setting[name] = value
+    return setting
+
+
+_SETTINGS: Final = {
+    "LoggingLevel": ("logging", "loglevel"),
+    "DataTraceEnabled": ("logging", "dataTrace"),
+    "MetricsEnabled": ("metrics", "enabled"),
+    "ThrottlingBurstLimit": ("throttling", "burstLimit"),
+    "ThrottlingRateLimit": ("throttling", "rateLimit"),
+    "CachingEnabled": ("caching", "enabled"),
+    "CacheTtlInSeconds": ("caching", "ttlInSeconds"),
+    "CacheDataEncrypted": ("caching", "dataEncrypted"),
+}
+
+
+def _serialize_method_settings(settings: list[Mapping[str, Any]]) -> dict[str, Any]:
+    """Nest settings by resource, method and category, as patch paths do."""
+    result: dict[str, Any] = {}
+    for entry in settings:
+        path, method = _build_method_key(entry)
+        kinds = result.setdefault(path.replace("~1", "/"), {}).setdefault(method, {})
+        for name, (kind, field) in _SETTINGS.items():
+            if entry.get(name) not in (None, ""):
+                kinds.setdefault(kind, {})[field] = entry[name]
+    return result
+
+
+_LOG: Final = pick(DestinationArn="destinationArn", Format="format")
+_CANARY: Final = capitalize_keys("stageVariableOverrides")
+_CANARY_DEFAULTS: Final = {"percentTraffic": 0, "useStageCache": False, "stageVariableOverrides": {}}
+
+
+def _build_arn(reading: ResourceRead) -> str:
+    """Build the stage ARN, which the API does not return. It has no account id."""
+    from botocore.session import get_session
+
+    partition = get_session().get_partition_for_region(reading.region)
+    api = reading.fill(REST_API)
+    return f"arn:{partition}:apigateway:{reading.region}::/restapis/{api}/stages/{reading.id}"
+
+
+_TAGS = TagWrite(
+    "TagResource",
+    "UntagResource",
+    {"resourceArn": _build_arn},
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=tag_map,
+    actions=("apigateway:PUT", "apigateway:DELETE"),
+)
+# One request, because related fields such as the log destination and format must be sent together.
+_STAGE = build_patch_write("UpdateStage", {"restApiId": REST_API, "stageName": "{id}"})
+
+STAGE = ResourceType(
+    name="AWS::ApiGateway::Stage",
+    service="apigateway",
+    camel_case_api=True,
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetStage", {"restApiId": REST_API, "stageName": "{id}"}),),
+    properties={
+        "AccessLogSetting": Prop(
+            _LOG,
+            response_path="accessLogSettings",
+            write=_STAGE,
+            request_path="/accessLogSettings",
+            serialize=lambda setting: {"format": "", **to_request_value(_LOG, setting)},
+            unset=None,
+        ),
+        "CacheClusterEnabled": Prop(
+            write=_STAGE, unset=False, warn="the cache is flushed and takes minutes to update"
+        ),
+        "CacheClusterSize": Prop(write=_STAGE, warn="the cache is flushed and takes minutes to update"),
+        "CanarySetting": Prop(
+            _CANARY,
+            response_path="canarySettings",
+            write=_STAGE,
+            request_path="/canarySettings",
+            serialize=lambda canary: {**_CANARY_DEFAULTS, **to_request_value(_CANARY, canary)},
+            unset=None,
+            warn=RevertWarning("a running canary ends", lambda desired, _: not desired),
+        ),
+        "ClientCertificateId": Prop(write=_STAGE, unset=""),
+        "DeploymentId": Prop(
+            empty="",
+            initial_value=UNKNOWN,
+            write=_STAGE,
+            unset=ABSENT,
+            warn="later deployments are rolled back",
+            refuse=RevertWarning("a stage requires a deployment", lambda desired, _: not desired),
+            evidence="Stage reference",
+        ),
+        "Description": Prop(empty="", write=_STAGE),
+        "DocumentationVersion": Prop(write=_STAGE, unset=""),
+        "MethodSettings": Prop(
+            read=_read_method_settings, write=_STAGE, request_path="/", serialize=_serialize_method_settings
+        ),
+        "RestApiId": Prop(response_path="props.RestApiId"),
+        "StageName": Prop(),
+        "Tags": Prop(tag_list, write=_TAGS),
+        "TracingEnabled": Prop(write=_STAGE, unset=False),
+        "Variables": Prop(write=_STAGE, unset={}),
+    },
+    writes=(_STAGE, _TAGS),
+)

@@ -1,0 +1,27 @@
+"""Amazon API Gateway, REST APIs: API keys and usage plans."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+API_KEY = ResourceType(
+    name="AWS::ApiGateway::ApiKey",
+    properties={
+        "StageKeys": Prop(
+            kind=ComparisonKind.SET, evidence="ApiKey reference: the stages that it is associated with"
+        ),
+    },
+)
+
+
+USAGE_PLAN = ResourceType(
+    name="AWS::ApiGateway::UsagePlan",
+    properties={
+        "ApiStages": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+TYPES = (API_KEY, USAGE_PLAN)

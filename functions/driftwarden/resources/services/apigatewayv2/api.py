@@ -1,0 +1,142 @@
+"""HTTP and WebSocket APIs and their stages."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.services.apigatewayv2.shared import (
+    API_ID,
+    NOT_FOUND_CODES,
+    clear_extra_keys,
+    read_only_if,
+)
+from driftwarden.resources.spec.converters import tag_list, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+
+def _read_deployment_id(reading: ResourceRead) -> Any:
+    """Read the deployment id only if it is declared, because auto-deploy keeps changing it."""
+    return reading.get("main.DeploymentId") if "DeploymentId" in reading.properties else ABSENT
+
+
+def _build_arn(reading: ResourceRead, path: str) -> str:
+    """Build an API Gateway ARN, which the API does not return. It has no account id."""
+    from botocore.session import get_session
+
+    partition = get_session().get_partition_for_region(reading.region)
+    return f"arn:{partition}:apigateway:{reading.region}::{path}"
+
+
+def _build_tag_write(arn: Callable[[ResourceRead], str]) -> TagWrite:
+    actions = ("apigateway:POST", "apigateway:DELETE")
+    return TagWrite(
+        "TagResource", "UntagResource", {"ResourceArn": arn}, serialize_tags=tag_map, actions=actions
+    )
+
+
+_API = Write("UpdateApi", {"ApiId": "{id}"})
+_DELETE_CORS_CONFIGURATION = Write("DeleteCorsConfiguration", {"ApiId": "{id}"})
+_API_TAGS = _build_tag_write(lambda reading: _build_arn(reading, f"/apis/{reading.id}"))
+
+API = ResourceType(
+    name="AWS::ApiGatewayV2::Api",
+    service="apigatewayv2",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetApi", {"ApiId": "{id}"}),),
+    properties={
+        "ApiKeySelectionExpression": Prop(
+            read=read_only_if("ProtocolType", "WEBSOCKET", "ApiKeySelectionExpression"),
+            write=_API,
+            serialize=as_is,
+        ),
+        "CorsConfiguration": Prop(
+            read=read_only_if("ProtocolType", "HTTP", "CorsConfiguration", {}),
+            write=_API,
+            remove=_DELETE_CORS_CONFIGURATION,
+            serialize=as_is,
+            warn="the web origins that can call the API change",
+        ),
+        "Description": Prop(empty="", write=_API),
+        "DisableExecuteApiEndpoint": Prop(
+            write=_API, unset=False, warn=RevertWarning("the default endpoint is enabled", becomes(False))
+        ),
+        "IpAddressType": Prop(write=_API),
+        "Name": Prop(
+            empty="", initial_value=UNKNOWN, write=_API, unset=ABSENT, evidence="ImportApi reference"
+        ),
+        "ProtocolType": Prop(),
+        "RouteSelectionExpression": Prop(
+            read=read_only_if("ProtocolType", "WEBSOCKET", "RouteSelectionExpression"),
+            write=_API,
+            serialize=as_is,
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
+        "Version": Prop(write=_API, unset=""),
+    },
+    writes=(_API, _DELETE_CORS_CONFIGURATION, _API_TAGS),
+)
+
+
+def _reset_routes(update: ResourceUpdate) -> None:
+    """Delete all settings of routes with extra settings; the API cannot remove just one."""
+    desired, live = (properties.get("RouteSettings") or {} for properties in (update.desired, update.live))
+    for route, settings in sorted(live.items()):
+        if settings.keys() - desired.get(route, {}).keys():
+            update.call(
+                "DeleteRouteSettings",
+                {**update.fill(_STAGE_ID_PARAMS), "RouteKey": route},
+                already_applied_codes=NOT_FOUND_CODES,
+            )
+
+
+def _check_not_auto_deployed(update: ResourceUpdate) -> None:
+    if "DeploymentId" in update.drifted and update.get_desired("AutoDeploy") is True:
+        raise UpdateFailed("the stage deploys automatically, so its deployment cannot be chosen")
+
+
+_STAGE_ID_PARAMS: Final = {"ApiId": API_ID, "StageName": "{id}"}
+_STAGE_TAGS = _build_tag_write(
+    lambda reading: _build_arn(reading, f"/apis/{reading.fill(API_ID)}/stages/{reading.id}")
+)
+_DELETE_ACCESS_LOGS = Write("DeleteAccessLogSettings", _STAGE_ID_PARAMS)
+_RESET_ROUTE_SETTINGS = CustomWrite(_reset_routes, ("DeleteRouteSettings",))
+_STAGE = Write(
+    "UpdateStage",
+    _STAGE_ID_PARAMS,
+    check=_check_not_auto_deployed,
+    finalize_request=clear_extra_keys("StageVariables"),
+)
+
+STAGE = ResourceType(
+    name="AWS::ApiGatewayV2::Stage",
+    service="apigatewayv2",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetStage", _STAGE_ID_PARAMS),),
+    properties={
+        "AccessLogSettings": Prop(write=_STAGE, remove=_DELETE_ACCESS_LOGS),
+        "ApiId": Prop(response_path="props.ApiId"),
+        "AutoDeploy": Prop(empty=False, write=_STAGE),
+        "ClientCertificateId": Prop(write=_STAGE, unset=""),
+        "DefaultRouteSettings": Prop(write=_STAGE, unset={"DetailedMetricsEnabled": False}),
+        "DeploymentId": Prop(
+            read=_read_deployment_id,
+            write=_STAGE,
+            serialize=as_is,
+            warn="later deployments are rolled back",
+            refuse=RevertWarning("a stage requires a deployment", lambda desired, _: not desired),
+            rewritten_reason="auto-deploy creates a new deployment on every change",
+            evidence="CreateStage reference: autoDeploy",
+        ),
+        "Description": Prop(empty="", write=_STAGE),
+        "RouteSettings": Prop(write=(_RESET_ROUTE_SETTINGS, _STAGE)),
+        "StageName": Prop(),
+        "StageVariables": Prop(write=_STAGE, unset={}),
+        "Tags": Prop(tag_map, write=_STAGE_TAGS),
+    },
+    writes=(_DELETE_ACCESS_LOGS, _RESET_ROUTE_SETTINGS, _STAGE, _STAGE_TAGS),
+)

@@ -1,0 +1,116 @@
+"""HTTP and WebSocket API integrations."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.services.apigatewayv2.shared import API_ID, NOT_FOUND_CODES, clear_extra_keys
+from driftwarden.resources.spec.converters import number
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+
+_WITH_URI: Final = frozenset({"AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"})
+
+
+def _read_integration_uri(reading: ResourceRead) -> Any:
+    if reading.get("main.IntegrationType") not in _WITH_URI:
+        return ABSENT
+    return reading.get("main.IntegrationUri", "")
+
+
+def _read_response_parameters(reading: ResourceRead) -> Any:
+    response = reading.get("main.ResponseParameters")
+    if response is ABSENT:
+        return ABSENT
+    declared = reading.get("props.ResponseParameters", {})
+    return {status: _convert_mappings(flat, declared.get(status)) for status, flat in response.items()}
+
+
+def _convert_mappings(flat: Mapping[str, str], declared: Any) -> Any:
+    """Convert the API's map to CloudFormation's list, keeping the template's order and value types."""
+    entries = declared.get("ResponseParameters") if isinstance(declared, Mapping) else []
+    if not isinstance(entries, list):
+        return flat
+    declared_sources = {
+        entry["Destination"]: entry.get("Source") for entry in entries if entry.get("Destination") in flat
+    }
+    rest = sorted(destination for destination in flat if destination not in declared_sources)
+    pairs = [
+        (destination, flat[destination], declared_sources.get(destination))
+        for destination in (*declared_sources, *rest)
+    ]
+    return {
+        "ResponseParameters": [{"Destination": d, "Source": _match_declared_type(s, w)} for d, s, w in pairs]
+    }
+
+
+def _match_declared_type(response: str, declared: Any) -> Any:
+    return (
+        declared
+        if isinstance(declared, bool | int | float) and number.write(declared) == response
+        else response
+    )
+
+
+def _build_id_params(reading: ResourceRead) -> Any:
+    """Identify the integration. Updates of a service integration must include its subtype."""
+    integration = {"ApiId": reading.fill(API_ID), "IntegrationId": reading.id}
+    subtype = reading.get("main.IntegrationSubtype")
+    return integration if subtype is ABSENT else {**integration, "IntegrationSubtype": subtype}
+
+
+def _serialize_response_parameters(responses: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, str]]:
+    return {status: _flatten_mappings(mappings) for status, mappings in responses.items()}
+
+
+def _flatten_mappings(mappings: Mapping[str, Any]) -> dict[str, str]:
+    entries = mappings.get("ResponseParameters")
+    pairs = (
+        ((e["Destination"], e["Source"]) for e in entries) if isinstance(entries, list) else mappings.items()
+    )
+    return {destination: number.write(source) for destination, source in pairs}
+
+
+_INTEGRATION = Write("UpdateIntegration", _build_id_params)
+_MAPS = Write(
+    "UpdateIntegration",
+    _build_id_params,
+    finalize_request=clear_extra_keys("RequestParameters", "RequestTemplates", "ResponseParameters"),
+)
+
+INTEGRATION = ResourceType(
+    name="AWS::ApiGatewayV2::Integration",
+    service="apigatewayv2",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetIntegration", {"ApiId": API_ID, "IntegrationId": "{id}"}),),
+    properties={
+        "ApiId": Prop(response_path="props.ApiId"),
+        "ConnectionId": Prop(write=_INTEGRATION),
+        "ConnectionType": Prop(write=_INTEGRATION),
+        "ContentHandlingStrategy": Prop(write=_INTEGRATION),
+        "CredentialsArn": Prop(write=_INTEGRATION),
+        "Description": Prop(write=_INTEGRATION, unset=""),
+        "IntegrationMethod": Prop(
+            empty="", initial_value=UNKNOWN, write=_INTEGRATION, unset=ABSENT, evidence=RECORDED
+        ),
+        "IntegrationSubtype": Prop(write=_INTEGRATION),
+        "IntegrationType": Prop(write=_INTEGRATION),
+        "IntegrationUri": Prop(read=_read_integration_uri, write=_INTEGRATION, serialize=as_is),
+        "PassthroughBehavior": Prop(write=_INTEGRATION),
+        "PayloadFormatVersion": Prop(
+            empty="", initial_value=UNKNOWN, write=_INTEGRATION, unset=ABSENT, evidence=RECORDED
+        ),
+        "RequestParameters": Prop(write=_MAPS, unset={}),
+        "RequestTemplates": Prop(write=_MAPS, unset={}),
+        "ResponseParameters": Prop(
+            read=_read_response_parameters, write=_MAPS, serialize=_serialize_response_parameters, unset={}
+        ),
+        "TemplateSelectionExpression": Prop(write=_INTEGRATION),
+        "TimeoutInMillis": Prop(write=_INTEGRATION),
+        "TlsConfig": Prop(write=_INTEGRATION),
+    },
+    writes=(_INTEGRATION, _MAPS),
+)

@@ -1,0 +1,150 @@
+"""HTTP and WebSocket API routes and authorizers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.apigatewayv2.shared import (
+    API_ID,
+    NOT_FOUND_CODES,
+    clear_extra_keys,
+    read_only_if,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import CDKD_READER
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+
+def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
+    """Build a reader that ignores the stale authorizer fields of a route without authorization."""
+
+    def read(reading: ResourceRead) -> Any:
+        kind = reading.get("main.AuthorizationType", "NONE")
+        return ABSENT if kind == "NONE" else reading.get(f"main.{field}", default)
+
+    return read
+
+
+def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Send the authorization fields together. Never open a route because its baseline has no type."""
+    kind = update.get_desired("AuthorizationType")
+    if update.is_unset("AuthorizationType"):
+        raise UpdateFailed("the baseline has no authorization type for the route")
+    request["AuthorizationType"] = kind
+    if kind in _WITH_AUTHORIZER:
+        request["AuthorizerId"] = update.desired.get("AuthorizerId", "")
+    if kind == "JWT":
+        request["AuthorizationScopes"] = update.desired.get("AuthorizationScopes") or []
+    return request
+
+
+def _delete_extra_parameters(update: ResourceUpdate) -> None:
+    """Delete extra parameters explicitly, because UpdateRoute keeps omitted ones."""
+    desired, live = (
+        properties.get("RequestParameters") or {} for properties in (update.desired, update.live)
+    )
+    for key in sorted(live.keys() - desired.keys()):
+        parameter = {**update.fill(_ID_PARAMS), "RequestParameterKey": key}
+        update.call("DeleteRouteRequestParameter", parameter, already_applied_codes=NOT_FOUND_CODES)
+
+
+_WITH_AUTHORIZER: Final = frozenset({"JWT", "CUSTOM"})
+
+_ID_PARAMS: Final = {"ApiId": API_ID, "RouteId": "{id}"}
+_AUTHORIZE = Write("UpdateRoute", _ID_PARAMS, style="bare", finalize_request=_add_authorization)
+_ROUTE = Write("UpdateRoute", _ID_PARAMS)
+_MAPS = Write("UpdateRoute", _ID_PARAMS, finalize_request=clear_extra_keys("RequestModels"))
+_DELETE_PARAMETERS = CustomWrite(_delete_extra_parameters, ("DeleteRouteRequestParameter",))
+
+ROUTE = ResourceType(
+    name="AWS::ApiGatewayV2::Route",
+    service="apigatewayv2",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetRoute", {"ApiId": API_ID, "RouteId": "{id}"}),),
+    properties={
+        "ApiId": Prop(response_path="props.ApiId"),
+        "ApiKeyRequired": Prop(
+            empty=False,
+            write=_ROUTE,
+            warn=RevertWarning("the route can be called without an API key", becomes(False)),
+        ),
+        "AuthorizationScopes": Prop(read=_read_if_authorized("AuthorizationScopes", []), write=_AUTHORIZE),
+        "AuthorizationType": Prop(
+            empty="NONE",
+            write=_AUTHORIZE,
+            warn=RevertWarning("anyone can call the route", becomes("NONE")),
+            refuse=RevertWarning(
+                "the baseline has no authorization type for the route", lambda desired, _: not desired
+            ),
+        ),
+        "AuthorizerId": Prop(read=_read_if_authorized("AuthorizerId", ""), write=_AUTHORIZE),
+        "ModelSelectionExpression": Prop(write=_ROUTE),
+        "OperationName": Prop(write=_ROUTE, unset=""),
+        "RequestModels": Prop(write=_MAPS, unset={}),
+        "RequestParameters": Prop(write=(_MAPS, _DELETE_PARAMETERS)),
+        "RouteKey": Prop(write=_ROUTE),
+        "RouteResponseSelectionExpression": Prop(write=_ROUTE),
+        "Target": Prop(empty="", write=_ROUTE),
+    },
+    writes=(_AUTHORIZE, _ROUTE, _MAPS, _DELETE_PARAMETERS),
+)
+
+
+_AUTHORIZER = Write("UpdateAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"})
+
+AUTHORIZER = ResourceType(
+    name="AWS::ApiGatewayV2::Authorizer",
+    service="apigatewayv2",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(Call("GetAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"}),),
+    properties={
+        "ApiId": Prop(response_path="props.ApiId"),
+        "AuthorizerCredentialsArn": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerCredentialsArn"),
+            write=_AUTHORIZER,
+            serialize=as_is,
+        ),
+        "AuthorizerPayloadFormatVersion": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerPayloadFormatVersion", ""),
+            write=_AUTHORIZER,
+            serialize=as_is,
+        ),
+        "AuthorizerResultTtlInSeconds": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerResultTtlInSeconds"),
+            write=_AUTHORIZER,
+            serialize=as_is,
+        ),
+        "AuthorizerType": Prop(write=_AUTHORIZER),
+        "AuthorizerUri": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "AuthorizerUri", ""),
+            write=_AUTHORIZER,
+            serialize=as_is,
+            warn="a different function authorizes calls to the routes",
+        ),
+        "EnableSimpleResponses": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "EnableSimpleResponses"),
+            write=_AUTHORIZER,
+            serialize=as_is,
+            unset=False,
+        ),
+        "IdentitySource": Prop(empty=[], write=_AUTHORIZER, unset=ABSENT, evidence=CDKD_READER),
+        "IdentityValidationExpression": Prop(
+            read=read_only_if("AuthorizerType", "REQUEST", "IdentityValidationExpression"),
+            write=_AUTHORIZER,
+            serialize=as_is,
+            unset="",
+        ),
+        "JwtConfiguration": Prop(
+            read=read_only_if("AuthorizerType", "JWT", "JwtConfiguration", {}),
+            write=_AUTHORIZER,
+            serialize=as_is,
+            warn="the accepted token issuer or audiences change",
+        ),
+        "Name": Prop(empty="", write=_AUTHORIZER, unset=ABSENT),
+    },
+    writes=(_AUTHORIZER,),
+)

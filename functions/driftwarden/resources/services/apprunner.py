@@ -1,0 +1,21 @@
+"""AWS App Runner."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+SERVICE = ResourceType(
+    name="AWS::AppRunner::Service",
+    properties={
+        "InstanceConfiguration.Cpu": Prop(
+            kind=ComparisonKind.UNITS, evidence="InstanceConfiguration reference: the pattern of its values"
+        ),
+        "InstanceConfiguration.Memory": Prop(
+            kind=ComparisonKind.UNITS, evidence="InstanceConfiguration reference: the pattern of its values"
+        ),
+    },
+)
+
+
+TYPES = (SERVICE,)

@@ -1,0 +1,30 @@
+"""Amazon WorkSpaces Applications, formerly AppStream 2.0."""
+
+from __future__ import annotations
+
+from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+FLEET = ResourceType(
+    name="AWS::AppStream::Fleet",
+    properties={
+        "ComputeCapacity.DesiredInstances": Prop(
+            autoscaled_by=scaled_by("appstream:fleet:DesiredCapacity", match_resource_id("fleet", "Name"))
+        )
+    },
+)
+
+STACK = ResourceType(
+    name="AWS::AppStream::Stack",
+    properties={
+        "StorageConnectors": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "UserSettings": Prop(
+            kind=ComparisonKind.AT_LEAST, evidence="Stack reference: all actions are enabled by default"
+        ),
+    },
+)
+
+
+TYPES = (FLEET, STACK)

@@ -1,0 +1,272 @@
+"""AWS AppSync."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import (
+    capitalize_keys,
+    convert_fields,
+    non_empty,
+    tag_list,
+    tag_map,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
+
+_NOT_FOUND_CODES = ("NotFoundException",)
+
+
+def _drop_empty_fields(_: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Omit empty values: UpdateGraphqlApi rejects empty objects and resets omitted fields."""
+    return {name: value for name, value in request.items() if value not in ({}, [], "")}
+
+
+_API = Write("UpdateGraphqlApi", {"apiId": "{id}"}, style="whole", finalize_request=_drop_empty_fields)
+_VARIABLES = Write("PutGraphqlApiEnvironmentVariables", {"apiId": "{id}"})
+_API_TAGS = TagWrite(
+    "TagResource",
+    "UntagResource",
+    {"resourceArn": "{main.arn}"},
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=tag_map,
+)
+
+GRAPHQL_API = ResourceType(
+    name="AWS::AppSync::GraphQLApi",
+    service="appsync",
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("GetGraphqlApi", {"apiId": "{id}"}, result_path="graphqlApi"),
+        Call(
+            "GetGraphqlApiEnvironmentVariables",
+            {"apiId": "{id}"},
+            result_path="environmentVariables",
+            result_key="variables",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+    ),
+    properties={
+        "AdditionalAuthenticationProviders": Prop(capitalize_keys(), write=_API),
+        "ApiType": Prop(),
+        "AuthenticationType": Prop(write=_API, warn="callers must use a different authentication type"),
+        "EnhancedMetricsConfig": Prop(capitalize_keys(), write=_API),
+        "EnvironmentVariables": Prop(response_path="variables", write=_VARIABLES, unset={}),
+        "IntrospectionConfig": Prop(write=_API),
+        "LambdaAuthorizerConfig": Prop(capitalize_keys(), write=_API),
+        "LogConfig": Prop(capitalize_keys(), empty={}, write=_API),
+        "MergedApiExecutionRoleArn": Prop(write=_API),
+        "Name": Prop(write=_API),
+        "OpenIDConnectConfig": Prop(capitalize_keys(), write=_API),
+        "OwnerContact": Prop(write=_API),
+        "QueryDepthLimit": Prop(write=_API),
+        "ResolverCountLimit": Prop(write=_API),
+        "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
+        "UserPoolConfig": Prop(capitalize_keys(), write=_API),
+        "Visibility": Prop(),
+        "XrayEnabled": Prop(empty=False, write=_API),
+    },
+    writes=(_API, _VARIABLES, _API_TAGS),
+)
+
+
+def _convert_dynamodb_config(config: Mapping[str, Any]) -> Any:
+    """Convert the configuration, with TTLs as strings as in CloudFormation."""
+    times = convert_fields(BaseTableTTL=str, DeltaSyncTableTTL=str)
+    return convert_fields(DeltaSyncConfig=times)(capitalize_keys()(config))
+
+
+DATA_SOURCE = ResourceType(
+    name="AWS::AppSync::DataSource",
+    service="appsync",
+    camel_case_api=True,
+    id_parts=2,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("GetDataSource", {"apiId": "{id.0}", "name": "{id.1}"}, result_path="dataSource"),),
+    properties={
+        "ApiId": Prop(response_path="id.0"),
+        "Description": Prop(empty=""),
+        "DynamoDBConfig": Prop(non_empty(_convert_dynamodb_config), response_path="dynamodbConfig"),
+        "ElasticsearchConfig": Prop(non_empty(capitalize_keys())),
+        "EventBridgeConfig": Prop(non_empty(capitalize_keys())),
+        "HttpConfig": Prop(non_empty(capitalize_keys())),
+        "LambdaConfig": Prop(non_empty(capitalize_keys())),
+        "MetricsConfig": Prop(),
+        "Name": Prop(),
+        "OpenSearchServiceConfig": Prop(non_empty(capitalize_keys())),
+        "RelationalDatabaseConfig": Prop(non_empty(capitalize_keys())),
+        "ServiceRoleArn": Prop(non_empty()),
+        "Type": Prop(),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _read_data_source_name(reading: ResourceRead) -> Any:
+    return ABSENT if _is_pipeline(reading) else reading.get("main.dataSourceName", "") or ABSENT
+
+
+def _read_pipeline(reading: ResourceRead) -> Any:
+    if not _is_pipeline(reading):
+        return ABSENT
+    return {"Functions": reading.get("main.pipelineConfig.functions", [])}
+
+
+def _is_pipeline(reading: ResourceRead) -> bool:
+    return bool(reading.get("main.kind") == "PIPELINE")
+
+
+def _runs_code(reading: ResourceRead) -> bool:
+    return bool(reading.get("main.runtime.name", ""))
+
+
+def _read_code(reading: ResourceRead) -> Any:
+    return reading.get("main.code", "") if _runs_code(reading) else ABSENT
+
+
+def _read_runtime(reading: ResourceRead) -> Any:
+    return capitalize_keys()(reading.get("main.runtime")) if _runs_code(reading) else ABSENT
+
+
+def _read_request_template(reading: ResourceRead) -> Any:
+    return ABSENT if _runs_code(reading) else reading.get("main.requestMappingTemplate", "")
+
+
+def _read_response_template(reading: ResourceRead) -> Any:
+    return ABSENT if _runs_code(reading) else reading.get("main.responseMappingTemplate", "")
+
+
+RESOLVER = ResourceType(
+    name="AWS::AppSync::Resolver",
+    service="appsync",
+    camel_case_api=True,
+    id_parts=3,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "GetResolver",
+            {"apiId": "{id.0}", "typeName": "{id.1}", "fieldName": "{id.2}"},
+            result_path="resolver",
+        ),
+    ),
+    properties={
+        "ApiId": Prop(response_path="id.0"),
+        "CachingConfig": Prop(non_empty(capitalize_keys())),
+        "Code": Prop(read=_read_code),
+        "DataSourceName": Prop(read=_read_data_source_name),
+        "FieldName": Prop(),
+        "Kind": Prop(),
+        "MaxBatchSize": Prop(),
+        "MetricsConfig": Prop(),
+        "PipelineConfig": Prop(read=_read_pipeline),
+        "RequestMappingTemplate": Prop(read=_read_request_template),
+        "ResponseMappingTemplate": Prop(read=_read_response_template),
+        "Runtime": Prop(read=_read_runtime),
+        "SyncConfig": Prop(non_empty(capitalize_keys())),
+        "TypeName": Prop(),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _extract_schema(response: Mapping[str, Any], _: ResourceRead) -> Any:
+    """Read the schema stream, which is empty if the API has no schema."""
+    return response["schema"].read().decode() or ABSENT
+
+
+def _read_definition(reading: ResourceRead) -> Any:
+    """Return the formatted live schema, or the template's text if only the formatting differs."""
+    live, declared = reading.get("main"), reading.get("props.Definition")
+    if not isinstance(declared, str):
+        return _format_schema(live)
+    return declared if _format_schema(declared) == _format_schema(live) else _format_schema(live)
+
+
+def _format_schema(definition: str) -> str:
+    from graphql import GraphQLError, parse, print_ast
+
+    try:
+        return print_ast(parse(definition, no_location=True))
+    except GraphQLError:
+        return definition
+
+
+def _create_schema(update: ResourceUpdate) -> None:
+    """Upload the schema and wait. AppSync validates it asynchronously and keeps the old one on failure."""
+    definition = str(update.desired["Definition"]).encode()
+    update.call("StartSchemaCreation", {"apiId": update.id, "definition": definition})
+    latest: dict[str, Any] = {}
+
+    def has_finished() -> bool:
+        latest.update(update.call_read("GetSchemaCreationStatus", {"apiId": update.id}))
+        return latest.get("status") not in ("PROCESSING", "DELETING")
+
+    update.poll(has_finished)
+    if latest.get("status") == "FAILED":
+        raise UpdateFailed(f"AppSync rejected the schema: {latest.get('details', 'no details given')}")
+
+
+_SCHEMA = CustomWrite(_create_schema, ("StartSchemaCreation",), can_unset=False)
+
+GRAPHQL_SCHEMA = ResourceType(
+    name="AWS::AppSync::GraphQLSchema",
+    service="appsync",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("GetIntrospectionSchema", {"apiId": "{id}", "format": "SDL"}, result_path=_extract_schema),),
+    update_read_calls=(Call("GetSchemaCreationStatus", detects_deletion=False),),
+    properties={
+        "ApiId": Prop(response_path="id"),
+        "Definition": Prop(
+            read=_read_definition,
+            kind=ComparisonKind.GRAPHQL,
+            write=_SCHEMA,
+            warn="types and fields not in the baseline are deleted, and their resolvers no longer run",
+            evidence=CDKD_READER,
+        ),
+        "DefinitionS3Location": Prop(unreadable_reason="it is only used during deployment"),
+    },
+    writes=(_SCHEMA,),
+)
+
+
+def _round_expiry(key: Mapping[str, Any]) -> Any:
+    """AppSync rounds an expiry down to the hour (AWS AppSync API, CreateApiKey)."""
+    expires = key.get("Expires")
+    return int(expires) // 3600 * 3600 if isinstance(expires, int | float) else expires
+
+
+API_KEY = ResourceType(
+    name="AWS::AppSync::ApiKey",
+    service="appsync",
+    camel_case_api=True,
+    id_parts=2,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "ListApiKeys",
+            {"apiId": "{id.0}"},
+            result_path="apiKeys",
+            match=lambda key, reading: key.get("id") == reading.parts[1],
+            paginate=True,
+        ),
+    ),
+    properties={
+        "ApiId": Prop(response_path="id.0"),
+        "Description": Prop(empty=""),
+        "Expires": Prop(normalize=_round_expiry, evidence=SCHEMA_DESCRIPTION),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (API_KEY, DATA_SOURCE, GRAPHQL_API, GRAPHQL_SCHEMA, RESOLVER)

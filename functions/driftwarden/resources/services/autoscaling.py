@@ -1,0 +1,399 @@
+"""Amazon EC2 Auto Scaling."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import map_items, non_empty, pick, sort_by, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import (
+    MatchByField,
+    SiblingLookup,
+    collect_identifiers,
+    list_or_empty,
+    refers_to,
+)
+from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_elements
+
+_NOT_FOUND_CODES = ("ValidationError: AutoScalingGroup name not found",)
+
+_LOAD_BALANCERS = frozenset({"elb", "elbv2"})
+"""Traffic sources that also show under LoadBalancerNames and TargetGroupARNs."""
+
+
+def _split_subnets(text: str) -> list[str]:
+    return [subnet.strip() for subnet in text.split(",") if subnet.strip()]
+
+
+def _group_values(items: Iterable[Mapping[str, Any]], by: str, field: str) -> dict[str, list[str]]:
+    groups: dict[str, set[str]] = {}
+    for item in items:
+        if item.get(by) is not None and item.get(field) is not None:
+            groups.setdefault(item[by], set()).add(item[field])
+    return {key: sorted(groups[key]) for key in sorted(groups)}
+
+
+def _convert_metrics(enabled: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    grouped = _group_values(enabled, "Granularity", "Metric")
+    return [{"Granularity": granularity, "Metrics": metrics} for granularity, metrics in grouped.items()]
+
+
+def _convert_notifications(configurations: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    grouped = _group_values(configurations, "TopicARN", "NotificationType")
+    return [{"TopicARN": topic, "NotificationTypes": kinds} for topic, kinds in grouped.items()]
+
+
+def _convert_single_notification(configurations: list[Mapping[str, Any]]) -> Any:
+    """Convert to the legacy property, which holds only one topic."""
+    found = _convert_notifications(configurations)
+    return found[0] if len(found) == 1 else ABSENT
+
+
+def _convert_traffic_sources(sources: list[Mapping[str, Any]]) -> Any:
+    kept = [s for s in sources if s.get("Identifier") and s.get("Type") not in _LOAD_BALANCERS]
+    return sort_by("Identifier")(map_items(pick("Identifier", "Type"))(kept))
+
+
+def _convert_hooks(hooks: list[Mapping[str, Any]]) -> Any:
+    fields = pick(
+        "DefaultResult",
+        "HeartbeatTimeout",
+        "LifecycleHookName",
+        "LifecycleTransition",
+        "NotificationMetadata",
+        "NotificationTargetARN",
+        "RoleARN",
+    )
+    return sort_by("LifecycleHookName")(map_items(fields)(hooks))
+
+
+_TEMPLATES: Final = ("LaunchTemplate", "MixedInstancesPolicy")
+
+
+def _check_not_scaled(update: ResourceUpdate) -> None:
+    if update.differs("DesiredCapacity") and _is_scaled(update):
+        raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
+
+
+def _is_scaled(update: ResourceUpdate) -> bool:
+    group = {"AutoScalingGroupName": update.id}
+    policies = update.call_read("DescribePolicies", group).get("ScalingPolicies")
+    return bool(
+        policies or update.call_read("DescribeScheduledActions", group).get("ScheduledUpdateGroupActions")
+    )
+
+
+def _drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Drop mutually exclusive fields.
+
+    Subnets imply Availability Zones. A launch template and a mixed instances policy replace each other.
+    """
+    if update.desired.get("VPCZoneIdentifier"):
+        request.pop("AvailabilityZones", None)
+    drifted = {name: request.pop(name) for name in _TEMPLATES if name in request}
+    configured = [name for name in drifted if not update.is_unset(name)]
+    declared = [name for name in configured if name in update.record.properties] or configured
+    if drifted and not declared:
+        raise UpdateFailed("the baseline has no launch template or mixed instances policy")
+    request |= {name: _drop_redundant_template_name(drifted[name]) for name in declared[:1]}
+    return request if len(request) > 1 else {}
+
+
+def _drop_redundant_template_name(value: Any) -> Any:
+    """Keep only the id of a launch template; the API rejects id and name together."""
+    if isinstance(value, Mapping):
+        both = {"LaunchTemplateId", "LaunchTemplateName"} <= value.keys()
+        kept = (k for k in value if not (both and k == "LaunchTemplateName"))
+        return {k: _drop_redundant_template_name(value[k]) for k in kept}
+    return [_drop_redundant_template_name(item) for item in value] if isinstance(value, list) else value
+
+
+def _get_propagation(tags: Any) -> dict[str, bool]:
+    explicit = [tag for tag in list_or_empty(tags) if isinstance(tag, Mapping) and "PropagateAtLaunch" in tag]
+    return {str(tag.get("Key")): tag["PropagateAtLaunch"] in (True, "true") for tag in explicit}
+
+
+def _find_changed_propagation(live_tags: Any, declared: Any) -> dict[str, bool]:
+    desired = _get_propagation(declared)
+    return {key: on for key, on in _get_propagation(live_tags).items() if desired.get(key, on) != on}
+
+
+def _read_tags(reading: ResourceRead) -> Any:
+    """Read tags. cdkd does not capture PropagateAtLaunch, so with a capture add it only where declared."""
+    live_tags = reading.get("main.Tags")
+    if live_tags is ABSENT:
+        return ABSENT
+    if reading.record.observed is None:
+        return map_items(pick("Key", "Value", "PropagateAtLaunch"))(live_tags)
+    live, declared = _get_propagation(live_tags), _get_propagation(reading.get("props.Tags", []))
+    propagation = {key: {"PropagateAtLaunch": live[key]} for key in live.keys() & declared.keys()}
+    return [{**tag, **propagation.get(tag["Key"], {})} for tag in tag_list(live_tags)]
+
+
+def _update_tags(update: ResourceUpdate) -> None:
+    """Update tags, taking the required PropagateAtLaunch from the template or the live tag."""
+    to_set, extra = update.diff_tags()
+    group = {"ResourceId": update.id, "ResourceType": "auto-scaling-group"}
+    if extra:
+        update.call("DeleteTags", {"Tags": [{**group, "Key": key} for key in extra]})
+    live_tags, declared = update.get("main.Tags", []), update.record.properties.get("Tags")
+    changed_keys = _find_changed_propagation(live_tags, declared).keys() - set(extra)
+    to_set = {tag["Key"]: tag.get("Value", "") for tag in live_tags if tag["Key"] in changed_keys} | to_set
+    if to_set:
+        propagation = _get_propagation(live_tags) | _get_propagation(declared)
+        tags = [
+            {**group, "Key": key, "Value": value, "PropagateAtLaunch": propagation.get(key, False)}
+            for key, value in sorted(to_set.items())
+        ]
+        update.call("CreateOrUpdateTags", {"Tags": tags})
+
+
+_ATTACHED: Final = {
+    "LoadBalancerNames": ("LoadBalancers", "LoadBalancerNames"),
+    "TargetGroupARNs": ("LoadBalancerTargetGroups", "TargetGroupARNs"),
+    "TrafficSources": ("TrafficSources", "TrafficSources"),
+}
+
+
+def _update_attachments(update: ResourceUpdate) -> None:
+    """Attach before detaching, so that traffic is not interrupted."""
+    for verb, source, other in (
+        ("Attach", update.desired, update.live),
+        ("Detach", update.live, update.desired),
+    ):
+        for name, (suffix, field) in _ATTACHED.items():
+            items = [item for item in source.get(name) or () if item not in (other.get(name) or ())]
+            if items and update.differs(name):
+                update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, field: items})
+
+
+def _update_metrics(update: ResourceUpdate) -> None:
+    """Enable and disable metrics. An entry without `Metrics` means all metrics."""
+    desired, live = (
+        _flatten_metrics(properties.get("MetricsCollection")) for properties in (update.desired, update.live)
+    )
+    group = {"AutoScalingGroupName": update.id}
+    for granularity in sorted({granularity for granularity, _ in desired - live}):
+        metrics = sorted(
+            metric
+            for metric_granularity, metric in desired - live
+            if metric_granularity == granularity and metric != _ALL_METRICS
+        )
+        metric_params = {"Metrics": metrics} if metrics else {}
+        update.call("EnableMetricsCollection", {**group, "Granularity": granularity, **metric_params})
+    extra = sorted(metric for _, metric in live - desired)
+    if extra and not any(metric == _ALL_METRICS for _, metric in desired):
+        update.call("DisableMetricsCollection", {**group, "Metrics": extra})
+
+
+_ALL_METRICS: Final = "all metrics"
+
+
+def _flatten_metrics(entries: Any) -> set[tuple[str, str]]:
+    return {
+        (entry.get("Granularity", "1Minute"), metric)
+        for entry in entries or ()
+        for metric in entry.get("Metrics") or [_ALL_METRICS]
+    }
+
+
+_ID_PARAMS: Final = {"AutoScalingGroupName": "{id}"}
+_GROUP = Write(
+    "UpdateAutoScalingGroup", _ID_PARAMS, check=_check_not_scaled, finalize_request=_drop_conflicting_fields
+)
+_ATTACH = CustomWrite(
+    _update_attachments,
+    (
+        "AttachLoadBalancers",
+        "DetachLoadBalancers",
+        "AttachLoadBalancerTargetGroups",
+        "DetachLoadBalancerTargetGroups",
+        "AttachTrafficSources",
+        "DetachTrafficSources",
+    ),
+)
+_METRICS = CustomWrite(_update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
+_HOOKS = ListWrite("PutLifecycleHook", "DeleteLifecycleHook", _ID_PARAMS, key="LifecycleHookName")
+# A put replaces the notification types of one topic.
+_NOTIFICATIONS = ListWrite(
+    "PutNotificationConfiguration", "DeleteNotificationConfiguration", _ID_PARAMS, key="TopicARN"
+)
+_TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
+
+
+def _find_sibling_hooks(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::AutoScaling::LifecycleHook"):
+        if refers_to(other.properties.get("AutoScalingGroupName"), record, "AutoScalingGroupName"):
+            for name in collect_identifiers(other, "LifecycleHookName"):
+                yield MatchByField("LifecycleHookName", name)
+
+
+def _find_scaling_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+    """Yield (MinSize, MaxSize) if another resource in the stack scales the group."""
+    scalers = stack.of_type("AWS::AutoScaling::ScalingPolicy", "AWS::AutoScaling::ScheduledAction")
+    scaled = any(
+        refers_to(other.properties.get("AutoScalingGroupName"), record, "AutoScalingGroupName")
+        for other in scalers
+    )
+    for provider in stack.of_type("AWS::ECS::CapacityProvider"):
+        settings = provider.properties.get("AutoScalingGroupProvider")
+        arn = settings.get("AutoScalingGroupArn") if isinstance(settings, Mapping) else None
+        scaled = scaled or refers_to(arn, record, "AutoScalingGroupName")
+    if scaled:
+        yield record.baseline.get("MinSize"), record.baseline.get("MaxSize")
+
+
+_RESERVED: Final = "CapacityReservationSpecification.CapacityReservationTarget"
+
+AUTO_SCALING_GROUP = ResourceType(
+    name="AWS::AutoScaling::AutoScalingGroup",
+    service="autoscaling",
+    not_found_codes=_NOT_FOUND_CODES,
+    batches=(
+        BatchRead(
+            "DescribeAutoScalingGroups",
+            {"AutoScalingGroupNames": RESOURCE_NAMES},
+            "AutoScalingGroups",
+            "AutoScalingGroupName",
+            max_names=50,
+        ),
+    ),
+    calls=(
+        Call(
+            "DescribeAutoScalingGroups",
+            {"AutoScalingGroupNames": ["{id}"]},
+            result_path="AutoScalingGroups.0",
+        ),
+        Call(
+            "DescribeLifecycleHooks",
+            {"AutoScalingGroupName": "{id}"},
+            result_path="LifecycleHooks",
+            result_key="hooks",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "DescribeTrafficSources",
+            {"AutoScalingGroupName": "{id}"},
+            result_path="TrafficSources",
+            result_key="traffic",
+            paginate=("NextToken", "NextToken"),
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "DescribeNotificationConfigurations",
+            {"AutoScalingGroupNames": ["{id}"]},
+            result_path="NotificationConfigurations",
+            result_key="notifications",
+            paginate=True,
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+    ),
+    evidence="UpdateAutoScalingGroup reference",
+    update_read_calls=(Call("DescribePolicies"), Call("DescribeScheduledActions")),
+    properties={
+        "AutoScalingGroupName": Prop(),
+        "AvailabilityZoneDistribution": Prop(write=_GROUP),
+        "AvailabilityZoneIds": Prop(non_empty()),
+        "AvailabilityZoneImpairmentPolicy": Prop(write=_GROUP),
+        "AvailabilityZones": Prop(empty=[], write=_GROUP, unset=ABSENT, evidence=CDKD_READER),
+        "CapacityRebalance": Prop(empty=False, write=_GROUP),
+        "CapacityReservationSpecification": Prop(write=_GROUP),
+        "Context": Prop(write=_GROUP),
+        "Cooldown": Prop(
+            response_path="DefaultCooldown", write=_GROUP, request_path="DefaultCooldown", unset=300
+        ),
+        "DefaultInstanceWarmup": Prop(write=_GROUP, unset=-1),
+        "DeletionProtection": Prop(
+            empty="none",
+            write=_GROUP,
+            warn=RevertWarning("deletion protection is disabled", becomes("none")),
+        ),
+        "DesiredCapacity": Prop(
+            write=_GROUP,
+            warn=RevertWarning("instances are terminated", decreases),
+            autoscaled_by=_find_scaling_ranges,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "DesiredCapacityType": Prop(write=_GROUP, unset="units"),
+        "HealthCheckGracePeriod": Prop(write=_GROUP, unset=0),
+        "HealthCheckType": Prop(write=_GROUP, unset="EC2"),
+        "InstanceLifecyclePolicy": Prop(
+            write=_GROUP, unset={"RetentionTriggers": {"TerminateHookAbandon": "terminate"}}
+        ),
+        "InstanceLifecyclePolicy.RetentionTriggers.TerminateHookAbandon": Prop(default="terminate"),
+        "InstanceMaintenancePolicy": Prop(
+            write=_GROUP, unset={"MinHealthyPercentage": -1, "MaxHealthyPercentage": -1}
+        ),
+        "LaunchConfigurationName": Prop(),
+        "LaunchTemplate": Prop(
+            pick("LaunchTemplateId", "LaunchTemplateName", "Version"),
+            write=_GROUP,
+            unset={},
+            warn="new instances are launched from another version",
+        ),
+        "LifecycleHookSpecificationList": Prop(
+            _convert_hooks, response_path="hooks", empty=[], write=_HOOKS, owned_by=_find_sibling_hooks
+        ),
+        "LoadBalancerNames": Prop(empty=[], write=_ATTACH),
+        "MaxInstanceLifetime": Prop(write=_GROUP, unset=0),
+        "MaxSize": Prop(
+            empty=0,
+            write=_GROUP,
+            unset=ABSENT,
+            warn=RevertWarning("instances above it are terminated", decreases),
+        ),
+        "MetricsCollection": Prop(
+            _convert_metrics,
+            response_path="EnabledMetrics",
+            empty=[],
+            write=_METRICS,
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
+        ),
+        "MinSize": Prop(empty=0, write=_GROUP, unset=ABSENT, evidence=CDKD_READER),
+        "MixedInstancesPolicy": Prop(
+            write=_GROUP, unset={}, warn="new instances are launched from another version"
+        ),
+        "NewInstancesProtectedFromScaleIn": Prop(empty=False, write=_GROUP),
+        "NotificationConfiguration": Prop(_convert_single_notification, response_path="notifications"),
+        "NotificationConfigurations": Prop(
+            _convert_notifications,
+            response_path="notifications",
+            empty=[],
+            write=_NOTIFICATIONS,
+            serialize=map_items(lambda notification: {"NotificationTypes": [], **notification}),
+            kind=ComparisonKind.SET,
+            evidence=RECORDED,
+        ),
+        "PlacementGroup": Prop(non_empty(), write=_GROUP, unset=""),
+        "ServiceLinkedRoleARN": Prop(write=_GROUP),
+        "Tags": Prop(read=_read_tags, empty=[], write=_TAG),
+        "TargetGroupARNs": Prop(
+            empty=[],
+            write=_ATTACH,
+            warn=RevertWarning(
+                "instances are detached from target groups not in the baseline", removes_elements
+            ),
+        ),
+        "TerminationPolicies": Prop(empty=[], write=_GROUP, unset=["Default"]),
+        "TrafficSources": Prop(_convert_traffic_sources, response_path="traffic", empty=[], write=_ATTACH),
+        "VPCZoneIdentifier": Prop(_split_subnets, empty=[], write=_GROUP, serialize=",".join, unset=ABSENT),
+    },
+    writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),
+)
+
+WARM_POOL = ResourceType(
+    name="AWS::AutoScaling::WarmPool",
+    evidence="PutWarmPool reference",
+    properties={"MinSize": Prop(default=0), "PoolState": Prop(default="Stopped")},
+)
+
+
+TYPES = (AUTO_SCALING_GROUP, WARM_POOL)

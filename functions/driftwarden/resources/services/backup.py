@@ -1,0 +1,26 @@
+"""AWS Backup."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+BACKUP_PLAN = ResourceType(
+    name="AWS::Backup::BackupPlan",
+    properties={
+        "BackupPlan.BackupPlanRule": Prop(kind=KeyedList(("RuleName",)), evidence=TERRAFORM),
+        "BackupPlan.BackupPlanRule.*.CopyActions": Prop(
+            kind=KeyedList(("DestinationBackupVaultArn",)), evidence=TERRAFORM
+        ),
+    },
+)
+
+
+BACKUP_VAULT = ResourceType(
+    name="AWS::Backup::BackupVault",
+    properties={"AccessPolicy": Prop(never_defaulted=True, evidence=RECORDED)},
+)
+
+
+TYPES = (BACKUP_PLAN, BACKUP_VAULT)

@@ -1,0 +1,39 @@
+"""AWS Batch."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.siblings import scaled_between
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+COMPUTE_ENVIRONMENT = ResourceType(
+    name="AWS::Batch::ComputeEnvironment",
+    properties={
+        "ComputeResources.DesiredvCpus": Prop(
+            autoscaled_by=scaled_between("ComputeResources", "MinvCpus", "MaxvCpus"),
+            evidence="ComputeResource reference",
+        ),
+        "ComputeResources.Ec2Configuration": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+    },
+)
+
+
+JOB_DEFINITION = ResourceType(
+    name="AWS::Batch::JobDefinition",
+    properties={
+        "ContainerProperties.FargatePlatformConfiguration.PlatformVersion": Prop(
+            kind=ComparisonKind.CHOSEN, evidence="FargatePlatformConfiguration reference"
+        ),
+        "EcsProperties.TaskProperties.*.PlatformVersion": Prop(
+            kind=ComparisonKind.CHOSEN, evidence="EcsTaskProperties reference"
+        ),
+    },
+)
+
+
+TYPES = (
+    COMPUTE_ENVIRONMENT,
+    JOB_DEFINITION,
+)

@@ -1,0 +1,15 @@
+"""Amazon Bedrock."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+AGENT_ALIAS = ResourceType(
+    name="AWS::Bedrock::AgentAlias",
+    properties={"RoutingConfiguration": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
+)
+
+
+TYPES = (AGENT_ALIAS,)

@@ -1,0 +1,111 @@
+"""Amazon Bedrock AgentCore."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_SERVICE: Final = "bedrock-agentcore-control"
+_NOT_FOUND_CODES = ("ResourceNotFoundException",)
+
+
+def _convert_protocol(configuration: Mapping[str, Any]) -> Any:
+    """Unwrap a lone `serverProtocol`; CloudFormation accepts both forms."""
+    if set(configuration) == {"serverProtocol"}:
+        return configuration["serverProtocol"]
+    return capitalize_keys()(configuration)
+
+
+RUNTIME = ResourceType(
+    name="AWS::BedrockAgentCore::Runtime",
+    service=_SERVICE,
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("GetAgentRuntime", {"agentRuntimeId": "{id}"}),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{agentRuntimeArn}"},
+            result_path="tags",
+            result_key="tags",
+            default={},
+            not_configured_codes=_NOT_FOUND_CODES,
+            when=template_declares("Tags"),
+        ),
+    ),
+    properties={
+        "AgentRuntimeArtifact": Prop(capitalize_keys()),
+        "AgentRuntimeName": Prop(),
+        "AuthorizerConfiguration": Prop(capitalize_keys()),
+        "CapacityProviderConfiguration": Prop(capitalize_keys()),
+        "Description": Prop(empty=""),
+        "EnvironmentVariables": Prop(),
+        "FilesystemConfigurations": Prop(map_items(capitalize_keys())),
+        "LifecycleConfiguration": Prop(capitalize_keys()),
+        "NetworkConfiguration": Prop(capitalize_keys()),
+        "PlatformVersion": Prop(),
+        "ProtocolConfiguration": Prop(_convert_protocol),
+        "RequestHeaderConfiguration": Prop(capitalize_keys()),
+        "RoleArn": Prop(),
+        "Tags": Prop(tag_map, response_path="tags"),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _get_evaluator_id(reading: ResourceRead) -> str:
+    return reading.id.rpartition(":evaluator/")[2]
+
+
+def _convert_tags_unsorted(tags: Mapping[str, str]) -> list[dict[str, str]]:
+    return [{"Key": key, "Value": value} for key, value in tags.items()]
+
+
+EVALUATOR = ResourceType(
+    name="AWS::BedrockAgentCore::Evaluator",
+    service=_SERVICE,
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("GetEvaluator", {"evaluatorId": _get_evaluator_id}),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{id}"},
+            result_path="tags",
+            result_key="tags",
+            default={},
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+    ),
+    properties={
+        "Description": Prop(empty=""),
+        "EvaluatorConfig": Prop(capitalize_keys("additionalModelRequestFields")),
+        "EvaluatorName": Prop(),
+        "KmsKeyArn": Prop(),
+        "Level": Prop(),
+        "Tags": Prop(_convert_tags_unsorted, response_path="tags"),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _read_no_properties(reading: ResourceRead) -> dict[str, Any]:
+    """Return no properties, because CloudFormation has no schema for this type."""
+    return {}
+
+
+BROWSER = ResourceType(
+    name="AWS::BedrockAgentCore::Browser", service=_SERVICE, custom_reader=_read_no_properties
+)
+CODE_INTERPRETER = ResourceType(
+    name="AWS::BedrockAgentCore::CodeInterpreter", service=_SERVICE, custom_reader=_read_no_properties
+)
+
+TYPES = (BROWSER, CODE_INTERPRETER, EVALUATOR, RUNTIME)

@@ -1,0 +1,39 @@
+"""AWS Budgets."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+BUDGET = ResourceType(
+    name="AWS::Budgets::Budget",
+    properties={
+        "Budget.BudgetLimit": Prop(
+            rewritten_reason="an auto-adjusting budget resets it each period",
+            evidence="AutoAdjustData reference",
+        ),
+        "Budget.FilterExpression.And": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
+        "Budget.FilterExpression.Or": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
+        "Budget.TimePeriod.End": Prop(kind=ComparisonKind.INSTANT, evidence="TimePeriod reference"),
+        "Budget.TimePeriod.Start": Prop(kind=ComparisonKind.INSTANT, evidence="TimePeriod reference"),
+        "NotificationsWithSubscribers": Prop(
+            unreadable_reason="the Cloud Control read handler does not return it",
+            partly_compared=True,
+            kind=ComparisonKind.SET,
+            evidence=NOT_IN_RESPONSE,
+        ),
+        "NotificationsWithSubscribers.*.Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+BUDGETS_ACTION = ResourceType(
+    name="AWS::Budgets::BudgetsAction",
+    properties={
+        "Subscribers": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+TYPES = (BUDGET, BUDGETS_ACTION)

@@ -1,0 +1,25 @@
+"""Amazon Keyspaces (for Apache Cassandra)."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+
+def _is_table(record: ResourceState, resource: str) -> bool:
+    names = record.properties
+    return resource == f"keyspace/{names.get('KeyspaceName')}/table/{names.get('TableName')}"
+
+
+TABLE = ResourceType(
+    name="AWS::Cassandra::Table",
+    properties={
+        f"BillingMode.ProvisionedThroughput.{kind}CapacityUnits": Prop(
+            autoscaled_by=scaled_by(f"cassandra:table:{kind}CapacityUnits", _is_table)
+        )
+        for kind in ("Read", "Write")
+    },
+)
+
+TYPES = (TABLE,)

@@ -1,0 +1,19 @@
+"""Amazon Q Developer in chat applications, formerly AWS Chatbot."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+_GUARDRAILS = Prop(initial_value=["arn:aws:iam::aws:policy/AdministratorAccess"], evidence=RECORDED)
+
+SLACK_CHANNEL = ResourceType(
+    name="AWS::Chatbot::SlackChannelConfiguration", properties={"GuardrailPolicies": _GUARDRAILS}
+)
+
+TEAMS_CHANNEL = ResourceType(
+    name="AWS::Chatbot::MicrosoftTeamsChannelConfiguration", properties={"GuardrailPolicies": _GUARDRAILS}
+)
+
+
+TYPES = (SLACK_CHANNEL, TEAMS_CHANNEL)

@@ -1,0 +1,7 @@
+"""Amazon CloudFront."""
+
+from __future__ import annotations
+
+from driftwarden.resources.services.cloudfront import distribution, policies
+
+TYPES = (*distribution.TYPES, *policies.TYPES)

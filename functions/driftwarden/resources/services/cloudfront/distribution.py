@@ -1,0 +1,355 @@
+"""Amazon CloudFront distributions, origin access identities and origin access controls."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import Converter, map_items, non_empty, pick
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.sources import CDKD_READER, DOMAIN_NAMES, RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+
+_NOT_FOUND_CODES = ("NoSuchDistribution",)
+
+_FieldMap = Mapping[str, tuple[str, Converter]]
+
+_UNCHANGED: Final = Converter(read=as_is, write=as_is)
+
+
+def _unwrap_items(item: Converter = _UNCHANGED, *, enabled: bool = False) -> Converter:
+    """Build a converter for `{Quantity, Items}` wrappers. One without `Items` is left unchanged.
+
+    With `enabled`, requests also set the wrapper's `Enabled` flag.
+    """
+
+    def read(wrapper: Any) -> Any:
+        has_items = isinstance(wrapper, Mapping) and wrapper.get("Items") is not None
+        return map_items(item)(wrapper["Items"]) if has_items else wrapper
+
+    def write(values: Any) -> Any:
+        if not isinstance(values, list):
+            return values
+        enabled_field = {"Enabled": bool(values)} if enabled else {}
+        return {**enabled_field, "Quantity": len(values), "Items": map_items(item.write)(values)}
+
+    return Converter(read=read, write=write)
+
+
+def _map_fields(fields: _FieldMap) -> Converter:
+    """Build a converter that renames and converts the given fields and copies the rest."""
+    reverse = {property_name: (api_name, convert) for api_name, (property_name, convert) in fields.items()}
+
+    def read(value: Mapping[str, Any]) -> dict[str, Any]:
+        result = {}
+        for name, field in value.items():
+            property_name, convert = fields.get(name, (name, _UNCHANGED))
+            result[property_name] = convert.read(field)
+        return result
+
+    def write(value: Mapping[str, Any]) -> dict[str, Any]:
+        result = {}
+        for name, field in value.items():
+            api_name, convert = reverse.get(name, (name, _UNCHANGED))
+            result[api_name] = convert.write(field)
+        return result
+
+    return Converter(read=read, write=write)
+
+
+def _keep_names(**fields: Converter) -> _FieldMap:
+    return {name: (name, convert) for name, convert in fields.items()}
+
+
+def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
+    result: dict[str, Any] = _BEHAVIOR(behavior)
+    methods = behavior.get("AllowedMethods")
+    if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
+        # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
+        result["AllowedMethods"] = _unwrap_items()({k: v for k, v in methods.items() if k != "CachedMethods"})
+        result["CachedMethods"] = _unwrap_items()(methods["CachedMethods"])
+    return result
+
+
+def _write_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
+    result: dict[str, Any] = _BEHAVIOR.write(behavior)
+    cached = result.pop("CachedMethods", None)
+    if cached is not None and isinstance(result.get("AllowedMethods"), Mapping):
+        result["AllowedMethods"] = result["AllowedMethods"] | {"CachedMethods": cached}
+    return result
+
+
+_BEHAVIORS: Final = Converter(read=_read_behavior, write=_write_behavior)
+
+_BEHAVIOR: Final = _map_fields(
+    _keep_names(
+        AllowedMethods=_unwrap_items(),
+        CachedMethods=_unwrap_items(),
+        LambdaFunctionAssociations=_unwrap_items(),
+        FunctionAssociations=_unwrap_items(),
+        TrustedSigners=_unwrap_items(enabled=True),
+        TrustedKeyGroups=_unwrap_items(enabled=True),
+        ForwardedValues=_map_fields(
+            _keep_names(
+                Headers=_unwrap_items(),
+                QueryStringCacheKeys=_unwrap_items(),
+                Cookies=_map_fields(_keep_names(WhitelistedNames=_unwrap_items())),
+            )
+        ),
+    )
+)
+
+_ORIGIN: Final = _map_fields(
+    {
+        "CustomHeaders": ("OriginCustomHeaders", _unwrap_items()),
+        "CustomOriginConfig": (
+            "CustomOriginConfig",
+            _map_fields({"OriginSslProtocols": ("OriginSSLProtocols", _unwrap_items())}),
+        ),
+    }
+)
+
+
+def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
+    renamed = {"Items": "Locations"}
+    return {renamed.get(k, k): v for k, v in restriction.items() if k != "Quantity"}
+
+
+def _write_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
+    locations = restriction.get("Locations") or []
+    wrapper = {"Quantity": len(locations)} | ({"Items": locations} if locations else {})
+    return {k: v for k, v in restriction.items() if k != "Locations"} | wrapper
+
+
+_RESTRICTION: Final = Converter(read=_read_restriction, write=_write_restriction)
+
+_CONFIG: Final = _map_fields(
+    {
+        "IsIPV6Enabled": ("IPV6Enabled", _UNCHANGED),
+        "ViewerCertificate": (
+            "ViewerCertificate",
+            _map_fields(
+                {
+                    "ACMCertificateArn": ("AcmCertificateArn", _UNCHANGED),
+                    "IAMCertificateId": ("IamCertificateId", _UNCHANGED),
+                    "SSLSupportMethod": ("SslSupportMethod", _UNCHANGED),
+                }
+            ),
+        ),
+        **_keep_names(
+            Aliases=_unwrap_items(),
+            CacheBehaviors=_unwrap_items(_BEHAVIORS),
+            CustomErrorResponses=_unwrap_items(),
+            DefaultCacheBehavior=_BEHAVIORS,
+            Origins=_unwrap_items(_ORIGIN),
+            Restrictions=_map_fields(_keep_names(GeoRestriction=_RESTRICTION)),
+        ),
+    }
+)
+
+
+def _extract_config(response: Any, _: ResourceRead) -> Any:
+    if response.get("DistributionConfig") is None:
+        raise EmptyResponseError("cloudfront:GetDistributionConfig", "DistributionConfig")
+    return response["DistributionConfig"]
+
+
+def _convert_config(config: Mapping[str, Any]) -> Any:
+    return _CONFIG({k: v for k, v in config.items() if k != "CallerReference"})
+
+
+def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Merge the changes into the current configuration, because the update replaces all of it.
+
+    The ETag makes the update fail after a concurrent change.
+    """
+    response = update.call_read("GetDistributionConfig", {"Id": update.id})
+    current = response["DistributionConfig"]
+    desired, live = (properties["DistributionConfig"] for properties in (update.desired, update.live))
+    config = {k: v for k, v in current.items() if not _is_extra_field(k, desired, live)}
+    changed = {name: value for name, value in desired.items() if value != live.get(name, ABSENT)}
+    for field, value in _CONFIG.write(changed).items():
+        observed = update.record.observed is not None
+        config[field] = value if observed else _fill_from_current(value, current.get(field))
+    return {**request, "IfMatch": response["ETag"], "DistributionConfig": config}
+
+
+def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    (property_name,) = _CONFIG.read({field: {}})
+    return property_name in live and property_name not in desired
+
+
+def _fill_from_current(value: Any, current: Any) -> Any:
+    """Fill fields that the template omits with current values, because the API requires all of them."""
+    if isinstance(value, Mapping) and isinstance(current, Mapping):
+        preserved = {k: v for k, v in current.items() if k != "Items" or "Quantity" not in value}
+        return {**preserved, **{k: _fill_from_current(v, current.get(k)) for k, v in value.items()}}
+    if isinstance(value, list) and isinstance(current, list):
+        known = {_get_item_key(item): item for item in current}
+        return [_fill_from_current(item, known.get(_get_item_key(item))) for item in value]
+    return value
+
+
+def _get_item_key(item: Any) -> Any:
+    return (item.get("Id") or item.get("PathPattern")) if isinstance(item, Mapping) else ABSENT
+
+
+def _convert_tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Convert tags as cdkd captures them: in API order, without `aws:cdk:` keys."""
+    kept = [t for t in tags if t.get("Key") and not t["Key"].startswith("aws:cdk:")]
+    return [{"Key": t["Key"], "Value": t.get("Value", "")} for t in kept]
+
+
+_DISTRIBUTION = Write(
+    "UpdateDistribution", {"Id": "{id}"}, style="bare", finalize_request=_merge_into_current_config
+)
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"
+)
+
+DISTRIBUTION = ResourceType(
+    name="AWS::CloudFront::Distribution",
+    service="cloudfront",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("GetDistributionConfig", {"Id": "{id}"}, result_path=_extract_config),
+        Call(
+            "GetDistribution",
+            {"Id": "{id}"},
+            result_path="Distribution.ARN",
+            result_key="arn",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "ListTagsForResource",
+            {"Resource": "{arn}"},
+            result_path="Tags.Items",
+            result_key="tags",
+            not_configured_codes=(*_NOT_FOUND_CODES, "NoSuchResource"),
+        ),
+    ),
+    properties={
+        "DistributionConfig": Prop(_convert_config, response_path="main", write=_DISTRIBUTION),
+        "DistributionConfig.Aliases": Prop(warn="removed aliases are no longer served"),
+        "DistributionConfig.Aliases.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+        "DistributionConfig.CacheBehaviors": Prop(
+            kind=ComparisonKind.ORDERED, evidence="CacheBehavior reference"
+        ),
+        "DistributionConfig.CacheBehaviors.*.FunctionAssociations": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "DistributionConfig.CacheBehaviors.*.LambdaFunctionAssociations": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
+            refuse="a continuous deployment policy links it to another distribution"
+        ),
+        "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
+        "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "DistributionConfig.Enabled": Prop(
+            warn=RevertWarning("viewers are no longer served", becomes(False))
+        ),
+        "DistributionConfig.OriginGroups.Items": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
+        "DistributionConfig.OriginGroups.Items.*.Members.Items": Prop(
+            kind=ComparisonKind.ORDERED,
+            evidence="CloudFront Developer Guide: the first member of a group is its primary origin",
+        ),
+        "DistributionConfig.Origins": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
+        "DistributionConfig.Origins.*.OriginCustomHeaders": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
+        "DistributionConfig.WebACLId": Prop(
+            never_defaulted=True,
+            warn="a different web ACL filters requests",
+            refuse=RevertWarning(
+                "it would lose its web ACL, which a firewall policy may manage", becomes_empty
+            ),
+            evidence=RECORDED,
+        ),
+        "Tags": Prop(lambda tags: non_empty()(_convert_tags(tags)), response_path="tags", write=_TAGS),
+    },
+    writes=(_DISTRIBUTION, _TAGS),
+)
+
+
+def _build_merge_finalizer(
+    operation: str, kind: str
+) -> Callable[[ResourceUpdate, dict[str, Any]], dict[str, Any]]:
+    """Build a finalizer that merges the request into the current configuration and adds its ETag."""
+    name = f"{kind}Config"
+
+    def finalize(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+        response = update.call_read(operation, {"Id": update.id})
+        return request | {"IfMatch": response["ETag"], name: {**response[kind][name], **request[name]}}
+
+    return finalize
+
+
+_IDENTITY = Write(
+    "UpdateCloudFrontOriginAccessIdentity",
+    {"Id": "{id}"},
+    finalize_request=_build_merge_finalizer(
+        "GetCloudFrontOriginAccessIdentity", "CloudFrontOriginAccessIdentity"
+    ),
+)
+
+ORIGIN_ACCESS_IDENTITY = ResourceType(
+    name="AWS::CloudFront::CloudFrontOriginAccessIdentity",
+    service="cloudfront",
+    not_found_codes=("NoSuchCloudFrontOriginAccessIdentity",),
+    calls=(
+        Call(
+            "GetCloudFrontOriginAccessIdentity", {"Id": "{id}"}, result_path="CloudFrontOriginAccessIdentity"
+        ),
+    ),
+    properties={
+        "CloudFrontOriginAccessIdentityConfig": Prop(
+            pick("Comment"), empty={}, write=_IDENTITY, unset={"Comment": ""}, evidence=CDKD_READER
+        )
+    },
+    writes=(_IDENTITY,),
+)
+
+_ACCESS_CONTROL: Final = (
+    "Name",
+    "Description",
+    "OriginAccessControlOriginType",
+    "SigningBehavior",
+    "SigningProtocol",
+)
+
+_CONTROL = Write(
+    "UpdateOriginAccessControl",
+    {"Id": "{id}"},
+    finalize_request=_build_merge_finalizer("GetOriginAccessControl", "OriginAccessControl"),
+)
+
+ORIGIN_ACCESS_CONTROL = ResourceType(
+    name="AWS::CloudFront::OriginAccessControl",
+    service="cloudfront",
+    not_found_codes=("NoSuchOriginAccessControl",),
+    calls=(Call("GetOriginAccessControl", {"Id": "{id}"}, result_path="OriginAccessControl"),),
+    properties={
+        "OriginAccessControlConfig": Prop(
+            read=lambda reading: {
+                name: reading.get(f"main.OriginAccessControlConfig.{name}", "") for name in _ACCESS_CONTROL
+            },
+            write=_CONTROL,
+            serialize=as_is,
+        ),
+        "OriginAccessControlConfig.SigningBehavior": Prop(
+            warn=RevertWarning("requests to the origin are no longer signed", becomes("never", "no-override"))
+        ),
+    },
+    writes=(_CONTROL,),
+)
+
+TYPES = (DISTRIBUTION, ORIGIN_ACCESS_IDENTITY, ORIGIN_ACCESS_CONTROL)

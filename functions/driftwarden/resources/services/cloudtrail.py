@@ -1,0 +1,183 @@
+"""AWS CloudTrail."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import map_items, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_NOT_FOUND_CODES = ("TrailNotFoundException",)
+_INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"
+"""The error from endpoints that do not support Insights."""
+
+
+def _convert_basic_selectors(response: Mapping[str, Any]) -> Any:
+    """A trail has either basic or advanced selectors."""
+    return ABSENT if response.get("AdvancedEventSelectors") else response.get("EventSelectors") or []
+
+
+def _read_insights(reading: ResourceRead) -> Any:
+    """Read Insights selectors. cdkd does not capture EventCategories, so include it only if declared."""
+    declared = reading.properties.get("InsightSelectors")
+    declares_categories = isinstance(declared, list) and any(
+        "EventCategories" in s for s in declared if isinstance(s, dict)
+    )
+    fields = pick("InsightType", "EventCategories") if declares_categories else pick("InsightType")
+    return map_items(fields)(reading.get("insights", []))
+
+
+def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Send only one kind of selector; basic and advanced selectors replace each other."""
+    if "AdvancedEventSelectors" in request:
+        request.pop("EventSelectors", None)
+    return request
+
+
+_UPDATE = Write("UpdateTrail", {"Name": "{id}"})
+# The log group and its role must be sent together.
+_DELIVER = Write("UpdateTrail", {"Name": "{id}"}, style="whole")
+_SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, finalize_request=_prefer_advanced_selectors)
+_INSIGHTS = Write("PutInsightSelectors", {"TrailName": "{id}"})
+_START = Write(
+    "StartLogging",
+    {"Name": "{id}"},
+    style="bare",
+    when=lambda update: update.get_desired("IsLogging") is True,
+)
+_STOP = Write(
+    "StopLogging",
+    {"Name": "{id}"},
+    style="bare",
+    when=lambda update: update.get_desired("IsLogging") is False,
+)
+_TAGS = TagWrite(
+    "AddTags",
+    "RemoveTags",
+    {"ResourceId": "{main.TrailARN}"},
+    tags_path="TagsList",
+    keys_path="TagsList",
+    serialize_keys=lambda keys: [{"Key": key} for key in keys],
+)
+
+TRAIL = ResourceType(
+    name="AWS::CloudTrail::Trail",
+    service="cloudtrail",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("GetTrail", {"Name": "{id}"}, result_path="Trail"),
+        Call(
+            "GetTrailStatus",
+            {"Name": "{id}"},
+            result_path="IsLogging",
+            result_key="logging",
+            default=False,
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "GetEventSelectors",
+            {"TrailName": "{id}"},
+            result_key="events",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "GetInsightSelectors",
+            {"TrailName": "{id}"},
+            result_path="InsightSelectors",
+            result_key="insights",
+            not_configured_codes=("InsightNotEnabledException", _INSIGHTS_UNSUPPORTED, *_NOT_FOUND_CODES),
+        ),
+        Call(
+            "GetEventConfiguration",
+            {"TrailName": "{id}"},
+            result_path="AggregationConfigurations",
+            result_key="aggregation",
+            not_configured_codes=_NOT_FOUND_CODES,
+            when=template_declares("AggregationConfigurations"),
+        ),
+        Call(
+            "ListTags",
+            {"ResourceIdList": ["{TrailARN}"]},
+            result_path="ResourceTagList.0.TagsList",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFoundException", *_NOT_FOUND_CODES),
+        ),
+    ),
+    properties={
+        "AdvancedEventSelectors": Prop(
+            response_path="events.AdvancedEventSelectors",
+            write=_SELECT,
+            warn="the set of logged events changes",
+        ),
+        "AggregationConfigurations": Prop(response_path="aggregation"),
+        "CloudWatchLogsLogGroupArn": Prop(empty="", write=_DELIVER),
+        "CloudWatchLogsRoleArn": Prop(empty="", write=_DELIVER),
+        "EnableLogFileValidation": Prop(
+            response_path="LogFileValidationEnabled",
+            empty=False,
+            write=_UPDATE,
+            request_path="EnableLogFileValidation",
+        ),
+        "EventSelectors": Prop(
+            _convert_basic_selectors,
+            response_path="events",
+            serialize=as_is,
+            initial_value=[{"IncludeManagementEvents": True, "ReadWriteType": "All"}],
+            write=_SELECT,
+            warn="the set of logged events changes",
+            evidence=RECORDED,
+        ),
+        "IncludeGlobalServiceEvents": Prop(empty=True, write=_UPDATE),
+        "InsightSelectors": Prop(read=_read_insights, write=_INSIGHTS, serialize=as_is, unset=[]),
+        "IsLogging": Prop(
+            response_path="logging",
+            write=(_START, _STOP),
+            warn=RevertWarning("the trail stops logging", becomes(False)),
+        ),
+        "IsMultiRegionTrail": Prop(
+            empty=False,
+            write=_UPDATE,
+            warn=RevertWarning("events in other regions are no longer logged", becomes(False)),
+        ),
+        "IsOrganizationTrail": Prop(empty=False, write=_UPDATE),
+        "KMSKeyId": Prop(
+            response_path="KmsKeyId",
+            empty="",
+            write=_UPDATE,
+            request_path="KmsKeyId",
+            warn="reading new log files requires a different key",
+        ),
+        "S3BucketName": Prop(write=_UPDATE),
+        "S3KeyPrefix": Prop(empty="", write=_UPDATE),
+        "SnsTopicName": Prop(empty="", write=_UPDATE),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+        "TrailName": Prop(response_path="Name"),
+    },
+    writes=(_UPDATE, _DELIVER, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),
+)
+
+DASHBOARD = ResourceType(
+    name="AWS::CloudTrail::Dashboard",
+    properties={
+        "Widgets.*.QueryParameters": Prop(
+            kind=ComparisonKind.ORDERED, evidence="query parameters are positional"
+        ),
+    },
+)
+
+
+EVENT_DATA_STORE = ResourceType(
+    name="AWS::CloudTrail::EventDataStore",
+    properties={
+        "TerminationProtectionEnabled": Prop(default=True, evidence="CreateEventDataStore reference"),
+    },
+)
+
+
+TYPES = (TRAIL, DASHBOARD, EVENT_DATA_STORE)

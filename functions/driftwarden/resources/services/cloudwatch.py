@@ -1,0 +1,160 @@
+"""Amazon CloudWatch."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_SINGLE_METRIC_FIELDS: Final = (
+    "MetricName",
+    "Namespace",
+    "Statistic",
+    "ExtendedStatistic",
+    "Dimensions",
+    "Period",
+    "Unit",
+)
+
+
+def _check_not_target_tracking(update: ResourceUpdate) -> None:
+    if update.id.startswith("TargetTracking-"):
+        raise UpdateFailed("the alarm belongs to a target tracking policy, which would overwrite it")
+
+
+def _drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Keep either a metric or an expression, and a statistic or a percentile, based on what drifted."""
+    if "Metrics" in request and not ("MetricName" in request and "Metrics" not in update.drifted):
+        excluded: tuple[str, ...] = _SINGLE_METRIC_FIELDS
+    else:
+        percentile = "ExtendedStatistic" in update.drifted or "Statistic" not in request
+        other = "Statistic" if percentile and "ExtendedStatistic" in request else "ExtendedStatistic"
+        excluded = ("Metrics", "ThresholdMetricId", other)
+    return {name: value for name, value in request.items() if name not in excluded}
+
+
+_PUT = Write(
+    "PutMetricAlarm",
+    {"AlarmName": "{id}"},
+    style="put",
+    check=_check_not_target_tracking,
+    finalize_request=_drop_conflicting_fields,
+)
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn}"})
+
+ALARM = ResourceType(
+    name="AWS::CloudWatch::Alarm",
+    service="cloudwatch",
+    calls=(
+        Call(
+            "DescribeAlarms",
+            {"AlarmNames": ["{id}"], "AlarmTypes": ["MetricAlarm"]},
+            result_path="MetricAlarms.0",
+        ),
+        Call(
+            "ListTagsForResource",
+            {"ResourceARN": "{main.AlarmArn}"},
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFoundException", "ResourceNotFound"),
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "DescribeAlarms",
+            {"AlarmNames": RESOURCE_NAMES, "AlarmTypes": ["MetricAlarm"], "MaxRecords": 100},
+            "MetricAlarms",
+            "AlarmName",
+            max_names=100,
+        ),
+        build_tag_batch("ListTagsForResource", build_arn_template("cloudwatch", "alarm:{id}")),
+    ),
+    properties={
+        "ActionConfiguration": Prop(write=_PUT),
+        "ActionsEnabled": Prop(
+            empty=True,
+            write=_PUT,
+            warn=RevertWarning("alarm actions are enabled again", lambda desired, _: bool(desired)),
+        ),
+        "AlarmActions": Prop(empty=[], write=_PUT),
+        "AlarmDescription": Prop(empty="", write=_PUT),
+        "AlarmName": Prop(),
+        "ComparisonOperator": Prop(write=_PUT),
+        "DatapointsToAlarm": Prop(write=_PUT),
+        "Dimensions": Prop(empty=[], write=_PUT),
+        "EvaluateLowSampleCountPercentile": Prop(write=_PUT),
+        "EvaluationCriteria": Prop(write=_PUT),
+        "EvaluationInterval": Prop(write=_PUT),
+        "EvaluationPeriods": Prop(write=_PUT),
+        "EvaluationWindow": Prop(write=_PUT),
+        "ExtendedStatistic": Prop(write=_PUT),
+        "InsufficientDataActions": Prop(empty=[], write=_PUT, kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "MetricName": Prop(empty="", write=_PUT, evidence=CDKD_READER),
+        "Metrics": Prop(empty=[], kind=KeyedList(("Id",)), write=_PUT, evidence=TERRAFORM),
+        "Namespace": Prop(empty="", write=_PUT),
+        "OKActions": Prop(empty=[], write=_PUT, kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Period": Prop(write=_PUT),
+        "Statistic": Prop(empty="", write=_PUT),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+        "Threshold": Prop(write=_PUT),
+        "ThresholdMetricId": Prop(write=_PUT),
+        "TreatMissingData": Prop(
+            empty="", initial_value="missing", write=_PUT, evidence="PutMetricAlarm reference"
+        ),
+        "Unit": Prop(empty="", write=_PUT),
+        "WarmUpConfiguration": Prop(write=_PUT),
+    },
+    writes=(_PUT, _TAGS),
+)
+
+ANOMALY_DETECTOR = ResourceType(
+    name="AWS::CloudWatch::AnomalyDetector",
+    properties={
+        "MetricMathAnomalyDetector.MetricDataQueries.*.Label": Prop(
+            unreadable_reason="CloudWatch does not return it", partly_compared=True, evidence=UNDOCUMENTED
+        ),
+    },
+)
+
+
+COMPOSITE_ALARM = ResourceType(
+    name="AWS::CloudWatch::CompositeAlarm",
+    properties={
+        "InsufficientDataActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "OKActions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+LOG_ALARM = ResourceType(
+    name="AWS::CloudWatch::LogAlarm",
+    properties={
+        "InsufficientDataActions": Prop(
+            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
+        ),
+        "OKActions": Prop(
+            kind=ComparisonKind.SET, evidence="PutLogAlarm reference: an alarm runs all its actions"
+        ),
+    },
+)
+
+
+METRIC_STREAM = ResourceType(
+    name="AWS::CloudWatch::MetricStream",
+    properties={
+        "ExcludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "IncludeFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "StatisticsConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+TYPES = (ALARM, ANOMALY_DETECTOR, COMPOSITE_ALARM, LOG_ALARM, METRIC_STREAM)

@@ -1,0 +1,26 @@
+"""AWS CodeArtifact."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+DOMAIN = ResourceType(
+    name="AWS::CodeArtifact::Domain",
+    properties={
+        "PermissionsPolicyDocument": Prop(
+            never_defaulted=True, evidence="PutDomainPermissionsPolicy reference"
+        )
+    },
+)
+
+
+REPOSITORY = ResourceType(
+    name="AWS::CodeArtifact::Repository",
+    properties={
+        "PermissionsPolicyDocument": Prop(never_defaulted=True, evidence=RECORDED),
+    },
+)
+
+
+TYPES = (DOMAIN, REPOSITORY)

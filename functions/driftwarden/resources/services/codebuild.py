@@ -1,0 +1,286 @@
+"""AWS CodeBuild."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import (
+    capitalize_keys,
+    map_items,
+    pick_camel,
+    tag_list,
+    to_request_value,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_SOURCE: Final = pick_camel(
+    "Type",
+    "Location",
+    "GitCloneDepth",
+    "ReportBuildStatus",
+    "InsecureSsl",
+    "SourceIdentifier",
+    BuildSpec="buildspec",
+    GitSubmodulesConfig=("gitSubmodulesConfig", capitalize_keys()),
+    BuildStatusConfig=("buildStatusConfig", capitalize_keys()),
+)
+_ARTIFACTS: Final = pick_camel(
+    "Type",
+    "Location",
+    "Path",
+    "NamespaceType",
+    "Name",
+    "Packaging",
+    "OverrideArtifactName",
+    "EncryptionDisabled",
+    "ArtifactIdentifier",
+)
+_ENVIRONMENT: Final = pick_camel(
+    "Type",
+    "Image",
+    "ComputeType",
+    "PrivilegedMode",
+    "Certificate",
+    "ImagePullCredentialsType",
+    "HostKernel",
+    RegistryCredential=("registryCredential", pick_camel("Credential", "CredentialProvider")),
+    EnvironmentVariables=("environmentVariables", map_items(pick_camel("Name", "Type", "Value"))),
+    Fleet=("fleet", capitalize_keys()),
+    DockerServer=("dockerServer", pick_camel("ComputeType", "SecurityGroupIds")),
+)
+_CLOUDWATCH_LOGS: Final = pick_camel("Status", "GroupName", "StreamName")
+_S3_LOGS: Final = pick_camel("Status", "Location", "EncryptionDisabled", "BucketOwnerAccess")
+_BATCH: Final = pick_camel(
+    "ServiceRole",
+    "CombineArtifacts",
+    "BatchReportMode",
+    "TimeoutInMins",
+    Restrictions=("restrictions", pick_camel("MaximumBuildsAllowed", "ComputeTypesAllowed")),
+)
+_CACHE: Final = pick_camel("Type", "Location", "Modes", "CacheNamespace")
+_VPC: Final = pick_camel("VpcId", "Subnets", "SecurityGroupIds")
+_LOGS: Final = pick_camel(CloudWatchLogs=("cloudWatchLogs", _CLOUDWATCH_LOGS), S3Logs=("s3Logs", _S3_LOGS))
+_DEFAULT_LOGS: Final = {"CloudWatchLogs": {"Status": "ENABLED"}, "S3Logs": {"Status": "DISABLED"}}
+
+
+def _convert_logs(project: Mapping[str, Any]) -> dict[str, Any]:
+    converted: dict[str, Any] = _LOGS(project.get("logsConfig", {}))
+    return {name: defaults | converted.get(name, {}) for name, defaults in _DEFAULT_LOGS.items()}
+
+
+def _convert_vpc(config: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert `vpcConfig`, which is empty for a project outside a VPC."""
+    if not config.get("vpcId"):
+        return {}
+    converted: dict[str, Any] = _VPC(config)
+    return {"Subnets": [], "SecurityGroupIds": []} | converted
+
+
+def _read_environment(reading: ResourceRead) -> dict[str, Any]:
+    converted: dict[str, Any] = _ENVIRONMENT(reading.get("main.environment", {}))
+    return {"EnvironmentVariables": []} | converted
+
+
+_PULL_REQUESTS: Final = pick_camel("RequiresCommentApproval", "ApproverRoles")
+_WEBHOOK: Final = pick_camel(
+    "BuildType",
+    FilterGroups=(
+        "filterGroups",
+        map_items(map_items(pick_camel("Type", "Pattern", "ExcludeMatchedPattern"))),
+    ),
+    ScopeConfiguration=("scopeConfiguration", pick_camel("Name", "Domain", "Scope")),
+    PullRequestBuildPolicy=("pullRequestBuildPolicy", _PULL_REQUESTS),
+)
+
+
+def _convert_triggers(webhook: Mapping[str, Any]) -> dict[str, Any]:
+    converted: dict[str, Any] = _WEBHOOK(webhook)
+    return {"Webhook": True} | converted
+
+
+def _get_live_tags(reading: ResourceRead) -> Any:
+    """Return the live tags to resend, because UpdateProject removes omitted tags."""
+    return capitalize_keys().write(tag_list(reading.get("main.tags", [])))
+
+
+_STRUCTURES: Final = ("artifacts", "environment", "secondaryArtifacts", "secondarySources", "source")
+_UNCAPTURED_FIELDS: Final = ("auth", "bucketOwnerAccess", "hostKernel")
+"""Fields of those structures that cdkd does not capture."""
+
+
+def _preserve_uncaptured_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Resend uncaptured fields such as source credentials, because the update replaces whole structures."""
+    declared = capitalize_keys().write(update.reading.properties)
+    replaced = {
+        name: _merge_uncaptured(request[name], declared.get(name) or {}, update.get(f"main.{name}", {}))
+        for name in _STRUCTURES
+        if name in request
+    }
+    return request | replaced
+
+
+def _merge_uncaptured(sent: Any, declared: Any, live: Any) -> Any:
+    if isinstance(sent, list):
+        declared_by_id, live_by_id = (
+            {_get_identifier(entry): entry for entry in side} for side in (declared, live)
+        )
+        return [
+            _merge_uncaptured(
+                entry,
+                declared_by_id.get(_get_identifier(entry), {}),
+                live_by_id.get(_get_identifier(entry), {}),
+            )
+            for entry in sent
+        ]
+    kept = live if live.get("type") == sent.get("type") else {}
+    return {
+        name: side[name] for side in (kept, declared) for name in _UNCAPTURED_FIELDS if name in side
+    } | sent
+
+
+def _get_identifier(entry: Mapping[str, Any]) -> Any:
+    return entry.get("sourceIdentifier", entry.get("artifactIdentifier"))
+
+
+def _update_webhook(update: ResourceUpdate) -> None:
+    """Create, update or delete the webhook, which UpdateProject does not manage."""
+    desired, live = (properties.get("Triggers") or {} for properties in (update.desired, update.live))
+    id_params = update.fill({"projectName": "{id}"})
+    if not desired.get("Webhook"):
+        update.call("DeleteWebhook", id_params, already_applied_codes=("ResourceNotFoundException",))
+        return
+    request = to_request_value(_WEBHOOK, desired)
+    if not live.get("Webhook"):
+        update.call("CreateWebhook", id_params | request)
+        return
+    request.pop("scopeConfiguration", None)
+    update.call("UpdateWebhook", {**id_params, "buildType": "BUILD", "filterGroups": [], **request})
+
+
+def _removes_webhook(desired: Any, live: Any) -> bool:
+    return _has_webhook(live) and not _has_webhook(desired)
+
+
+def _changes_webhook_scope(desired: Any, live: Any) -> bool:
+    both = _has_webhook(desired) and _has_webhook(live)
+    return both and desired.get("ScopeConfiguration") != live.get("ScopeConfiguration")
+
+
+def _has_webhook(triggers: Any) -> bool:
+    return isinstance(triggers, Mapping) and bool(triggers.get("Webhook"))
+
+
+_ID_PARAMS: Final = {"name": "{id}", "tags": _get_live_tags}
+# Source and artifacts are sent together: a CODEPIPELINE source requires CODEPIPELINE artifacts.
+_UPDATE_SOURCE = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
+_UPDATE_ENVIRONMENT = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
+_SETTINGS = Write("UpdateProject", _ID_PARAMS)
+_UPDATE_VISIBILITY = Write("UpdateProjectVisibility", {"projectArn": "{main.arn}"}, style="whole")
+_UPDATE_WEBHOOK = CustomWrite(_update_webhook, ("CreateWebhook", "UpdateWebhook", "DeleteWebhook"))
+
+
+PROJECT = ResourceType(
+    name="AWS::CodeBuild::Project",
+    service="codebuild",
+    camel_case_api=True,
+    calls=(Call("BatchGetProjects", {"names": ["{id}"]}, result_path="projects.0"),),
+    batches=(BatchRead("BatchGetProjects", {"names": RESOURCE_NAMES}, "projects", "name", max_names=100),),
+    properties={
+        "Artifacts": Prop(_ARTIFACTS, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
+        "AutoRetryLimit": Prop(write=_SETTINGS, unset=0),
+        "BadgeEnabled": Prop(response_path="badge.badgeEnabled", empty=False, write=_SETTINGS),
+        "BuildBatchConfig": Prop(_BATCH, empty={}, write=_SETTINGS),
+        "Cache": Prop(
+            lambda cache: {"Type": "NO_CACHE"} | _CACHE(cache),
+            empty={"Type": "NO_CACHE"},
+            write=_SETTINGS,
+            serialize=_CACHE,
+        ),
+        "ConcurrentBuildLimit": Prop(write=_SETTINGS, unset=-1),
+        "Description": Prop(empty="", write=_SETTINGS),
+        "EncryptionKey": Prop(
+            empty="",
+            initial_value=UNKNOWN,
+            write=_SETTINGS,
+            unset=ABSENT,
+            warn="reading new build artifacts requires a different key",
+            evidence=RECORDED,
+        ),
+        "Environment": Prop(read=_read_environment, write=_UPDATE_ENVIRONMENT, serialize=_ENVIRONMENT),
+        "Environment.HostKernel": Prop(if_declared=True),
+        "FileSystemLocations": Prop(
+            map_items(pick_camel("Type", "Location", "MountPoint", "Identifier", "MountOptions")),
+            empty=[],
+            kind=ComparisonKind.SET,
+            write=_SETTINGS,
+            evidence=TERRAFORM,
+        ),
+        "LogsConfig": Prop(
+            _convert_logs, response_path="main", write=_SETTINGS, serialize=_LOGS, unset=_DEFAULT_LOGS
+        ),
+        "Name": Prop(),
+        "QueuedTimeoutInMinutes": Prop(write=_SETTINGS, unset=480),
+        "ResourceAccessRole": Prop(empty="", write=_UPDATE_VISIBILITY, unset=ABSENT),
+        "SecondaryArtifacts": Prop(
+            map_items(_ARTIFACTS), empty=[], kind=ComparisonKind.SET, write=_UPDATE_SOURCE, evidence=TERRAFORM
+        ),
+        "SecondarySourceVersions": Prop(
+            map_items(pick_camel("SourceIdentifier", "SourceVersion")),
+            empty=[],
+            kind=ComparisonKind.SET,
+            write=_UPDATE_SOURCE,
+            evidence=TERRAFORM,
+        ),
+        "SecondarySources": Prop(
+            map_items(_SOURCE), empty=[], kind=ComparisonKind.SET, write=_UPDATE_SOURCE, evidence=TERRAFORM
+        ),
+        "SecondarySources.*.Auth": Prop(
+            unreadable_reason="CodeBuild does not return source credentials",
+            partly_compared=True,
+            evidence=UNDOCUMENTED,
+        ),
+        "ServiceRole": Prop(empty="", write=_SETTINGS, unset=ABSENT),
+        "Source": Prop(_SOURCE, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),
+        "Source.Auth": Prop(
+            unreadable_reason="CodeBuild does not return source credentials",
+            partly_compared=True,
+            evidence=UNDOCUMENTED,
+        ),
+        "SourceVersion": Prop(empty="", write=_UPDATE_SOURCE),
+        "Tags": Prop(tag_list, empty=[], write=_SETTINGS, serialize=capitalize_keys()),
+        "TimeoutInMinutes": Prop(write=_SETTINGS, unset=60),
+        "Triggers": Prop(
+            _convert_triggers,
+            response_path="webhook",
+            default={"Webhook": False},
+            write=_UPDATE_WEBHOOK,
+            warn=RevertWarning("source changes no longer trigger builds", _removes_webhook),
+            refuse=RevertWarning(
+                "the scope of a webhook can only be set at creation", _changes_webhook_scope
+            ),
+            evidence=UNDOCUMENTED,
+        ),
+        "Triggers.BuildType": Prop(default="BUILD", evidence="CreateWebhook reference"),
+        "Visibility": Prop(
+            response_path="projectVisibility",
+            default="PRIVATE",
+            write=_UPDATE_VISIBILITY,
+            request_path="projectVisibility",
+            warn=RevertWarning(
+                "all builds and their logs become public, including earlier ones", becomes("PUBLIC_READ")
+            ),
+            evidence="Terraform's aws_codebuild_project: project_visibility",
+        ),
+        "VpcConfig": Prop(_convert_vpc, empty={}, write=_SETTINGS, serialize=_VPC),
+    },
+    writes=(_UPDATE_SOURCE, _UPDATE_ENVIRONMENT, _SETTINGS, _UPDATE_VISIBILITY, _UPDATE_WEBHOOK),
+)
+
+TYPES = (PROJECT,)

@@ -1,0 +1,46 @@
+"""AWS CodeCommit."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_list
+from driftwarden.resources.spec.protocols import template_declares
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+REPOSITORY = ResourceType(
+    name="AWS::CodeCommit::Repository",
+    service="codecommit",
+    camel_case_api=True,
+    not_found_codes=("RepositoryDoesNotExistException",),
+    calls=(
+        Call("GetRepository", {"repositoryName": "{id}"}, result_path="repositoryMetadata"),
+        Call("ListTagsForResource", {"resourceArn": "{Arn}"}, result_path="tags", result_key="tags"),
+        Call(
+            "GetRepositoryTriggers",
+            {"repositoryName": "{id}"},
+            result_path="triggers",
+            result_key="triggers",
+            default=[],
+            when=template_declares("Triggers"),
+        ),
+    ),
+    properties={
+        "KmsKeyId": Prop(empty="", initial_value=UNKNOWN, evidence="CreateRepository reference"),
+        "RepositoryDescription": Prop(empty=""),
+        "RepositoryName": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Triggers": Prop(
+            map_items(capitalize_keys()),
+            response_path="triggers",
+            kind=KeyedList(("Name",)),
+            evidence=TERRAFORM,
+        ),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (REPOSITORY,)

@@ -1,0 +1,25 @@
+"""AWS CodeDeploy."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+DEPLOYMENT_GROUP = ResourceType(
+    name="AWS::CodeDeploy::DeploymentGroup",
+    properties={
+        "Deployment": Prop(
+            unreadable_reason="it starts a one-time deployment and is not stored", evidence=NOT_IN_RESPONSE
+        ),
+        "Ec2TagFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Ec2TagSet.Ec2TagSetList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LoadBalancerInfo.ElbInfoList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LoadBalancerInfo.TargetGroupInfoList": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "OnPremisesInstanceTagFilters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "TriggerConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+TYPES = (DEPLOYMENT_GROUP,)

@@ -1,0 +1,282 @@
+"""Amazon Cognito."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import non_empty, tag_map
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+
+def _list_enabled_factors(response: dict[str, Any]) -> list[str]:
+    """List the factors in a GetUserPoolMfaConfig response. Only software tokens have an `Enabled` flag."""
+    factors = {
+        "SMS_MFA": "SmsMfaConfiguration" in response,
+        "SOFTWARE_TOKEN_MFA": get_path(response, "SoftwareTokenMfaConfiguration.Enabled") is True,
+        "EMAIL_OTP": "EmailMfaConfiguration" in response,
+    }
+    return [name for name, enabled in factors.items() if enabled]
+
+
+_PRESERVED_FIELDS: Final = ("AcrConfiguration", "DcrConfiguration", "MfaConfiguration")
+"""Live fields that every UpdateUserPool request must resend."""
+
+_DEFAULTED_PROPERTIES: Final = frozenset({"DeletionProtection", "UserPoolTier"})
+"""Properties for which the reader supplies a default, which is not sent unless they drifted."""
+
+_LEGACY_MESSAGE_FIELDS: Final = {
+    "EmailVerificationMessage": "EmailMessage",
+    "EmailVerificationSubject": "EmailSubject",
+    "SmsVerificationMessage": "SmsMessage",
+}
+"""Legacy fields and their equivalents in VerificationMessageTemplate."""
+
+
+def _check_factors(update: ResourceUpdate) -> None:
+    """Reject, before any write, combinations that Cognito would refuse halfway through the update."""
+    mode = update.desired.get("MfaConfiguration") or "OFF"
+    if mode == "OFF" and update.desired.get("EnabledMfas") and "EnabledMfas" in update.drifted:
+        raise UpdateFailed("second factors cannot be set while multi-factor authentication is off")
+    first = update.get_desired("Policies.SignInPolicy.AllowedFirstAuthFactors")
+    if mode == "ON" and first is not ABSENT and {"EMAIL_OTP", "SMS_OTP"} & set(first):
+        raise UpdateFailed("one-time passwords cannot be a first factor where a second one is required")
+
+
+def _finalize_pool_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Add live fields that no property covers, because UpdateUserPool resets omitted fields."""
+    request |= {
+        name: update.get(f"main.{name}")
+        for name in (*_PRESERVED_FIELDS, *(_DEFAULTED_PROPERTIES - update.drifted))
+    }
+    request["UserPoolTags"] = tag_map(update.get("main.UserPoolTags", {}))
+    _keep_sender_key(update, request)
+    _sync_verification_messages(update, request)
+    _deduplicate_validity_days(update, request)
+    return {name: value for name, value in request.items() if value not in (ABSENT, "", [], {})}
+
+
+def _keep_sender_key(update: ResourceUpdate, request: dict[str, Any]) -> None:
+    """Keep the KMS key that custom senders need to decrypt codes."""
+    triggers, key = request.get("LambdaConfig"), update.get("main.LambdaConfig.KMSKeyID")
+    if not isinstance(triggers, Mapping) or key is ABSENT or "KMSKeyID" in triggers:
+        return
+    if {"CustomSMSSender", "CustomEmailSender"} & triggers.keys():
+        request["LambdaConfig"] = {**triggers, "KMSKeyID": key}
+
+
+def _sync_verification_messages(update: ResourceUpdate, request: dict[str, Any]) -> None:
+    """Set both copies of each verification message from the one that drifted."""
+    template = request.get("VerificationMessageTemplate")
+    messages: dict[str, Any] = dict(template) if isinstance(template, Mapping) else {}
+    for legacy_field, template_field in _LEGACY_MESSAGE_FIELDS.items():
+        if legacy_field in update.drifted and "VerificationMessageTemplate" not in update.drifted:
+            messages[template_field] = request.get(legacy_field, ABSENT)
+        elif legacy_field not in update.drifted and "VerificationMessageTemplate" in update.drifted:
+            request[legacy_field] = messages.get(template_field, ABSENT)
+    request["VerificationMessageTemplate"] = {
+        name: value for name, value in messages.items() if value not in (ABSENT, "")
+    }
+
+
+def _deduplicate_validity_days(update: ResourceUpdate, request: dict[str, Any]) -> None:
+    """Send the validity period only in the password policy. Cognito returns it twice but accepts it once."""
+    admin_config, policy = request.get("AdminCreateUserConfig"), get_path(request, "Policies.PasswordPolicy")
+    if not isinstance(admin_config, Mapping) or not isinstance(policy, Mapping):
+        return
+    if "TemporaryPasswordValidityDays" not in policy or "UnusedAccountValidityDays" not in admin_config:
+        return
+    users = dict(admin_config)
+    days = users.pop("UnusedAccountValidityDays")
+    request["AdminCreateUserConfig"] = users
+    if "AdminCreateUserConfig" in update.drifted and "Policies" not in update.drifted:
+        password = {**policy, "TemporaryPasswordValidityDays": days}
+        request["Policies"] = {**request["Policies"], "PasswordPolicy": password}
+
+
+def _finalize_mfa_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Build the full MFA configuration, because SetUserPoolMfaConfig resets omitted fields."""
+    mode = update.desired.get("MfaConfiguration") or "OFF"
+    # Cognito rejects factors when MFA is OFF, so undeclared factors are removed too.
+    factors = [] if mode == "OFF" else update.desired.get("EnabledMfas") or []
+    request |= {
+        "MfaConfiguration": mode,
+        "WebAuthnConfiguration": _build_webauthn_config(update),
+        "SmsMfaConfiguration": _build_sms_config(update) if "SMS_MFA" in factors else ABSENT,
+        "EmailMfaConfiguration": _build_email_config(update) if "EMAIL_OTP" in factors else ABSENT,
+    }
+    if mode != "OFF" or update.get("mfa.SoftwareTokenMfaConfiguration.Enabled", False):
+        request["SoftwareTokenMfaConfiguration"] = {"Enabled": "SOFTWARE_TOKEN_MFA" in factors}
+    return {k: v for k, v in request.items() if v not in (ABSENT, {})}
+
+
+def _build_sms_config(update: ResourceUpdate) -> dict[str, Any]:
+    texts = {"SmsAuthenticationMessage": update.desired.get("SmsAuthenticationMessage")}
+    sender = {"SmsConfiguration": update.desired.get("SmsConfiguration")}
+    configured = {name: value for name, value in {**texts, **sender}.items() if value}
+    return {**update.get("mfa.SmsMfaConfiguration", {}), **configured}
+
+
+def _build_email_config(update: ResourceUpdate) -> dict[str, Any]:
+    fields = {"Message": "EmailAuthenticationMessage", "Subject": "EmailAuthenticationSubject"}
+    return {name: update.desired[source] for name, source in fields.items() if update.desired.get(source)}
+
+
+def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
+    fields = {
+        "RelyingPartyId": "WebAuthnRelyingPartyID",
+        "UserVerification": "WebAuthnUserVerification",
+        "FactorConfiguration": "WebAuthnFactorConfiguration",
+    }
+    configured = {
+        name: update.desired[source] for name, source in fields.items() if update.desired.get(source)
+    }
+    kept = {k: v for k, v in update.get("mfa.WebAuthnConfiguration", {}).items() if k not in fields}
+    return {**kept, **configured}
+
+
+_ID_PARAMS: Final = {"UserPoolId": "{id}"}
+_POOL = Write(
+    "UpdateUserPool", _ID_PARAMS, style="put", check=_check_factors, finalize_request=_finalize_pool_request
+)
+_MFA = Write(
+    "SetUserPoolMfaConfig",
+    _ID_PARAMS,
+    style="bare",
+    check=_check_factors,
+    finalize_request=_finalize_mfa_request,
+)
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
+
+USER_POOL = ResourceType(
+    name="AWS::Cognito::UserPool",
+    service="cognito-idp",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(
+        Call("DescribeUserPool", {"UserPoolId": "{id}"}, result_path="UserPool"),
+        Call(
+            "GetUserPoolMfaConfig",
+            {"UserPoolId": "{id}"},
+            result_key="mfa",
+            not_configured_codes=("ResourceNotFoundException",),
+        ),
+    ),
+    properties={
+        "AccountRecoverySetting": Prop(empty={}, write=_POOL),
+        "AdminCreateUserConfig": Prop(empty={}, write=_POOL),
+        "AdminCreateUserConfig.UnusedAccountValidityDays": Prop(
+            unreadable_reason="Cognito returns the password policy's validity period instead",
+            partly_compared=True,
+            evidence="AdminCreateUserConfigType reference: no longer in use",
+        ),
+        "AliasAttributes": Prop(empty=[]),
+        "AutoVerifiedAttributes": Prop(empty=[], write=_POOL),
+        "DeletionProtection": Prop(
+            empty="INACTIVE",
+            write=_POOL,
+            warn=RevertWarning("deletion protection is disabled", becomes("INACTIVE")),
+        ),
+        "DeviceConfiguration": Prop(empty={}, write=_POOL),
+        "EmailAuthenticationMessage": Prop(
+            response_path="mfa.EmailMfaConfiguration.Message", empty="", write=_MFA
+        ),
+        "EmailAuthenticationSubject": Prop(
+            response_path="mfa.EmailMfaConfiguration.Subject", empty="", write=_MFA
+        ),
+        "EmailConfiguration": Prop(empty={}, write=_POOL, warn="the sender of messages to users changes"),
+        "EmailVerificationMessage": Prop(empty="", write=_POOL),
+        "EmailVerificationSubject": Prop(empty="", write=_POOL),
+        "EnabledMfas": Prop(_list_enabled_factors, response_path="mfa", write=_MFA),
+        "IssuerConfiguration": Prop(write=_POOL, warn="the token issuer changes"),
+        "KeyConfiguration": Prop(write=_POOL, warn="the pool's encryption key changes"),
+        "LambdaConfig": Prop(
+            empty={}, write=_POOL, warn="the Lambda triggers for sign-up and sign-in change"
+        ),
+        "MfaConfiguration": Prop(
+            empty="OFF",
+            default="OFF",
+            write=_MFA,
+            warn=RevertWarning("users sign in without a second factor", becomes("OFF", "OPTIONAL")),
+            evidence="Terraform's aws_cognito_user_pool: mfa_configuration",
+        ),
+        "Policies": Prop(empty={}, write=_POOL, warn="password and sign-in requirements change"),
+        "Schema": Prop(
+            non_empty(),
+            response_path="SchemaAttributes",
+            kind=ComparisonKind.AT_LEAST,
+            initial_value=UNKNOWN,
+            refuse="user attributes cannot be changed or removed",
+            evidence=RECORDED,
+        ),
+        "Schema.*.Name": Prop(kind=ComparisonKind.CUSTOM_NAME, evidence="SchemaAttributeType reference"),
+        "SmsAuthenticationMessage": Prop(empty="", write=_POOL),
+        "SmsConfiguration": Prop(empty={}, write=_POOL, warn="the sender of messages to users changes"),
+        "SmsVerificationMessage": Prop(empty="", write=_POOL),
+        "UserAttributeUpdateSettings": Prop(empty={}, write=_POOL),
+        "UserPoolAddOns": Prop(empty={}, write=_POOL),
+        "UserPoolName": Prop(response_path="Name", write=_POOL, request_path="PoolName"),
+        "UserPoolTags": Prop(tag_map, empty={}, write=_TAGS),
+        "UserPoolTier": Prop(empty="ESSENTIALS", write=_POOL),
+        "UsernameAttributes": Prop(empty=[]),
+        "UsernameConfiguration": Prop(empty={}),
+        "VerificationMessageTemplate": Prop(empty={}, write=_POOL),
+        "WebAuthnFactorConfiguration": Prop(
+            response_path="mfa.WebAuthnConfiguration.FactorConfiguration", write=_MFA
+        ),
+        "WebAuthnRelyingPartyID": Prop(
+            response_path="mfa.WebAuthnConfiguration.RelyingPartyId", empty="", write=_MFA
+        ),
+        "WebAuthnUserVerification": Prop(
+            response_path="mfa.WebAuthnConfiguration.UserVerification", empty="", write=_MFA
+        ),
+    },
+    writes=(_POOL, _MFA, _TAGS),
+)
+
+LOG_DELIVERY = ResourceType(
+    name="AWS::Cognito::LogDeliveryConfiguration",
+    properties={
+        "LogConfigurations": Prop(
+            kind=KeyedList(("EventSource",)), evidence="LogConfigurationType reference"
+        ),
+    },
+)
+
+USER_POOL_RESOURCE_SERVER = ResourceType(
+    name="AWS::Cognito::UserPoolResourceServer",
+    properties={"Scopes": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+)
+
+
+USER_POOL_USER = ResourceType(
+    name="AWS::Cognito::UserPoolUser",
+    properties={
+        "UserAttributes": Prop(
+            kind=ComparisonKind.AT_LEAST, evidence="a recorded response also contains `sub`"
+        ),
+    },
+)
+
+USER_POOL_CLIENT = ResourceType(
+    name="AWS::Cognito::UserPoolClient",
+    properties={
+        "EnableTokenRevocation": Prop(initial_value=True, evidence=RECORDED),
+        "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
+    },
+)
+
+
+TYPES = (
+    USER_POOL,
+    LOG_DELIVERY,
+    USER_POOL_RESOURCE_SERVER,
+    USER_POOL_USER,
+    USER_POOL_CLIENT,
+)

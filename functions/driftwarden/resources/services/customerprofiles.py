@@ -1,0 +1,16 @@
+"""Amazon Connect Customer Profiles."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+SEGMENT_DEFINITION = ResourceType(
+    name="AWS::CustomerProfiles::SegmentDefinition",
+    properties={
+        "SegmentSort.Attributes": Prop(kind=ComparisonKind.ORDERED, evidence="SegmentSort reference"),
+    },
+)
+
+
+TYPES = (SEGMENT_DEFINITION,)

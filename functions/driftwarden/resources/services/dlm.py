@@ -1,0 +1,59 @@
+"""Amazon Data Lifecycle Manager."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import drop_empty_result, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
+
+
+def _read_default_policy_type(reading: ResourceRead) -> Any:
+    return (
+        reading.get("main.PolicyDetails.ResourceType")
+        if reading.get("main.DefaultPolicy") is True
+        else ABSENT
+    )
+
+
+LIFECYCLE_POLICY = ResourceType(
+    name="AWS::DLM::LifecyclePolicy",
+    service="dlm",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(Call("GetLifecyclePolicy", {"PolicyId": "{id}"}, result_path="Policy"),),
+    properties={
+        "CopyTags": Prop(response_path="PolicyDetails.CopyTags"),
+        "CreateInterval": Prop(response_path="PolicyDetails.CreateInterval"),
+        "CrossRegionCopyTargets": Prop(
+            response_path="PolicyDetails.CrossRegionCopyTargets",
+            kind=ComparisonKind.SET,
+            evidence="CreateLifecyclePolicy reference: each is a Region to copy to",
+        ),
+        "DefaultPolicy": Prop(
+            read=_read_default_policy_type,
+            unreadable_reason="Cloud Control never returns it, and DLM returns it only for default policies",
+            partly_compared=True,
+            evidence=RECORDED,
+        ),
+        "Description": Prop(),
+        "Exclusions": Prop(response_path="PolicyDetails.Exclusions"),
+        "ExecutionRoleArn": Prop(),
+        "ExtendDeletion": Prop(response_path="PolicyDetails.ExtendDeletion"),
+        "PolicyDetails": Prop(drop_empty_result(as_is)),
+        "PolicyDetails.CrossRegionCopyTargets": Prop(
+            kind=ComparisonKind.SET, evidence="CreateLifecyclePolicy reference: each is a Region to copy to"
+        ),
+        "RetainInterval": Prop(response_path="PolicyDetails.RetainInterval"),
+        "State": Prop(),
+        "Tags": Prop(tag_list, empty=[]),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (LIFECYCLE_POLICY,)

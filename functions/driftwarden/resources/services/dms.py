@@ -1,0 +1,33 @@
+"""AWS Database Migration Service."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+ENDPOINT = ResourceType(
+    name="AWS::DMS::Endpoint",
+    properties={
+        "EndpointType": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
+        "ExtraConnectionAttributes": Prop(
+            kind=ComparisonKind.ASSIGNMENTS, evidence="Terraform's AWS provider compares them as a set"
+        ),
+    },
+)
+
+REPLICATION_INSTANCE = ResourceType(
+    name="AWS::DMS::ReplicationInstance",
+    properties={
+        "AllowMajorVersionUpgrade": Prop(
+            unreadable_reason="it applies to one update and is not stored", evidence=NOT_IN_RESPONSE
+        ),
+        "PubliclyAccessible": Prop(default=True, evidence="CreateReplicationInstance reference"),
+    },
+)
+
+
+TYPES = (
+    ENDPOINT,
+    REPLICATION_INSTANCE,
+)

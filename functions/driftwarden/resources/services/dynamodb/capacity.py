@@ -1,0 +1,167 @@
+"""Updates of a table's billing mode, capacity and global secondary indexes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.dynamodb.changes import update_contributor_insights, update_table
+from driftwarden.resources.services.dynamodb.settings import key_and_projection
+from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.protocols import ResourceUpdate
+
+_PROVISIONED: Final = "PROVISIONED"
+_UNITS: Final = "ProvisionedThroughput"
+_THROUGHPUTS: Final = (_UNITS, "OnDemandThroughput", "WarmThroughput")
+
+Index = Mapping[str, Any]
+
+
+def update_billing_mode(update: ResourceUpdate) -> None:
+    """Revert the billing mode. Baseline capacity units imply PROVISIONED even if no mode was recorded."""
+    mode = _get_desired_mode(update)
+    if mode == _get_live_mode(update):
+        return
+    if mode != _PROVISIONED:
+        update_table(update, BillingMode=mode)
+        return
+    units = _get_capacity_units(update.desired)
+    if not units:
+        raise UpdateFailed("the baseline has no provisioned capacity for the table")
+    recorded = _get_indexes_by_name(update.desired)
+    index_units = {
+        name: _get_capacity_units(recorded.get(name, {})) for name in _get_indexes_by_name(update.live)
+    }
+    if not all(index_units.values()):
+        raise UpdateFailed("the baseline has no provisioned capacity for an index")
+    indexes = [{"Update": {"IndexName": name, _UNITS: capacity}} for name, capacity in index_units.items()]
+    index_params = {"GlobalSecondaryIndexUpdates": indexes} if indexes else {}
+    update_table(update, BillingMode=mode, ProvisionedThroughput=units, **index_params)
+
+
+def update_throughput(update: ResourceUpdate) -> None:
+    """Revert provisioned throughput. Runs last, because it fails if auto scaling manages the capacity."""
+    if (
+        _UNITS not in update.drifted
+        or _get_desired_mode(update) != _PROVISIONED
+        or _changes_billing_mode(update)
+    ):
+        return
+    units = _get_capacity_units(update.desired)
+    if not units:
+        raise UpdateFailed("the baseline has no provisioned capacity for the table")
+    _refuse_scaled(update)
+    update_table(update, ProvisionedThroughput=units)
+
+
+def update_indexes(update: ResourceUpdate) -> None:
+    """Create, update and then delete global secondary indexes, one per UpdateTable call."""
+    desired, live = _get_indexes_by_name(update.desired), _get_indexes_by_name(update.live)
+    missing = [name for name in desired if name not in live]
+    extra = [name for name in live if name not in desired]
+    changed = [name for name in desired if name in live and desired[name] != live[name]]
+    if not (missing or extra or changed):
+        raise UpdateNotSupported("attribute definitions can only change with the indexes that use them")
+    if changes_index_keys(list(desired.values()), list(live.values())):
+        raise UpdateNotSupported("the keys and projection of an index can only be set at creation")
+    present = list(live.values())
+    for name in missing:
+        present.append(desired[name])
+        _create_index(update, desired[name], present)
+    for name in changed:
+        _update_index(update, desired[name], live[name])
+    for name in extra:
+        update_table(update, GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": name}}])
+
+
+def changes_index_keys(desired: Any, live: Any) -> bool:
+    """Return whether an index's keys or projection differ, which requires recreating it."""
+    desired_keys, live_keys = (_get_index_keys(side) for side in (desired, live))
+    return any(desired_keys[name] != live_keys[name] for name in desired_keys.keys() & live_keys.keys())
+
+
+def deletes_index(desired: Any, live: Any) -> bool:
+    """Return whether a live index is missing from the baseline."""
+    return bool(_get_index_keys(live).keys() - _get_index_keys(desired).keys())
+
+
+def _get_index_keys(indexes: Any) -> dict[str, Any]:
+    items = indexes if isinstance(indexes, list) else []
+    return {item["IndexName"]: key_and_projection(item) for item in items}
+
+
+def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) -> None:
+    """Create an index. DynamoDB requires definitions for exactly the attributes used as keys."""
+    keyed = [update.live, *(update.live.get("LocalSecondaryIndexes") or ()), *present]
+    used = {key["AttributeName"] for table_or_index in keyed for key in table_or_index.get("KeySchema", ())}
+    definitions = {
+        a["AttributeName"]: a
+        for properties in (update.live, update.desired)
+        for a in properties["AttributeDefinitions"]
+    }
+    created = {**key_and_projection(desired), **pick("OnDemandThroughput", "WarmThroughput")(desired)}
+    if _get_desired_mode(update) == _PROVISIONED:
+        created |= pick(_UNITS)(desired)
+    update_table(
+        update,
+        AttributeDefinitions=[definitions[name] for name in sorted(used & definitions.keys())],
+        GlobalSecondaryIndexUpdates=[{"Create": created}],
+    )
+
+
+def _update_index(update: ResourceUpdate, desired: Index, live: Index) -> None:
+    for name in _THROUGHPUTS:
+        value = desired.get(name)
+        if not value or value == live.get(name):
+            continue
+        if name == _UNITS:
+            if _get_desired_mode(update) != _PROVISIONED or _changes_billing_mode(update):
+                continue
+            _refuse_scaled(update, f"/index/{desired['IndexName']}")
+        index_update = {"IndexName": desired["IndexName"], name: value}
+        update_table(update, GlobalSecondaryIndexUpdates=[{"Update": index_update}])
+    insights = desired.get("ContributorInsightsSpecification")
+    if insights and insights != live.get("ContributorInsightsSpecification"):
+        update_contributor_insights(update, insights, index=desired["IndexName"])
+
+
+def _refuse_scaled(update: ResourceUpdate, index: str = "") -> None:
+    resource = f"table/{update.id}{index}"
+    response = update.call_read(
+        "DescribeScalableTargets", {"ServiceNamespace": "dynamodb", "ResourceIds": [resource]}
+    )
+    if response.get("ScalableTargets"):
+        raise UpdateFailed(
+            f"Application Auto Scaling manages the capacity of {resource}, so it is not reverted"
+        )
+
+
+def _get_desired_mode(update: ResourceUpdate) -> str:
+    if "BillingMode" in update.drifted:
+        return str(update.desired["BillingMode"])
+    return (
+        _PROVISIONED
+        if _UNITS in update.drifted and _get_capacity_units(update.desired)
+        else _get_live_mode(update)
+    )
+
+
+def _get_live_mode(update: ResourceUpdate) -> str:
+    return str(update.get("main.BillingModeSummary.BillingMode", _PROVISIONED))
+
+
+def _changes_billing_mode(update: ResourceUpdate) -> bool:
+    return _get_desired_mode(update) != _get_live_mode(update)
+
+
+def _get_capacity_units(table_or_index: Mapping[str, Any]) -> dict[str, Any]:
+    """Return read and write units, or {} if they are zero, as for on-demand tables."""
+    units: dict[str, Any] = pick("ReadCapacityUnits", "WriteCapacityUnits")(table_or_index.get(_UNITS) or {})
+    return units if all(units.get(unit) for unit in ("ReadCapacityUnits", "WriteCapacityUnits")) else {}
+
+
+def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
+    indexes = properties.get("GlobalSecondaryIndexes", ABSENT)
+    return {item["IndexName"]: item for item in indexes} if isinstance(indexes, list) else {}

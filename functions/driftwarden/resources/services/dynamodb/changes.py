@@ -1,0 +1,148 @@
+"""Updates shared by tables and global tables.
+
+UpdateTable accepts one kind of change per call, and the table must be ACTIVE before the next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateNotSupported
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import CustomWrite, Write
+
+_READY_STATUSES: Final = (None, "ACTIVE")
+_PENDING_ENCRYPTION_STATUSES: Final = ("ENABLING", "DISABLING", "UPDATING")
+_PENDING_INSIGHTS_STATUSES: Final = ("ENABLING", "DISABLING")
+_NO_LIMIT: Final = -1
+_ID_PARAMS: Final = {"TableName": "{id}"}
+
+
+def is_table_ready(update: ResourceUpdate) -> bool:
+    """Return whether the table accepts another update.
+
+    Global tables have no main call, so this calls DescribeTable for them.
+    """
+    table = update.get("main", None) or update.call_read("DescribeTable", {"TableName": update.id})["Table"]
+    states = [
+        table.get("TableStatus"),
+        *(index.get("IndexStatus") for index in table.get("GlobalSecondaryIndexes", ())),
+        *(replica.get("ReplicaStatus") for replica in table.get("Replicas", ())),
+    ]
+    encryption = get_path(table, "SSEDescription.Status")
+    return (
+        all(state in _READY_STATUSES for state in states) and encryption not in _PENDING_ENCRYPTION_STATUSES
+    )
+
+
+PROTECTION: Final = Write("UpdateTable", _ID_PARAMS, wait_until=is_table_ready)
+"""Deletion protection is sent first and alone, so that other failures cannot affect it."""
+SETTINGS: Final = Write("UpdateTable", _ID_PARAMS, style="each", wait_until=is_table_ready)
+
+
+def update_table(update: ResourceUpdate, **fields: Any) -> None:
+    """Call UpdateTable with `fields` and wait until the table is ready."""
+    update.call("UpdateTable", {"TableName": update.id, **fields})
+    update.wait(is_table_ready)
+
+
+def build_limits_serializer(*units: str) -> Callable[[Mapping[str, Any]], dict[str, Any]]:
+    """Build a serializer for on-demand limits that sends -1 for missing `units`; AWS keeps omitted ones."""
+    return lambda desired: {unit: desired.get(unit, _NO_LIMIT) for unit in units}
+
+
+def serialize_encryption(desired: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert SSESpecification to its request format. `Enabled: False` selects the AWS owned key."""
+    if not desired.get("SSEEnabled"):
+        return {"Enabled": False}
+    return {"Enabled": True, **pick("SSEType", "KMSMasterKeyId")(desired)}
+
+
+def serialize_recovery(desired: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert point-in-time recovery settings to their request format, omitting the period if disabled."""
+    if desired.get("PointInTimeRecoveryEnabled") is not True:
+        return {"PointInTimeRecoveryEnabled": False}
+    return {"PointInTimeRecoveryEnabled": True, **pick("RecoveryPeriodInDays")(desired)}
+
+
+def _update_stream(update: ResourceUpdate) -> None:
+    """Disable and re-enable the stream, because an active stream's view type cannot change."""
+    desired = update.desired.get("StreamSpecification") or {}
+    if update.live.get("StreamSpecification"):
+        update_table(update, StreamSpecification={"StreamEnabled": False})
+    if desired.get("StreamViewType") and desired.get("StreamEnabled", True):
+        view = {"StreamEnabled": True, "StreamViewType": desired["StreamViewType"]}
+        update_table(update, StreamSpecification=view)
+
+
+def _finalize_ttl_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Build the TTL request. Refuse an attribute change, which needs TTL disabled for an hour."""
+    desired, live = (
+        properties.get("TimeToLiveSpecification") or {} for properties in (update.desired, update.live)
+    )
+    if changes_ttl_attribute(desired.get("AttributeName"), live.get("AttributeName")):
+        raise UpdateNotSupported("changing the TTL attribute requires disabling TTL for an hour")
+    attribute = desired.get("AttributeName") or live.get("AttributeName")
+    if not attribute:
+        return {}
+    enabled = bool(desired) and desired.get("Enabled", True) is True
+    return {**request, "TimeToLiveSpecification": {"Enabled": enabled, "AttributeName": attribute}}
+
+
+STREAM: Final = CustomWrite(_update_stream, ("UpdateTable",))
+TTL: Final = Write("UpdateTimeToLive", _ID_PARAMS, style="bare", finalize_request=_finalize_ttl_request)
+
+
+def changes_ttl_attribute(desired: Any, live: Any) -> bool:
+    """Return whether both TTL attribute names are set and differ."""
+    return desired not in (None, ABSENT) and live not in (None, ABSENT) and desired != live
+
+
+def enables_ttl(desired: Any, live: Any) -> bool:
+    """Return whether the desired TTL specification, or a field of it, enables expiry."""
+    if isinstance(desired, Mapping):
+        return bool(desired.get("Enabled"))
+    return bool(desired) and desired is not ABSENT
+
+
+def update_kinesis_destination(
+    update: ResourceUpdate, desired: Mapping[str, Any], live: Mapping[str, Any], region: str = ""
+) -> None:
+    """Replace the Kinesis streaming destination, or update its timestamp precision in place."""
+    table = {"TableName": update.id}
+    precision = pick("ApproximateCreationDateTimePrecision")(desired)
+    target, current = desired.get("StreamArn"), live.get("StreamArn")
+    if target and target == current:
+        settings = {"UpdateKinesisStreamingConfiguration": precision}
+        update.call(
+            "UpdateKinesisStreamingDestination", {**table, "StreamArn": current, **settings}, region=region
+        )
+        return
+    if target:
+        settings = {"EnableKinesisStreamingConfiguration": precision} if precision else {}
+        request = {**table, "StreamArn": target, **settings}
+        update.call("EnableKinesisStreamingDestination", request, region=region)
+    if current:
+        update.call("DisableKinesisStreamingDestination", {**table, "StreamArn": current}, region=region)
+
+
+def update_contributor_insights(
+    update: ResourceUpdate, desired: Mapping[str, Any], region: str = "", index: str = ""
+) -> None:
+    """Enable or disable Contributor Insights for a table or index and wait for completion."""
+    table = {"TableName": update.id} | ({"IndexName": index} if index else {})
+    action = "ENABLE" if desired.get("Enabled") else "DISABLE"
+    mode = pick(ContributorInsightsMode="Mode")(desired) if action == "ENABLE" else {}
+    update.call(
+        "UpdateContributorInsights", {**table, "ContributorInsightsAction": action, **mode}, region=region
+    )
+
+    def has_finished() -> bool:
+        response = update.reading.call("DescribeContributorInsights", table, region=region)
+        return response.get("ContributorInsightsStatus") not in _PENDING_INSIGHTS_STATUSES
+
+    update.poll(has_finished)

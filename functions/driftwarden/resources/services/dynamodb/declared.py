@@ -1,0 +1,217 @@
+"""Readers for table settings that cdkd does not capture. They run only for declared settings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.dynamodb.settings import (
+    NOT_FOUND_CODES,
+    convert_resource_policy,
+    vector_index,
+    warm_throughput,
+)
+from driftwarden.resources.spec.converters import map_items, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import InconsistentNotFoundError, get_path
+
+INSIGHTS: Final = "ContributorInsightsSpecification"
+
+Table = Mapping[str, Any]
+
+
+def _build_path_reader(
+    path: str, convert: Callable[[Any], Any] = lambda value: value
+) -> Callable[[Table], Any]:
+    """Build a reader for a DescribeTable path that returns None if it is missing."""
+
+    def read(table: Table) -> Any:
+        result = get_path(table, path)
+        return None if result is ABSENT else convert(result)
+
+    return read
+
+
+_READ_CAPACITY_READERS: Final = {
+    "ReadOnDemandThroughputSettings": _build_path_reader("OnDemandThroughput", pick("MaxReadRequestUnits")),
+    "ReadProvisionedThroughputSettings": _build_path_reader(
+        "ProvisionedThroughput", pick("ReadCapacityUnits")
+    ),
+}
+_UNUSED_CAPACITY_BY_MODE: Final = {
+    "PROVISIONED": "ReadOnDemandThroughputSettings",
+    "PAY_PER_REQUEST": "ReadProvisionedThroughputSettings",
+}
+"""By billing mode, the capacity setting that may be left over from the other mode."""
+
+_TABLE_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
+    "GlobalTableWitnesses": _build_path_reader("GlobalTableWitnesses", map_items(pick(Region="RegionName"))),
+    "MultiRegionConsistency": lambda table: table.get("MultiRegionConsistency", "EVENTUAL"),
+    "VectorIndexes": _build_path_reader("VectorIndexes", map_items(vector_index)),
+    "WarmThroughput": _build_path_reader("WarmThroughput", warm_throughput),
+}
+_REPLICA_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
+    "DeletionProtectionEnabled": _build_path_reader("DeletionProtectionEnabled"),
+    "DisassociationProtectionEnabled": _build_path_reader("DisassociationProtectionEnabled"),
+    "GlobalTableSettingsReplicationMode": _build_path_reader("GlobalTableSettingsReplicationMode"),
+    "SSESpecification": _build_path_reader("SSEDescription", pick(KMSMasterKeyId="KMSMasterKeyArn")),
+    "TableClass": lambda table: table.get("TableClassSummary", {}).get("TableClass", "STANDARD"),
+}
+_UNCAPTURED_FIELDS: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
+"""Fields of replica settings that cdkd does not capture."""
+
+
+def convert_insights(response: Mapping[str, Any]) -> Any:
+    """Convert a DescribeContributorInsights response for a replica or index."""
+    if "ContributorInsightsStatus" not in response:
+        return ABSENT
+    enabled = response["ContributorInsightsStatus"] == "ENABLED"
+    return {"Enabled": enabled, **(pick(Mode="ContributorInsightsMode")(response) if enabled else {})}
+
+
+def extract_table_settings(table: Table, declared: Collection[str]) -> dict[str, Any]:
+    """Extract the declared table-level settings from a table description."""
+    result = {name: read(table) for name, read in _TABLE_READERS.items() if name in declared}
+    return result | extract_read_capacity(table, table, declared)
+
+
+def extract_read_capacity(
+    table: Table, table_or_index: Mapping[str, Any], declared: Collection[str]
+) -> dict[str, Any]:
+    """Extract the declared read capacity settings of a table or index."""
+    unused = _UNUSED_CAPACITY_BY_MODE.get(get_path(table, "BillingModeSummary.BillingMode"))
+    return {
+        name: read(table_or_index)
+        for name, read in _READ_CAPACITY_READERS.items()
+        if name in declared and name != unused
+    }
+
+
+def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
+    """Index a list of objects by `field`, skipping elements that lack it."""
+    items = elements if isinstance(elements, list) else []
+    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}
+
+
+def complete_replica(reading: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
+    """Add a replica's other declared settings, reading them from the replica's region."""
+    region = replica["Region"]
+    declared = index_by("Region", reading.properties.get("Replicas")).get(region, {})
+    replica = _drop_undeclared_fields(replica, declared)
+    missing = declared.keys() - replica.keys()
+    indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
+    if not (
+        indexes
+        or missing
+        & {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
+    ):
+        return dict(replica)
+    regional_table = table if region == reading.region else _describe_table(reading, region)
+    result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in missing}
+    result |= extract_read_capacity(regional_table, regional_table, missing)
+    if "ResourcePolicy" in missing:
+        result["ResourcePolicy"] = read_resource_policy(reading, regional_table.get("TableArn", ""), region)
+    if "ReplicaStreamSpecification" in missing:
+        stream = declared["ReplicaStreamSpecification"]
+        result["ReplicaStreamSpecification"] = read_stream_settings(reading, regional_table, stream, region)
+    if indexes:
+        already_read = index_by("IndexName", replica.get("GlobalSecondaryIndexes"))
+        result["GlobalSecondaryIndexes"] = (
+            _read_replica_indexes(reading, regional_table, region, indexes, already_read) or ABSENT
+        )
+    return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
+
+
+def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+    settings = {
+        name: {key: value for key, value in replica[name].items() if key != inner}
+        for name, inner in _UNCAPTURED_FIELDS.items()
+        if name in replica and inner not in declared.get(name, {})
+    }
+    return {**replica, **settings}
+
+
+def _describe_table(reading: ResourceRead, region: str) -> Table:
+    response = reading.call(
+        "DescribeTable", {"TableName": reading.id}, not_configured_codes=NOT_FOUND_CODES, region=region
+    )
+    if response is ABSENT:
+        raise InconsistentNotFoundError("dynamodb:DescribeTable", NOT_FOUND_CODES[0])
+    result: Table = response.get("Table", {})
+    return result
+
+
+def read_stream_settings(
+    reading: ResourceRead, table: Table, declared: Collection[str], region: str
+) -> dict[str, Any]:
+    """Read the resource policy and tags of a table's stream, if declared."""
+    arn = table.get("LatestStreamArn", "")
+    return {name: read(reading, arn, region) for name, read in _STREAM_READERS.items() if name in declared}
+
+
+def read_resource_policy(reading: ResourceRead, arn: str, region: str) -> Any:
+    """Read a table's or stream's policy with GetResourcePolicy. Return None if it has none."""
+    if not arn:
+        return None
+    absent = (*NOT_FOUND_CODES, "PolicyNotFoundException")
+    response = reading.call(
+        "GetResourcePolicy", {"ResourceArn": arn}, not_configured_codes=absent, region=region
+    )
+    text = get_path(response, "Policy")
+    return None if text is ABSENT else convert_resource_policy(text)
+
+
+def _read_stream_tags(reading: ResourceRead, arn: str, region: str) -> Any:
+    if not arn:
+        return None
+    request = {"ResourceArn": arn}
+    tags = reading.call(
+        "ListTagsOfResource",
+        request,
+        not_configured_codes=NOT_FOUND_CODES,
+        paginate_path="Tags",
+        region=region,
+    )
+    return None if tags is ABSENT else tag_list(tags)
+
+
+_STREAM_READERS: Final = {"ResourcePolicy": read_resource_policy, "Tags": _read_stream_tags}
+
+
+def read_index_insights(reading: ResourceRead, index: str, region: str) -> dict[str, Any]:
+    """Read an index's ContributorInsightsSpecification with DescribeContributorInsights."""
+    request = {"TableName": reading.id, "IndexName": index}
+    response = reading.call(
+        "DescribeContributorInsights", request, not_configured_codes=NOT_FOUND_CODES, region=region
+    )
+    result = ABSENT if response is ABSENT else convert_insights(response)
+    return {INSIGHTS: None if result is ABSENT else result}
+
+
+def _read_replica_indexes(
+    reading: ResourceRead,
+    regional_table: Table,
+    region: str,
+    declared: Mapping[str, Mapping[str, Any]],
+    already_read: Mapping[str, Mapping[str, Any]],
+) -> list[dict[str, Any]]:
+    """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
+    captured = reading.record.observed is not None
+    live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
+    completed = []
+    for name in (
+        already_read if captured and already_read else [name for name in declared if name in live_indexes]
+    ):
+        missing = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
+        # Read capacity in the stack's region has already been read.
+        extra = (
+            extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
+            if region != reading.region
+            else {}
+        )
+        if INSIGHTS in missing:
+            extra |= read_index_insights(reading, name, region)
+        if extra or name in already_read or not captured:
+            completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
+    return completed

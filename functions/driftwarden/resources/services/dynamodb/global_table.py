@@ -1,0 +1,328 @@
+"""DynamoDB global tables."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.dynamodb import changes, replicas
+from driftwarden.resources.services.dynamodb.declared import (
+    complete_replica,
+    convert_insights,
+    extract_read_capacity,
+    extract_table_settings,
+    index_by,
+)
+from driftwarden.resources.services.dynamodb.replicas import build_replica_arn
+from driftwarden.resources.services.dynamodb.settings import (
+    NOT_CONFIGURED,
+    NOT_FOUND_CODES,
+    convert_encryption,
+    convert_kinesis_destinations,
+    convert_recovery,
+    convert_stream,
+    convert_ttl,
+    key_and_projection,
+    warm_throughput,
+)
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_NO_SCALING = ("ObjectNotFoundException",)
+
+_pick_target_tracking = pick("DisableScaleIn", "ScaleInCooldown", "ScaleOutCooldown", "TargetValue")
+
+
+def _read(reading: ResourceRead) -> Mapping[str, Any]:
+    """Read the table and each replica in its own region.
+
+    This needs a custom reader because CloudFormation splits DynamoDB and Application Auto Scaling settings
+    across the table, its indexes and its replicas.
+    """
+    table = get_path(reading.call("DescribeTable", {"TableName": reading.id}), "Table")
+    if table is ABSENT:
+        raise EmptyResponseError("dynamodb:DescribeTable", "Table")
+    provisioned = get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED"
+    replicas = _read_replicas(reading, table, provisioned)
+    properties = {
+        **pick("TableName", "KeySchema", "AttributeDefinitions")(table),
+        # Templates declare it per replica.
+        **(pick("DeletionProtectionEnabled")(table) if reading.record.observed is not None else {}),
+        "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
+        "BillingMode": get_path(table, "BillingModeSummary.BillingMode"),
+        "TableClass": get_path(table, "TableClassSummary.TableClass"),
+        "StreamSpecification": convert_stream(table.get("StreamSpecification", {})),
+        "SSESpecification": _convert_encryption(table),
+        "TimeToLiveSpecification": _read_setting(
+            reading, "DescribeTimeToLive", "TimeToLiveDescription", convert_ttl, reading.region
+        ),
+        "WriteOnDemandThroughputSettings": pick("MaxWriteRequestUnits")(table.get("OnDemandThroughput", {})),
+        "WriteProvisionedThroughputSettings": _read_capacity(reading, table, "Write") if provisioned else {},
+        "GlobalSecondaryIndexes": [
+            _read_index(reading, table, index, provisioned)
+            for index in table.get("GlobalSecondaryIndexes", ())
+        ]
+        or ABSENT,
+        "Replicas": replicas,
+    }
+    return _drop_absent(properties) | extract_table_settings(table, reading.properties)
+
+
+def _drop_absent(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not ABSENT}
+
+
+def _convert_encryption(table: Mapping[str, Any]) -> Any:
+    """Convert table-level encryption. The KMS key is a replica property."""
+    result = convert_encryption(table.get("SSEDescription", {}))
+    return result if result is ABSENT else pick("SSEEnabled", "SSEType")(result)
+
+
+def _read_index(
+    reading: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any], provisioned: bool
+) -> dict[str, Any]:
+    declared = index_by("IndexName", reading.properties.get("GlobalSecondaryIndexes"))
+    return {
+        **extract_read_capacity(table, index, declared.get(index.get("IndexName", ""), {})),
+        **key_and_projection(index),
+        **_wrap_non_empty("WarmThroughput", warm_throughput(index.get("WarmThroughput", {}))),
+        **_read_throughput(reading, index, "Write", provisioned),
+    }
+
+
+def _read_throughput(
+    reading: ResourceRead, index: Mapping[str, Any], direction: str, provisioned: bool
+) -> dict[str, Any]:
+    """Read an index's "Read" or "Write" capacity for the current billing mode."""
+    if provisioned:
+        capacity = _read_capacity(reading, index, direction)
+        return _wrap_non_empty(f"{direction}ProvisionedThroughputSettings", capacity)
+    units = pick(f"Max{direction}RequestUnits")(index.get("OnDemandThroughput", {}))
+    return _wrap_non_empty(f"{direction}OnDemandThroughputSettings", units)
+
+
+def _wrap_non_empty(name: str, value: Any) -> dict[str, Any]:
+    return {name: value} if value else {}
+
+
+def _read_capacity(
+    reading: ResourceRead, table_or_index: Mapping[str, Any], direction: str
+) -> dict[str, Any]:
+    """Read auto scaling settings, or the current provisioned units if there are none."""
+    units: dict[str, Any] = pick(f"{direction}CapacityUnits")(table_or_index.get("ProvisionedThroughput", {}))
+    return (
+        _read_auto_scaling(reading, direction, table_or_index.get("IndexName", ""), reading.region) or units
+    )
+
+
+def _read_auto_scaling(reading: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
+    resource = f"table/{reading.id}/index/{index}" if index else f"table/{reading.id}"
+    dimension = {
+        "ServiceNamespace": "dynamodb",
+        "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{direction}CapacityUnits",
+    }
+    targets = reading.call(
+        "DescribeScalableTargets",
+        {**dimension, "ResourceIds": [resource]},
+        not_configured_codes=_NO_SCALING,
+        region=region,
+    )
+    limits = pick("MinCapacity", "MaxCapacity")(_get_or_empty(targets, "ScalableTargets.0"))
+    if "MinCapacity" not in limits or "MaxCapacity" not in limits:
+        return {}
+    policies = reading.call(
+        "DescribeScalingPolicies",
+        {**dimension, "ResourceId": resource},
+        not_configured_codes=_NO_SCALING,
+        region=region,
+    )
+    tracking = _pick_target_tracking(_find_target_tracking(_get_or_empty(policies, "ScalingPolicies")))
+    if "TargetValue" not in tracking:
+        return {}
+    settings = {**limits, "TargetTrackingScalingPolicyConfiguration": tracking}
+    return {f"{direction}CapacityAutoScalingSettings": settings}
+
+
+def _get_or_empty(response: Any, path: str) -> Any:
+    result = get_path(response, path)
+    return {} if result is ABSENT else result
+
+
+def _find_target_tracking(policies: Any) -> Mapping[str, Any]:
+    tracking = (p for p in policies if p.get("PolicyType") == "TargetTrackingScaling")
+    first: Mapping[str, Any] = next(tracking, {})
+    result: Mapping[str, Any] = first.get("TargetTrackingScalingPolicyConfiguration", {})
+    return result
+
+
+def _read_replicas(
+    reading: ResourceRead, table: Mapping[str, Any], provisioned: bool
+) -> list[dict[str, Any]]:
+    """Read all replicas. Add the local one if AWS omits it, unless a capture would omit it too."""
+    responses = list(table.get("Replicas") or ())
+    include_local = not responses or reading.record.observed is None
+    if include_local and all(response.get("RegionName") != reading.region for response in responses):
+        responses.append({"RegionName": reading.region})
+    replicas = [_read_replica(reading, table, r, provisioned) for r in responses if r.get("RegionName")]
+    local = next((r for r in replicas if r["Region"] == reading.region), {})
+    local.update(_read_local_capacity(reading, table, provisioned))
+    return [complete_replica(reading, table, replica) for replica in replicas]
+
+
+def _read_local_capacity(
+    reading: ResourceRead, table: Mapping[str, Any], provisioned: bool
+) -> dict[str, Any]:
+    """Read the capacity settings that DescribeTable returns only for the stack's region."""
+    indexes = []
+    for index in table.get("GlobalSecondaryIndexes", ()):
+        if result := _read_throughput(reading, index, "Read", provisioned):
+            indexes.append({**pick("IndexName")(index), **result})
+    units = pick("MaxReadRequestUnits")(table.get("OnDemandThroughput", {}))
+    return {
+        **_wrap_non_empty("ReadOnDemandThroughputSettings", units),
+        **_wrap_non_empty("GlobalSecondaryIndexes", indexes),
+    }
+
+
+def _read_replica(
+    reading: ResourceRead, table: Mapping[str, Any], response: Mapping[str, Any], provisioned: bool
+) -> dict[str, Any]:
+    region = response["RegionName"]
+    backups = "ContinuousBackupsDescription.PointInTimeRecoveryDescription"
+    replica = {
+        "Region": region,
+        "KMSMasterKeyId": response.get("KMSMasterKeyId", ABSENT),
+        "ContributorInsightsSpecification": _read_setting(
+            reading, "DescribeContributorInsights", "", convert_insights, region
+        ),
+        "PointInTimeRecoverySpecification": _read_setting(
+            reading, "DescribeContinuousBackups", backups, convert_recovery, region
+        ),
+        "KinesisStreamSpecification": _read_setting(
+            reading,
+            "DescribeKinesisStreamingDestination",
+            "KinesisDataStreamDestinations",
+            convert_kinesis_destinations,
+            region,
+        ),
+        "Tags": _read_tags(reading, table, region),
+    }
+    scaling = _read_auto_scaling(reading, "Read", "", region) if provisioned else {}
+    return {**_drop_absent(replica), **_wrap_non_empty("ReadProvisionedThroughputSettings", scaling)}
+
+
+def _read_setting(
+    reading: ResourceRead, operation: str, path: str, convert: Callable[[Any], Any], region: str
+) -> Any:
+    response = reading.call(
+        operation, {"TableName": reading.id}, not_configured_codes=NOT_CONFIGURED, region=region
+    )
+    result = get_path(response, path)
+    return ABSENT if result is ABSENT else convert(result)
+
+
+def _read_tags(reading: ResourceRead, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
+    """Read a replica's tags. Not-found errors are tolerated only outside the stack's region."""
+    arn = build_replica_arn(table, region)
+    if not arn:
+        return []
+    tags = reading.call(
+        "ListTagsOfResource",
+        {"ResourceArn": arn},
+        not_configured_codes=() if region == reading.region else NOT_CONFIGURED,
+        paginate_path="Tags",
+        region=region,
+    )
+    result: list[dict[str, str]] = [] if tags is ABSENT else tag_list(tags)
+    return result
+
+
+_REPLICAS = CustomWrite(
+    replicas.update_replicas,
+    (
+        "TagResource",
+        "UntagResource",
+        "UpdateContinuousBackups",
+        "EnableKinesisStreamingDestination",
+        "UpdateKinesisStreamingDestination",
+        "DisableKinesisStreamingDestination",
+        "UpdateContributorInsights",
+    ),
+    can_unset=False,
+)
+
+GLOBAL_TABLE = ResourceType(
+    name="AWS::DynamoDB::GlobalTable",
+    service="dynamodb",
+    not_found_codes=NOT_FOUND_CODES,
+    extra_read_calls=(
+        Call("DescribeTable"),
+        Call("DescribeTimeToLive"),
+        Call("DescribeContributorInsights"),
+        Call("DescribeContinuousBackups"),
+        Call("DescribeKinesisStreamingDestination"),
+        Call("GetResourcePolicy"),
+        Call("ListTagsOfResource", paginate=True),
+        Call("DescribeScalableTargets", service="application-autoscaling"),
+        Call("DescribeScalingPolicies", service="application-autoscaling"),
+    ),
+    custom_reader=_read,
+    retryable_codes=("LimitExceededException",),
+    properties={
+        "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), evidence=TERRAFORM),
+        "BillingMode": Prop(
+            write=changes.SETTINGS,
+            warn="the billing mode can be switched only once a day",
+            refuse=RevertWarning("every replica would need capacity settings", becomes("PROVISIONED")),
+        ),
+        "DeletionProtectionEnabled": Prop(
+            write=changes.PROTECTION,
+            unset=False,
+            warn=RevertWarning("deletion protection is disabled", becomes(False)),
+        ),
+        "GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "LocalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "Replicas": Prop(
+            kind=KeyedList(("Region",)),
+            write=_REPLICAS,
+            refuse=RevertWarning(
+                "an extra replica would be deleted with its data, and a missing one requires a deploy",
+                replicas.changes_regions,
+            ),
+            evidence=TERRAFORM,
+        ),
+        "Replicas.*.GlobalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
+        "StreamSpecification": Prop(
+            write=changes.STREAM,
+            warn="the stream is closed; consumers must switch to the new stream ARN",
+        ),
+        "TableClass": Prop(write=changes.SETTINGS, unset="STANDARD"),
+        "TableType": Prop(unreadable_reason="no API returns it", evidence=NOT_IN_RESPONSE),
+        "TimeToLiveSpecification": Prop(
+            write=changes.TTL,
+            warn=RevertWarning(
+                "expired items are deleted",
+                changes.enables_ttl,
+            ),
+        ),
+        "TimeToLiveSpecification.AttributeName": Prop(
+            refuse=RevertWarning(
+                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
+                changes.changes_ttl_attribute,
+            )
+        ),
+        "WriteOnDemandThroughputSettings": Prop(
+            write=changes.SETTINGS,
+            request_path="OnDemandThroughput",
+            serialize=changes.build_limits_serializer("MaxWriteRequestUnits"),
+            unset={},
+        ),
+    },
+    writes=(changes.PROTECTION, changes.SETTINGS, changes.STREAM, changes.TTL, _REPLICAS),
+)

@@ -1,0 +1,91 @@
+"""Updates of global table replicas."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateNotSupported
+from driftwarden.resources.services.dynamodb import changes
+from driftwarden.resources.spec.converters import tag_list, tag_map
+from driftwarden.resources.spec.protocols import ResourceUpdate
+
+_REGION_IN_ARN: Final = 3
+
+
+def build_replica_arn(table: Mapping[str, Any], region: str) -> str:
+    """Return the table's ARN with its region replaced, or "" if it has no ARN."""
+    arn = table.get("TableArn", "").split(":")
+    if len(arn) <= _REGION_IN_ARN:
+        return ""
+    arn[_REGION_IN_ARN] = region
+    return ":".join(arn)
+
+
+_REPLICA_SETTINGS: Final = frozenset(
+    {
+        "Tags",
+        "PointInTimeRecoverySpecification",
+        "KinesisStreamSpecification",
+        "ContributorInsightsSpecification",
+    }
+)
+
+
+def update_replicas(update: ResourceUpdate) -> None:
+    """Check that every replica can be reverted, then update each in its own region."""
+    desired, live = (
+        _index_by_region(properties.get("Replicas")) for properties in (update.desired, update.live)
+    )
+    if desired.keys() != live.keys():
+        raise UpdateNotSupported("creating or deleting replicas requires a deploy")
+    differing = {region: _find_changed_keys(desired[region], live[region]) for region in desired}
+    immutable = sorted(set().union(*differing.values()) - _REPLICA_SETTINGS)
+    if immutable:
+        raise UpdateNotSupported(f"{', '.join(immutable)} of a replica cannot be updated in place")
+    for region, names in differing.items():
+        _update_replica(update, region, names, desired[region], live[region])
+
+
+def _index_by_region(replicas: Any) -> dict[str, Mapping[str, Any]]:
+    return {replica["Region"]: replica for replica in replicas} if isinstance(replicas, list) else {}
+
+
+def _find_changed_keys(desired: Mapping[str, Any], live: Mapping[str, Any]) -> set[str]:
+    return {name for name in {*desired, *live} if desired.get(name) != live.get(name)}
+
+
+def _update_replica(
+    update: ResourceUpdate, region: str, names: set[str], desired: Mapping[str, Any], live: Mapping[str, Any]
+) -> None:
+    if "Tags" in names:
+        _tag_replica(update, region, tag_map(desired.get("Tags", [])), tag_map(live.get("Tags", [])))
+    if "PointInTimeRecoverySpecification" in names:
+        specification = changes.serialize_recovery(desired.get("PointInTimeRecoverySpecification", {}))
+        request = {"TableName": update.id, "PointInTimeRecoverySpecification": specification}
+        update.call("UpdateContinuousBackups", request, region=region)
+    if "KinesisStreamSpecification" in names:
+        target, current = (side.get("KinesisStreamSpecification", {}) for side in (desired, live))
+        changes.update_kinesis_destination(update, target, current, region)
+    if "ContributorInsightsSpecification" in names:
+        changes.update_contributor_insights(
+            update, desired.get("ContributorInsightsSpecification", {}), region
+        )
+
+
+def _tag_replica(
+    update: ResourceUpdate, region: str, desired: Mapping[str, str], live: Mapping[str, str]
+) -> None:
+    table = update.call_read("DescribeTable", {"TableName": update.id})["Table"]
+    arn = {"ResourceArn": build_replica_arn(table, region)}
+    extra = sorted(live.keys() - desired.keys())
+    to_set = {key: value for key, value in desired.items() if live.get(key) != value}
+    if extra:
+        update.call("UntagResource", {**arn, "TagKeys": extra}, region=region)
+    if to_set:
+        update.call("TagResource", {**arn, "Tags": tag_list(to_set)}, region=region)
+
+
+def changes_regions(desired: Any, live: Any) -> bool:
+    """Return whether the desired and live replicas are in different sets of regions."""
+    return _index_by_region(desired).keys() != _index_by_region(live).keys()

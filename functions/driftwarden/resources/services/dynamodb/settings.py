@@ -1,0 +1,71 @@
+"""Error codes and converters shared by tables and global tables."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import json_document, pick
+
+NOT_FOUND_CODES = ("ResourceNotFoundException",)
+NOT_CONFIGURED = ("ResourceNotFoundException", "TableNotFoundException")
+
+warm_throughput = pick("ReadUnitsPerSecond", "WriteUnitsPerSecond")
+key_and_projection = pick("IndexName", "KeySchema", "Projection")
+vector_index = pick(
+    "Dimensions", "DistanceFunction", "IndexName", "Projection", "SearchSchema", "VectorAttribute"
+)
+
+
+def convert_resource_policy(text: str) -> dict[str, Any]:
+    """Convert GetResourcePolicy's JSON string to the ResourcePolicy property."""
+    return {"PolicyDocument": json_document(text)}
+
+
+def convert_contributor_insights(response: Mapping[str, Any]) -> Any:
+    """Convert a DescribeContributorInsights response; ABSENT unless ENABLED or DISABLED."""
+    status = response.get("ContributorInsightsStatus")
+    if status == "ENABLED":
+        return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(response)}
+    return {"Enabled": False} if status == "DISABLED" else ABSENT
+
+
+def convert_stream(response: Mapping[str, Any]) -> Any:
+    """Convert DescribeTable's `StreamSpecification`; ABSENT if the stream is disabled."""
+    if not (response.get("StreamEnabled") and response.get("StreamViewType")):
+        return ABSENT
+    return pick("StreamEnabled", "StreamViewType")(response)
+
+
+def convert_encryption(response: Mapping[str, Any]) -> Any:
+    """Convert DescribeTable's `SSEDescription`; ABSENT with the AWS owned key or during a key change."""
+    if response.get("Status") != "ENABLED":
+        return ABSENT
+    return {"SSEEnabled": True, **pick("SSEType", KMSMasterKeyId="KMSMasterKeyArn")(response)}
+
+
+def convert_recovery(response: Mapping[str, Any]) -> Any:
+    """Convert `PointInTimeRecoveryDescription`, including the period only if recovery is enabled."""
+    status = response.get("PointInTimeRecoveryStatus")
+    if status is None:
+        return ABSENT
+    if status != "ENABLED":
+        return {"PointInTimeRecoveryEnabled": False}
+    return {"PointInTimeRecoveryEnabled": True, **pick("RecoveryPeriodInDays")(response)}
+
+
+def convert_ttl(response: Mapping[str, Any]) -> Any:
+    """Convert `TimeToLiveDescription`; ABSENT unless its status is ENABLED."""
+    if response.get("TimeToLiveStatus") != "ENABLED" or not response.get("AttributeName"):
+        return ABSENT
+    return {"Enabled": True, "AttributeName": response["AttributeName"]}
+
+
+def convert_kinesis_destinations(destinations: list[Mapping[str, Any]]) -> Any:
+    """Convert the first active or enabling Kinesis streaming destination; ABSENT if there is none."""
+    active = (d for d in destinations if d.get("DestinationStatus") in {"ACTIVE", "ENABLING"})
+    first = next(active, {})
+    return (
+        pick("StreamArn", "ApproximateCreationDateTimePrecision")(first) if "StreamArn" in first else ABSENT
+    )

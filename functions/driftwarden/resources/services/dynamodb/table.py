@@ -1,0 +1,338 @@
+"""Single-region DynamoDB tables."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.services.dynamodb import capacity, changes
+from driftwarden.resources.services.dynamodb.declared import (
+    INSIGHTS,
+    read_index_insights,
+    read_stream_settings,
+)
+from driftwarden.resources.services.dynamodb.settings import (
+    NOT_CONFIGURED,
+    NOT_FOUND_CODES,
+    convert_contributor_insights,
+    convert_encryption,
+    convert_kinesis_destinations,
+    convert_recovery,
+    convert_resource_policy,
+    convert_stream,
+    convert_ttl,
+    key_and_projection,
+    vector_index,
+    warm_throughput,
+)
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import collect_identifiers
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases
+
+_provisioned = pick("ReadCapacityUnits", "WriteCapacityUnits")
+_on_demand = pick("MaxReadRequestUnits", "MaxWriteRequestUnits")
+
+_THROUGHPUTS: Final = {
+    "ProvisionedThroughput": _provisioned,
+    "OnDemandThroughput": _on_demand,
+    "WarmThroughput": warm_throughput,
+}
+
+
+def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
+    """Return whether a throughput is declared. AWS sets undeclared ones itself, so they are not read."""
+    value = declared.get(throughput)
+    if throughput == "WarmThroughput":
+        units = value.values() if isinstance(value, Mapping) else ()
+        return any(isinstance(unit, int | float) and not isinstance(unit, bool) for unit in units)
+    return value is not None
+
+
+def _read_global_indexes(reading: ResourceRead) -> Any:
+    declared = {
+        index.get("IndexName"): index for index in reading.properties.get("GlobalSecondaryIndexes") or ()
+    }
+    indexes = [
+        _read_global_index(reading, index, declared.get(index.get("IndexName"), {}))
+        for index in reading.get("main.GlobalSecondaryIndexes", [])
+    ]
+    return indexes or ABSENT
+
+
+def _read_global_index(
+    reading: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    index: dict[str, Any] = key_and_projection(response)
+    for name, units in _THROUGHPUTS.items():
+        if response.get(name) and (not reading.properties or _declares_throughput(declared, name)):
+            index[name] = units(response[name])
+    requested = INSIGHTS in declared
+    return index | (read_index_insights(reading, response["IndexName"], reading.region) if requested else {})
+
+
+def _read_stream(reading: ResourceRead) -> Any:
+    """Read the stream, including the policy and tags that cdkd does not capture."""
+    live = convert_stream(reading.get("main.StreamSpecification", {}))
+    if live is ABSENT:
+        return live
+    declared = reading.get("props.StreamSpecification", {})
+    return {**live, **read_stream_settings(reading, reading.get("main"), declared, reading.region)}
+
+
+def _read_warm_throughput(reading: ResourceRead) -> Any:
+    if reading.properties and not _declares_throughput(reading.properties, "WarmThroughput"):
+        return ABSENT
+    response = reading.get("main.WarmThroughput")
+    return ABSENT if response is ABSENT else warm_throughput(response)
+
+
+def _update_kinesis_destination(update: ResourceUpdate) -> None:
+    desired, live = (
+        properties.get("KinesisStreamSpecification") or {} for properties in (update.desired, update.live)
+    )
+    changes.update_kinesis_destination(update, desired, live)
+
+
+def _update_contributor_insights(update: ResourceUpdate) -> None:
+    changes.update_contributor_insights(update, update.desired.get("ContributorInsightsSpecification") or {})
+
+
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.TableArn}"})
+_BILLING_MODE = CustomWrite(capacity.update_billing_mode, ("UpdateTable",), can_unset=False)
+_RECOVERY = Write("UpdateContinuousBackups", {"TableName": "{id}"})
+_RESOURCE_POLICY = Write("PutResourcePolicy", {"ResourceArn": "{main.TableArn}"})
+_DELETE_RESOURCE_POLICY = Write("DeleteResourcePolicy", {"ResourceArn": "{main.TableArn}"})
+_KINESIS_DESTINATION = CustomWrite(
+    _update_kinesis_destination,
+    (
+        "EnableKinesisStreamingDestination",
+        "UpdateKinesisStreamingDestination",
+        "DisableKinesisStreamingDestination",
+    ),
+)
+_CONTRIBUTOR_INSIGHTS = CustomWrite(_update_contributor_insights, ("UpdateContributorInsights",))
+_INDEX = CustomWrite(capacity.update_indexes, ("UpdateTable", "UpdateContributorInsights"))
+_PROVISION = CustomWrite(capacity.update_throughput, ("UpdateTable",), can_unset=False)
+
+
+def _is_table(record: ResourceState, resource: str) -> bool:
+    """Match `table/{name}` and `table/{name}/index/{index}`."""
+    kind, _, rest = resource.partition("/")
+    return kind == "table" and rest.split("/")[0] in collect_identifiers(record, "TableName")
+
+
+def _build_autoscaled_prop(level: str, kind: str) -> Prop:
+    return Prop(autoscaled_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
+
+
+TABLE = ResourceType(
+    name="AWS::DynamoDB::Table",
+    service="dynamodb",
+    not_found_codes=NOT_FOUND_CODES,
+    calls=(
+        Call("DescribeTable", {"TableName": "{id}"}, result_path="Table"),
+        Call(
+            "ListTagsOfResource",
+            {"ResourceArn": "{main.TableArn}"},
+            result_path="Tags",
+            result_key="tags",
+            paginate=True,
+        ),
+        Call(
+            "DescribeContinuousBackups",
+            {"TableName": "{id}"},
+            result_path="ContinuousBackupsDescription.PointInTimeRecoveryDescription",
+            result_key="recovery",
+            not_configured_codes=NOT_CONFIGURED,
+        ),
+        Call(
+            "DescribeTimeToLive",
+            {"TableName": "{id}"},
+            result_path="TimeToLiveDescription",
+            result_key="expiry",
+            not_configured_codes=NOT_CONFIGURED,
+        ),
+        Call(
+            "GetResourcePolicy",
+            {"ResourceArn": "{main.TableArn}"},
+            result_path="Policy",
+            result_key="policy",
+            not_configured_codes=(*NOT_CONFIGURED, "PolicyNotFoundException"),
+        ),
+        Call(
+            "DescribeKinesisStreamingDestination",
+            {"TableName": "{id}"},
+            result_path="KinesisDataStreamDestinations",
+            result_key="streams",
+            not_configured_codes=NOT_CONFIGURED,
+        ),
+        Call(
+            "DescribeContributorInsights",
+            {"TableName": "{id}"},
+            result_key="insights",
+            not_configured_codes=NOT_CONFIGURED,
+        ),
+    ),
+    update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
+    batches=(build_tag_batch("ListTagsOfResource", build_arn_template("dynamodb", "table/{id}")),),
+    retryable_codes=("LimitExceededException",),
+    properties={
+        "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
+        "BillingMode": Prop(
+            response_path="BillingModeSummary.BillingMode",
+            default="PROVISIONED",
+            write=_BILLING_MODE,
+            warn="the billing mode can be switched only once a day",
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "ContributorInsightsSpecification": Prop(
+            convert_contributor_insights, response_path="insights", write=_CONTRIBUTOR_INSIGHTS
+        ),
+        "DeletionProtectionEnabled": Prop(
+            write=changes.PROTECTION,
+            unset=False,
+            warn=RevertWarning("deletion protection is disabled", becomes(False)),
+        ),
+        "GlobalSecondaryIndexes": Prop(
+            read=_read_global_indexes,
+            kind=KeyedList(("IndexName",)),
+            write=_INDEX,
+            warn=RevertWarning(
+                "indexes not in the baseline are deleted; queries on them fail",
+                capacity.deletes_index,
+                loses_data=True,
+            ),
+            refuse=RevertWarning(
+                "the keys and projection of an index can only be set at creation", capacity.changes_index_keys
+            ),
+            evidence=TERRAFORM,
+        ),
+        "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
+            "index", "Read"
+        ),
+        "GlobalSecondaryIndexes.*.ProvisionedThroughput.WriteCapacityUnits": _build_autoscaled_prop(
+            "index", "Write"
+        ),
+        "KeySchema": Prop(),
+        "KinesisStreamSpecification": Prop(
+            convert_kinesis_destinations,
+            response_path="streams",
+            write=_KINESIS_DESTINATION,
+            warn="the Kinesis streaming destination is replaced or removed",
+        ),
+        "LocalSecondaryIndexes": Prop(
+            non_empty(map_items(key_and_projection)), kind=KeyedList(("IndexName",)), evidence=TERRAFORM
+        ),
+        "OnDemandThroughput": Prop(
+            non_empty(_on_demand),
+            write=changes.SETTINGS,
+            serialize=changes.build_limits_serializer("MaxReadRequestUnits", "MaxWriteRequestUnits"),
+            unset={},
+        ),
+        "PointInTimeRecoverySpecification": Prop(
+            convert_recovery,
+            response_path="recovery",
+            write=_RECOVERY,
+            serialize=changes.serialize_recovery,
+            unset={},
+        ),
+        "PointInTimeRecoverySpecification.PointInTimeRecoveryEnabled": Prop(
+            warn=RevertWarning(
+                "point-in-time recovery is disabled",
+                becomes(False, ABSENT),
+                loses_data=True,
+            )
+        ),
+        "PointInTimeRecoverySpecification.RecoveryPeriodInDays": Prop(
+            warn=RevertWarning("older restore points are lost", decreases, loses_data=True)
+        ),
+        "ProvisionedThroughput": Prop(_provisioned, write=(_BILLING_MODE, _PROVISION)),
+        "ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop("table", "Read"),
+        "ProvisionedThroughput.WriteCapacityUnits": _build_autoscaled_prop("table", "Write"),
+        "ResourcePolicy": Prop(
+            non_empty(convert_resource_policy),
+            response_path="policy",
+            never_defaulted=True,
+            write=_RESOURCE_POLICY,
+            remove=_DELETE_RESOURCE_POLICY,
+            request_path="Policy",
+            serialize=lambda value: json_document.write(value["PolicyDocument"]),
+            evidence=RECORDED,
+        ),
+        "SSESpecification": Prop(
+            convert_encryption,
+            response_path="SSEDescription",
+            write=changes.SETTINGS,
+            serialize=changes.serialize_encryption,
+            unset={},
+            warn="readers and writers need access to a different key",
+        ),
+        "StreamSpecification": Prop(
+            read=_read_stream,
+            never_defaulted=True,
+            write=changes.STREAM,
+            warn="the stream is closed; consumers must switch to the new stream ARN",
+            evidence=RECORDED,
+        ),
+        "StreamSpecification.ResourcePolicy": Prop(refuse="changing a stream's policy requires a deploy"),
+        "StreamSpecification.Tags": Prop(refuse="changing a stream's tags requires a deploy"),
+        "TableClass": Prop(
+            response_path="TableClassSummary.TableClass", write=changes.SETTINGS, unset="STANDARD"
+        ),
+        "TableName": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+        "TimeToLiveSpecification": Prop(
+            convert_ttl,
+            response_path="expiry",
+            default={"Enabled": False},
+            write=changes.TTL,
+            warn=RevertWarning(
+                "expired items are deleted",
+                changes.enables_ttl,
+            ),
+            evidence="Terraform's aws_dynamodb_table: ttl",
+        ),
+        "TimeToLiveSpecification.AttributeName": Prop(
+            refuse=RevertWarning(
+                "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
+                changes.changes_ttl_attribute,
+            )
+        ),
+        "VectorIndexes": Prop(non_empty(map_items(vector_index))),
+        "WarmThroughput": Prop(
+            read=_read_warm_throughput,
+            write=changes.SETTINGS,
+            serialize=as_is,
+            rewritten_reason="DynamoDB raises it as traffic grows",
+            evidence=UNDOCUMENTED,
+        ),
+        "WarmThroughput.ReadUnitsPerSecond": Prop(
+            refuse=RevertWarning("warm throughput can only rise", decreases)
+        ),
+        "WarmThroughput.WriteUnitsPerSecond": Prop(
+            refuse=RevertWarning("warm throughput can only rise", decreases)
+        ),
+    },
+    writes=(
+        _TAGS,
+        changes.PROTECTION,
+        _BILLING_MODE,
+        changes.SETTINGS,
+        changes.STREAM,
+        _RECOVERY,
+        changes.TTL,
+        _RESOURCE_POLICY,
+        _DELETE_RESOURCE_POLICY,
+        _KINESIS_DESTINATION,
+        _CONTRIBUTOR_INSIGHTS,
+        _INDEX,
+        _PROVISION,
+    ),
+)

@@ -1,0 +1,52 @@
+"""Elastic IP addresses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+
+
+def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the instances that the stack's EIPAssociations attach the address to."""
+    names = {record.physical_id, *record.physical_id.split("|"), record.attributes.get("AllocationId")}
+    for other in stack.of_type("AWS::EC2::EIPAssociation"):
+        if names & {other.properties.get("EIP"), other.properties.get("AllocationId")} - {None}:
+            yield other.properties.get("InstanceId")
+
+
+_TAGS: Final = replace(TAGS, params={"Resources": ["{id.1}"]})
+_ASSOCIATE: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"})
+_DISASSOCIATE: Final = Write("DisassociateAddress", {"AssociationId": "{main.AssociationId}"})
+
+ADDRESS = ResourceType(
+    name="AWS::EC2::EIP",
+    service="ec2",
+    # `{public ip}|{allocation id}`, as cdkd records it.
+    id_parts=2,
+    not_found_codes=("InvalidAllocationID.NotFound",),
+    calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, result_path="Addresses.0"),),
+    batches=(build_id_batch("DescribeAddresses", "Addresses", "AllocationId", "allocation-id", "{id.1}"),),
+    properties={
+        "Domain": Prop(),
+        "InstanceId": Prop(
+            write=_ASSOCIATE,
+            remove=_DISASSOCIATE,
+            owned_by=_find_associated_instances,
+            warn="traffic to the address is redirected or dropped",
+        ),
+        "NetworkBorderGroup": Prop(),
+        "PublicIpv4Pool": Prop(),
+        "Tags": Prop(tag_list, write=_TAGS),
+    },
+    writes=(_DISASSOCIATE, _ASSOCIATE, _TAGS),
+)
+
+TYPES = (ADDRESS,)

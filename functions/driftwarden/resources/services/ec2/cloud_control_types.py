@@ -1,0 +1,96 @@
+"""Amazon EC2: fleets, templates and the other types that Cloud Control reads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+EC2_FLEET = ResourceType(
+    name="AWS::EC2::EC2Fleet",
+    properties={
+        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.Ipv6Addresses": Prop(
+            kind=ComparisonKind.SET, evidence=UNDOCUMENTED
+        ),
+        "LaunchTemplateConfigs.*.Overrides.*.NetworkInterfaces.*.PrivateIpAddresses": Prop(
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
+        ),
+    },
+)
+
+
+LAUNCH_TEMPLATE = ResourceType(
+    name="AWS::EC2::LaunchTemplate",
+    properties={
+        "LaunchTemplateData.LicenseSpecifications": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv4Prefixes": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Addresses": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.NetworkInterfaces.*.Ipv6Prefixes": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LaunchTemplateData.NetworkInterfaces.*.PrivateIpAddresses": Prop(
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
+        ),
+        "LaunchTemplateData.UserData": Prop(
+            never_defaulted=True, evidence="RequestLaunchTemplateData reference"
+        ),
+    },
+)
+
+
+def _build_gp3_default(default: int) -> Callable[[Mapping[str, Any]], Any]:
+    """Build a default that applies only to gp3 volumes. Other types derive or require the value."""
+    return lambda volume: default if volume.get("VolumeType") == "gp3" else ABSENT
+
+
+VOLUME = ResourceType(
+    name="AWS::EC2::Volume",
+    properties={
+        "Iops": Prop(default=_build_gp3_default(3000), evidence="CreateVolumeRequest reference"),
+        "Throughput": Prop(
+            default=_build_gp3_default(125), evidence="Amazon EBS User Guide, General Purpose SSD volumes"
+        ),
+    },
+)
+
+
+VPN_CONNECTION = ResourceType(
+    name="AWS::EC2::VPNConnection",
+    properties={
+        "VpnTunnelOptionsSpecifications": Prop(
+            kind=ComparisonKind.AT_LEAST, initial_value=UNKNOWN, evidence=RECORDED
+        )
+    },
+)
+
+
+VPC_ENDPOINT = ResourceType(
+    name="AWS::EC2::VPCEndpoint",
+    properties={
+        "PolicyDocument": Prop(
+            initial_value={
+                "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]
+            },
+            evidence="Gateway endpoints, default endpoint policy",
+        )
+    },
+)
+
+
+TYPES = (
+    EC2_FLEET,
+    LAUNCH_TEMPLATE,
+    VOLUME,
+    VPC_ENDPOINT,
+    VPN_CONNECTION,
+)

@@ -1,0 +1,126 @@
+"""Internet and NAT gateways."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_INTERNET_GATEWAY_NOT_FOUND_CODES = ("InvalidInternetGatewayID.NotFound",)
+_INTERNET_GATEWAYS = build_id_batch(
+    "DescribeInternetGateways", "InternetGateways", "InternetGatewayId", "internet-gateway-id", "{id.0}"
+)
+
+INTERNET_GATEWAY = ResourceType(
+    name="AWS::EC2::InternetGateway",
+    service="ec2",
+    not_found_codes=_INTERNET_GATEWAY_NOT_FOUND_CODES,
+    calls=(
+        Call("DescribeInternetGateways", {"InternetGatewayIds": ["{id}"]}, result_path="InternetGateways.0"),
+    ),
+    batches=(_INTERNET_GATEWAYS,),
+    properties={"Tags": Prop(tag_list, write=TAGS)},
+    writes=(TAGS,),
+)
+
+VPC_GATEWAY_ATTACHMENT = ResourceType(
+    name="AWS::EC2::VPCGatewayAttachment",
+    service="ec2",
+    id_parts=2,
+    not_found_codes=_INTERNET_GATEWAY_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "DescribeInternetGateways",
+            {"InternetGatewayIds": ["{id.0}"]},
+            result_path="InternetGateways.0.Attachments",
+            match=lambda attachment, reading: attachment.get("VpcId") == reading.parts[1],
+        ),
+    ),
+    batches=(_INTERNET_GATEWAYS,),
+    properties={
+        "InternetGatewayId": Prop(response_path="id.0"),
+        "VpcId": Prop(response_path="id.1"),
+        "VpnGatewayId": Prop(
+            unreadable_reason="the physical id can only be used to look up an internet gateway attachment",
+            evidence=CDKD_READER,
+        ),
+    },
+)
+
+
+def _build_secondary_reader(field: str) -> Callable[[ResourceRead], Any]:
+
+    def read(reading: ResourceRead) -> Any:
+        addresses = _list_secondary_addresses(reading)
+        return [address[field] for address in addresses if address.get(field)] or ABSENT
+
+    return read
+
+
+def _list_secondary_addresses(reading: ResourceRead) -> list[Mapping[str, Any]]:
+    if reading.get("main.AvailabilityMode", "zonal") == "regional":
+        return []
+    addresses = reading.get("main.NatGatewayAddresses", [])
+    return [a for number, a in enumerate(addresses) if not a.get("IsPrimary", number == 0)]
+
+
+def _read_zone_addresses(reading: ResourceRead) -> Any:
+    """Group the addresses of a regional NAT gateway by Availability Zone."""
+    if reading.get("main.AvailabilityMode", "zonal") != "regional":
+        return ABSENT
+    zones: dict[tuple[Any, Any], list[str]] = {}
+    for address in reading.get("main.NatGatewayAddresses", []):
+        zone = address.get("AvailabilityZone"), address.get("AvailabilityZoneId")
+        if address.get("AllocationId"):
+            zones.setdefault(zone, []).append(address["AllocationId"])
+    return [
+        {
+            "AllocationIds": sorted(ids),
+            **({"AvailabilityZone": name} if name else {"AvailabilityZoneId": number}),
+        }
+        for (name, number), ids in zones.items()
+    ] or ABSENT
+
+
+NAT_GATEWAY = ResourceType(
+    name="AWS::EC2::NatGateway",
+    service="ec2",
+    not_found_codes=("NatGatewayNotFound",),
+    calls=(
+        Call(
+            "DescribeNatGateways",
+            {"NatGatewayIds": ["{id}"]},
+            result_path="NatGateways",
+            # Deleted gateways stay visible for about an hour (VPC User Guide, "Delete a NAT gateway").
+            match=lambda gateway, _: gateway.get("State") not in {"deleting", "deleted"},
+        ),
+    ),
+    properties={
+        "AllocationId": Prop(response_path="NatGatewayAddresses.0.AllocationId"),
+        "AvailabilityMode": Prop(default="zonal", evidence="CreateNatGateway reference"),
+        "AvailabilityZoneAddresses": Prop(read=_read_zone_addresses),
+        "ConnectivityType": Prop(),
+        "PrivateIpAddress": Prop(response_path="NatGatewayAddresses.0.PrivateIp"),
+        "SecondaryAllocationIds": Prop(read=_build_secondary_reader("AllocationId")),
+        "SecondaryPrivateIpAddressCount": Prop(
+            read=lambda reading: len(_list_secondary_addresses(reading)) or ABSENT
+        ),
+        "SecondaryPrivateIpAddresses": Prop(
+            read=_build_secondary_reader("PrivateIp"), kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "SubnetId": Prop(),
+        "Tags": Prop(tag_list, write=TAGS),
+        "VpcId": Prop(),
+    },
+    writes=(TAGS,),
+)
+
+TYPES = (INTERNET_GATEWAY, VPC_GATEWAY_ATTACHMENT, NAT_GATEWAY)

@@ -1,0 +1,249 @@
+"""EC2 instances, key pairs, network interfaces and Spot Fleets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.services.ec2 import instance_parts as parts
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+
+_NOT_FOUND_CODES = ("InvalidInstanceID.NotFound",)
+
+_NOT_BURSTABLE = ("InvalidInstanceID", "InvalidParameterCombination", "UnsupportedOperation")
+"""Only burstable instances have credits (API Reference, DescribeInstanceCreditSpecifications)."""
+
+_METADATA: Final = (
+    "HttpEndpoint",
+    "HttpProtocolIpv6",
+    "HttpPutResponseHopLimit",
+    "HttpTokens",
+    "InstanceMetadataTags",
+)
+
+
+def _wants_monitoring(update: ResourceUpdate) -> bool:
+    return bool(update.desired.get("Monitoring"))
+
+
+_INSTANCE_ATTRIBUTE = Write("ModifyInstanceAttribute", {"InstanceId": "{id}"}, style="each")
+_INSTANCE_METADATA_OPTIONS = Write("ModifyInstanceMetadataOptions", {"InstanceId": "{id}"})
+_CREDITS = Write(
+    "ModifyInstanceCreditSpecification",
+    {"InstanceCreditSpecifications": [{"InstanceId": "{id}", "CpuCredits": "{value}"}]},
+    style="each",
+)
+_MONITOR = Write("MonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=_wants_monitoring)
+_UNMONITOR = Write(
+    "UnmonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=lambda u: not _wants_monitoring(u)
+)
+
+
+def _find_sibling_volumes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::EC2::VolumeAttachment"):
+        if other.properties.get("InstanceId") == record.physical_id:
+            yield MatchByField("VolumeId", other.properties.get("VolumeId"))
+
+
+INSTANCE = ResourceType(
+    name="AWS::EC2::Instance",
+    service="ec2",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "DescribeInstances",
+            {"InstanceIds": ["{id}"]},
+            result_path="Reservations.0.Instances",
+            # Terminated instances stay visible for about an hour (EC2 User Guide, "Instance lifecycle").
+            match=lambda instance, _: get_path(instance, "State.Name") not in {"shutting-down", "terminated"},
+        ),
+        Call(
+            "DescribeVolumes",
+            {"VolumeIds": parts.list_volume_ids},
+            result_path="Volumes",
+            result_key="volumes",
+            not_configured_codes=("InvalidVolume.NotFound", *_NOT_FOUND_CODES),
+        ),
+        Call(
+            "DescribeInstanceAttribute",
+            {"InstanceId": "{id}", "Attribute": "disableApiTermination"},
+            result_path="DisableApiTermination.Value",
+            result_key="protection",
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+        Call(
+            "DescribeInstanceCreditSpecifications",
+            {"InstanceIds": ["{id}"]},
+            result_path="InstanceCreditSpecifications.0.CpuCredits",
+            result_key="credits",
+            not_configured_codes=(*_NOT_BURSTABLE, *_NOT_FOUND_CODES),
+        ),
+        parts.build_attribute_call("UserData", "script"),
+        parts.build_attribute_call("InstanceInitiatedShutdownBehavior", "shutdown"),
+        parts.ASSOCIATIONS,
+    ),
+    extra_read_calls=(parts.ASSOCIATION,),
+    properties={
+        "Affinity": Prop(response_path="Placement.Affinity"),
+        "AvailabilityZone": Prop(response_path="Placement.AvailabilityZone"),
+        "BlockDeviceMappings": Prop(
+            read=parts.read_block_devices, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
+        ),
+        "CpuOptions": Prop(drop_empty_result(pick("CoreCount", "ThreadsPerCore"))),
+        "CreditSpecification": Prop(wrap_in("CPUCredits"), response_path="credits", write=_CREDITS),
+        "DisableApiTermination": Prop(
+            response_path="protection",
+            write=_INSTANCE_ATTRIBUTE,
+            request_path="DisableApiTermination.Value",
+            unset=False,
+            warn=RevertWarning("termination protection is disabled", becomes(False)),
+        ),
+        "EbsOptimized": Prop(),
+        "ElasticGpuSpecifications": Prop(
+            unreadable_reason="EC2 returns the accelerator's id, not its type",
+            partly_compared=True,
+            evidence="ElasticGpuAssociation reference",
+        ),
+        "ElasticInferenceAccelerators": Prop(
+            unreadable_reason="EC2 returns the accelerator's id, not its type",
+            partly_compared=True,
+            evidence="ElasticInferenceAcceleratorAssociation reference",
+        ),
+        "EnclaveOptions": Prop(pick("Enabled")),
+        "EnclaveOptions.Enabled": Prop(default=False, evidence="Terraform's aws_instance: enclave_options"),
+        "HibernationOptions": Prop(pick("Configured")),
+        "HibernationOptions.Configured": Prop(default=False, evidence="HibernationOptionsRequest reference"),
+        "HostId": Prop(response_path="Placement.HostId"),
+        "HostResourceGroupArn": Prop(response_path="Placement.HostResourceGroupArn"),
+        "IamInstanceProfile": Prop(
+            response_path="IamInstanceProfile.Arn", never_defaulted=True, evidence=RECORDED
+        ),
+        "ImageId": Prop(),
+        "InstanceInitiatedShutdownBehavior": Prop(
+            response_path="shutdown",
+            default="stop",
+            write=_INSTANCE_ATTRIBUTE,
+            request_path="InstanceInitiatedShutdownBehavior.Value",
+            warn=RevertWarning("an operating system shutdown terminates the instance", becomes("terminate")),
+            evidence="RunInstances reference",
+        ),
+        "InstanceType": Prop(),
+        "KernelId": Prop(),
+        "KeyName": Prop(),
+        "LaunchTemplate": Prop(
+            unreadable_reason="EC2 does not return the launch template of an instance",
+            partly_compared=True,
+            evidence="Instance reference",
+        ),
+        "MetadataOptions": Prop(lambda options: non_empty()(pick(*_METADATA)(options))),
+        "MetadataOptions.HttpEndpoint": Prop(write=_INSTANCE_METADATA_OPTIONS, request_path="HttpEndpoint"),
+        "MetadataOptions.HttpProtocolIpv6": Prop(
+            write=_INSTANCE_METADATA_OPTIONS, request_path="HttpProtocolIpv6"
+        ),
+        "MetadataOptions.HttpPutResponseHopLimit": Prop(
+            write=_INSTANCE_METADATA_OPTIONS, request_path="HttpPutResponseHopLimit"
+        ),
+        "MetadataOptions.HttpTokens": Prop(
+            write=_INSTANCE_METADATA_OPTIONS,
+            request_path="HttpTokens",
+            warn=RevertWarning(
+                "IMDSv1 is enabled, so credentials need no session token", becomes("optional")
+            ),
+        ),
+        "MetadataOptions.InstanceMetadataTags": Prop(
+            write=_INSTANCE_METADATA_OPTIONS, request_path="InstanceMetadataTags"
+        ),
+        "Monitoring": Prop(
+            lambda state: state in {"enabled", "pending"},
+            response_path="Monitoring.State",
+            empty=False,
+            write=(_MONITOR, _UNMONITOR),
+        ),
+        "NetworkInterfaces": Prop(
+            read=parts.read_network_interfaces, kind=KeyedList(("DeviceIndex",)), evidence=TERRAFORM
+        ),
+        "PlacementGroupName": Prop(non_empty(), response_path="Placement.GroupName"),
+        "PrivateDnsNameOptions": Prop(
+            drop_empty_result(
+                pick("EnableResourceNameDnsAAAARecord", "EnableResourceNameDnsARecord", "HostnameType")
+            )
+        ),
+        "PrivateIpAddress": Prop(),
+        "RamdiskId": Prop(),
+        "SecurityGroupIds": Prop(
+            lambda groups: sorted(pluck("GroupId")(groups)),
+            response_path="SecurityGroups",
+            empty=[],
+            write=_INSTANCE_ATTRIBUTE,
+            request_path="Groups",
+            serialize=as_is,
+            unset=ABSENT,
+            warn="the clients that can connect change",
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
+        ),
+        "SecurityGroups": Prop(drop_empty_result(pluck("GroupName"))),
+        "SourceDestCheck": Prop(write=_INSTANCE_ATTRIBUTE, request_path="SourceDestCheck.Value", unset=True),
+        "SsmAssociations": Prop(
+            read=parts.read_ssm_associations, kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED
+        ),
+        "SubnetId": Prop(),
+        "Tags": Prop(tag_list, empty=[], write=TAGS),
+        "Tenancy": Prop(response_path="Placement.Tenancy"),
+        "UserData": Prop(response_path="script"),
+        "Volumes": Prop(
+            parts.convert_volumes,
+            response_path="BlockDeviceMappings",
+            kind=ComparisonKind.AT_LEAST,
+            owned_by=_find_sibling_volumes,
+            evidence=RECORDED,
+        ),
+    },
+    writes=(_INSTANCE_ATTRIBUTE, _INSTANCE_METADATA_OPTIONS, _CREDITS, _MONITOR, _UNMONITOR, TAGS),
+)
+
+
+def _normalize_public_key(pair: Mapping[str, Any]) -> Any:
+    """Replace the key's comment with the key pair name, as EC2 does."""
+    return " ".join([*str(pair.get("PublicKeyMaterial", "")).split()[:2], str(pair.get("KeyName", ""))])
+
+
+KEY_PAIR = ResourceType(
+    name="AWS::EC2::KeyPair",
+    properties={"PublicKeyMaterial": Prop(normalize=_normalize_public_key, evidence=RECORDED)},
+)
+
+
+NETWORK_INTERFACE = ResourceType(
+    name="AWS::EC2::NetworkInterface",
+    properties={"PrivateIpAddresses": Prop(kind=ComparisonKind.AT_LEAST, evidence=SCHEMA_DESCRIPTION)},
+)
+
+
+SPOT_FLEET = ResourceType(
+    name="AWS::EC2::SpotFleet",
+    properties={
+        "SpotFleetRequestConfigData.LaunchSpecifications.*.NetworkInterfaces.*.PrivateIpAddresses": Prop(
+            kind=ComparisonKind.SET,
+            evidence="PrivateIpAddressSpecification reference: the primary one is marked",
+        ),
+        "SpotFleetRequestConfigData.LaunchTemplateConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "SpotFleetRequestConfigData.TargetCapacity": Prop(
+            autoscaled_by=scaled_by(
+                "ec2:spot-fleet-request:TargetCapacity", match_resource_id("spot-fleet-request", "Id")
+            )
+        ),
+    },
+)
+
+
+TYPES = (SPOT_FLEET, INSTANCE, KEY_PAIR, NETWORK_INTERFACE)

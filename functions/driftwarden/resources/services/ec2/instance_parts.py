@@ -1,0 +1,132 @@
+"""Readers for an instance's volumes, network interfaces and SSM associations."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.converters import map_items, pick, pluck
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Call
+
+_pick_volume_fields = pick(
+    "VolumeType", "Iops", "Throughput", "Encrypted", "KmsKeyId", "SnapshotId", VolumeSize="Size"
+)
+
+
+def list_volume_ids(reading: ResourceRead) -> Any:
+    """Return the ids of the attached EBS volumes, or ABSENT if there are none."""
+    mappings = reading.get("main.BlockDeviceMappings", [])
+    return [m["Ebs"]["VolumeId"] for m in mappings if get_path(m, "Ebs.VolumeId") is not ABSENT] or ABSENT
+
+
+def read_block_devices(reading: ResourceRead) -> list[dict[str, Any]]:
+    """Return the block device mappings, with size and encryption from DescribeVolumes."""
+    volumes = {v.get("VolumeId"): v for v in reading.get("volumes", [])}
+    return [_convert_block_device(m, volumes) for m in reading.get("main.BlockDeviceMappings", [])]
+
+
+def _convert_block_device(
+    mapping: Mapping[str, Any], volumes: Mapping[Any, Mapping[str, Any]]
+) -> dict[str, Any]:
+    result: dict[str, Any] = pick("DeviceName")(mapping)
+    ebs = mapping.get("Ebs")
+    if ebs is not None:
+        result["Ebs"] = pick("DeleteOnTermination")(ebs) | _pick_volume_fields(
+            volumes.get(ebs.get("VolumeId"), {})
+        )
+    return result
+
+
+def convert_volumes(mappings: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Convert block device mappings to the Volumes property, including the root volume."""
+    return [
+        {"Device": mapping.get("DeviceName"), "VolumeId": mapping["Ebs"]["VolumeId"]}
+        for mapping in mappings
+        if get_path(mapping, "Ebs.VolumeId") is not ABSENT
+    ]
+
+
+_INTERFACE: Final = pick(
+    "Description",
+    "NetworkInterfaceId",
+    "PrivateIpAddress",
+    "SubnetId",
+    GroupSet=("Groups", pluck("GroupId")),
+    Ipv6Addresses=("Ipv6Addresses", map_items(pick("Ipv6Address"))),
+    PrivateIpAddresses=("PrivateIpAddresses", map_items(pick("Primary", "PrivateIpAddress"))),
+)
+_ATTACHMENT: Final = pick("DeleteOnTermination", "EnaSrdSpecification", DeviceIndex=("DeviceIndex", str))
+
+
+def read_network_interfaces(reading: ResourceRead) -> Any:
+    """Return the attached interfaces, with the address counts that CloudFormation declares."""
+    interfaces = reading.get("main.NetworkInterfaces", [])
+    is_running = reading.get("main.State.Name", "") == "running"
+    return [_convert_interface(interface, is_running) for interface in interfaces] or ABSENT
+
+
+def _convert_interface(interface: Mapping[str, Any], is_running: bool) -> dict[str, Any]:
+    addresses = interface.get("PrivateIpAddresses") or ()
+    return {
+        **_INTERFACE(interface),
+        **_ATTACHMENT(interface.get("Attachment", {})),
+        "AssociateCarrierIpAddress": bool(
+            get_path(interface, "Association.CarrierIp") not in (ABSENT, None, "")
+        ),
+        "AssociatePublicIpAddress": _infer_public_ip_setting(interface, is_running),
+        "Ipv6AddressCount": len(interface.get("Ipv6Addresses") or ()),
+        "SecondaryPrivateIpAddressCount": sum(not address.get("Primary") for address in addresses),
+    }
+
+
+def _infer_public_ip_setting(interface: Mapping[str, Any], is_running: bool) -> Any:
+    """Infer AssociatePublicIpAddress. It is UNKNOWN if the instance is stopped or has an Elastic IP."""
+    owner = get_path(interface, "Association.IpOwnerId")
+    if owner == "amazon":
+        return True
+    return False if is_running and owner is ABSENT else UNKNOWN
+
+
+def build_attribute_call(name: str, result_key: str) -> Call:
+    """Declare a DescribeInstanceAttribute call that runs only if the template declares `name`."""
+    return Call(
+        "DescribeInstanceAttribute",
+        {"InstanceId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
+        result_path=f"{name}.Value",
+        result_key=result_key,
+        detects_deletion=False,
+        when=template_declares(name),
+    )
+
+
+ASSOCIATIONS: Final = Call(
+    "ListAssociations",
+    {"AssociationFilterList": [{"key": "InstanceId", "value": "{id}"}]},
+    result_path="Associations",
+    result_key="associations",
+    paginate=True,
+    detects_deletion=False,
+    service="ssm",
+    when=template_declares("SsmAssociations"),
+)
+ASSOCIATION: Final = Call("DescribeAssociation", service="ssm")
+
+
+def read_ssm_associations(reading: ResourceRead) -> Any:
+    """Return the SSM documents associated with the instance, with their parameters."""
+    summaries = reading.get("associations")
+    return (
+        ABSENT if summaries is ABSENT else [_read_ssm_association(summary, reading) for summary in summaries]
+    )
+
+
+def _read_ssm_association(summary: Mapping[str, Any], reading: ResourceRead) -> dict[str, Any]:
+    response = reading.call("DescribeAssociation", {"AssociationId": summary["AssociationId"]})
+    described = response.get("AssociationDescription") or {}
+    parameters = [{"Key": k, "Value": v} for k, v in sorted((described.get("Parameters") or {}).items())]
+    return {"DocumentName": summary.get("Name")} | (
+        {"AssociationParameters": parameters} if parameters else {}
+    )

@@ -1,0 +1,82 @@
+"""Network ACLs, their entries, and the subnets that use them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.resources.services.ec2.association import build_association_finder
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.converters import number, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_NOT_FOUND_CODES = ("InvalidNetworkAclID.NotFound",)
+
+_NETWORK_ACLS = build_id_batch(
+    "DescribeNetworkAcls", "NetworkAcls", "NetworkAclId", "network-acl-id", "{id.0}"
+)
+
+NETWORK_ACL = ResourceType(
+    name="AWS::EC2::NetworkAcl",
+    service="ec2",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, result_path="NetworkAcls.0"),),
+    batches=(_NETWORK_ACLS,),
+    properties={"Tags": Prop(tag_list, write=TAGS), "VpcId": Prop()},
+    writes=(TAGS,),
+)
+
+
+def _is_entry(entry: Mapping[str, Any], reading: ResourceRead) -> bool:
+    """Match an entry against the physical id `acl|number|egress`."""
+    egress = "true" if entry.get("Egress") else "false"
+    return [str(entry.get("RuleNumber")), egress] == [reading.parts[1], reading.parts[2].lower()]
+
+
+NETWORK_ACL_ENTRY = ResourceType(
+    name="AWS::EC2::NetworkAclEntry",
+    service="ec2",
+    id_parts=3,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "DescribeNetworkAcls",
+            {"NetworkAclIds": ["{id.0}"]},
+            result_path="NetworkAcls.0.Entries",
+            match=_is_entry,
+        ),
+    ),
+    batches=(_NETWORK_ACLS,),
+    properties={
+        "CidrBlock": Prop(),
+        "Egress": Prop(),
+        "Icmp": Prop(response_path="IcmpTypeCode"),
+        "IcmpTypeCode": Prop(),
+        "Ipv6CidrBlock": Prop(),
+        "NetworkAclId": Prop(response_path="id.0"),
+        "PortRange": Prop(),
+        "Protocol": Prop(number),
+        "RuleAction": Prop(),
+        "RuleNumber": Prop(),
+    },
+)
+
+SUBNET_NETWORK_ACL_ASSOCIATION = ResourceType(
+    name="AWS::EC2::SubnetNetworkAclAssociation",
+    service="ec2",
+    not_found_codes=("InvalidAssociationID.NotFound",),
+    calls=(
+        Call(
+            "DescribeNetworkAcls",
+            {"Filters": [{"Name": "association.association-id", "Values": ["{id}"]}]},
+            result_path=build_association_finder(
+                "DescribeNetworkAcls", "NetworkAcls", "NetworkAclAssociationId"
+            ),
+        ),
+    ),
+    properties={"NetworkAclId": Prop(), "SubnetId": Prop()},
+)
+
+TYPES = (NETWORK_ACL, NETWORK_ACL_ENTRY, SUBNET_NETWORK_ACL_ASSOCIATION)

@@ -1,0 +1,171 @@
+"""Route tables, their routes, and the subnets that use them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.ec2.association import build_association_finder
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+
+_ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
+
+_DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
+
+
+def _find_sibling_routes(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::EC2::Route"):
+        if other.properties.get("RouteTableId") == record.physical_id:
+            yield {key: value for key, value in other.properties.items() if key != "RouteTableId"}
+
+
+_ROUTE_TABLES: Final = build_id_batch(
+    "DescribeRouteTables", "RouteTables", "RouteTableId", "route-table-id", "{id.0}"
+)
+
+ROUTE_TABLE = ResourceType(
+    name="AWS::EC2::RouteTable",
+    service="ec2",
+    not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
+    calls=(Call("DescribeRouteTables", {"RouteTableIds": ["{id}"]}, result_path="RouteTables.0"),),
+    batches=(_ROUTE_TABLES,),
+    properties={
+        "Routes": Prop(response_path=None, owned_by=_find_sibling_routes),
+        "Tags": Prop(tag_list, write=TAGS),
+        "VpcId": Prop(),
+    },
+    writes=(TAGS,),
+)
+
+
+def _matches_route(route: Mapping[str, Any], reading: ResourceRead) -> bool:
+    return any(_matches_destination(route.get(name), reading) for name in _DESTINATIONS)
+
+
+def _matches_destination(destination: str | None, reading: ResourceRead) -> bool:
+    return destination is not None and normalize_cidr(destination) == normalize_cidr(reading.parts[1])
+
+
+def _build_destination_reader(name: str) -> Callable[[ResourceRead], Any]:
+    return lambda reading: (
+        reading.parts[1] if _matches_destination(reading.get(f"main.{name}", None), reading) else ABSENT
+    )
+
+
+def _build_gateway_filter(endpoint: bool) -> Callable[[Any], Any]:
+    """Separate gateways from VPC endpoints, which EC2 also returns as `GatewayId`."""
+    return lambda gateway: gateway if gateway.startswith("vpce-") is endpoint else ABSENT
+
+
+_TARGETS: Final = (
+    "CarrierGatewayId",
+    "CoreNetworkArn",
+    "EgressOnlyInternetGatewayId",
+    "InstanceId",
+    "LocalGatewayId",
+    "NatGatewayId",
+    "NetworkInterfaceId",
+    "OdbNetworkArn",
+    "TransitGatewayId",
+    "VpcPeeringConnectionId",
+)
+_ALL_TARGETS: Final = (*_TARGETS, "GatewayId", "VpcEndpointId")
+
+
+def _finalize_replace_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Build the ReplaceRoute request. Deleting and recreating the route would interrupt traffic."""
+    if update.get("main.Origin", "") == "EnableVgwRoutePropagation":
+        raise UpdateFailed("a virtual private gateway propagates this route, so it cannot be replaced")
+    destination = [name for name in _DESTINATIONS if update.live.get(name)]
+    target = _select_target(update)
+    target_params = {"LocalTarget": True} if target == ("GatewayId", "local") else dict([target])
+    return {**request, destination[0]: update.parts[1], **target_params}
+
+
+def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
+    """Select the baseline's single target. EC2 returns an instance together with its network interface."""
+    configured = {
+        n: update.get_desired(n) for n in _ALL_TARGETS if n in update.drifted and not update.is_unset(n)
+    }
+    declared = {n: v for n, v in configured.items() if n in update.record.properties}
+    targets = declared or configured
+    if targets.keys() == {"InstanceId", "NetworkInterfaceId"}:
+        del targets["NetworkInterfaceId"]
+    if len(targets) != 1:
+        raise UpdateFailed(f"the baseline must have exactly one target, but has {len(targets)}")
+    return next(iter(targets.items()))
+
+
+_REPLACE = Write(
+    "ReplaceRoute", {"RouteTableId": "{id.0}"}, style="bare", finalize_request=_finalize_replace_request
+)
+_REROUTE_WARNING: Final = "traffic to this destination is rerouted"
+_TARGET = Prop(write=_REPLACE, warn=_REROUTE_WARNING)
+
+ROUTE = ResourceType(
+    name="AWS::EC2::Route",
+    service="ec2",
+    id_parts=2,
+    not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
+    calls=(
+        Call(
+            "DescribeRouteTables",
+            {"RouteTableIds": ["{id.0}"]},
+            result_path="RouteTables.0.Routes",
+            match=_matches_route,
+        ),
+    ),
+    batches=(_ROUTE_TABLES,),
+    properties={
+        "CarrierGatewayId": _TARGET,
+        "CoreNetworkArn": _TARGET,
+        "DestinationCidrBlock": Prop(read=_build_destination_reader("DestinationCidrBlock")),
+        "DestinationIpv6CidrBlock": Prop(read=_build_destination_reader("DestinationIpv6CidrBlock")),
+        "DestinationPrefixListId": Prop(read=_build_destination_reader("DestinationPrefixListId")),
+        "EgressOnlyInternetGatewayId": _TARGET,
+        "GatewayId": Prop(_build_gateway_filter(endpoint=False), write=_REPLACE, warn=_REROUTE_WARNING),
+        "InstanceId": _TARGET,
+        "LocalGatewayId": _TARGET,
+        "NatGatewayId": _TARGET,
+        "NetworkInterfaceId": _TARGET,
+        "OdbNetworkArn": _TARGET,
+        "RouteTableId": Prop(response_path="id.0"),
+        "TransitGatewayId": _TARGET,
+        "VpcEndpointId": Prop(
+            _build_gateway_filter(endpoint=True),
+            response_path="GatewayId",
+            write=_REPLACE,
+            warn=_REROUTE_WARNING,
+        ),
+        "VpcPeeringConnectionId": _TARGET,
+    },
+    writes=(_REPLACE,),
+)
+
+SUBNET_ROUTE_TABLE_ASSOCIATION = ResourceType(
+    name="AWS::EC2::SubnetRouteTableAssociation",
+    service="ec2",
+    not_found_codes=("InvalidAssociationID.NotFound",),
+    calls=(
+        Call(
+            "DescribeRouteTables",
+            {"Filters": [{"Name": "association.route-table-association-id", "Values": ["{id}"]}]},
+            result_path=build_association_finder(
+                "DescribeRouteTables", "RouteTables", "RouteTableAssociationId"
+            ),
+        ),
+    ),
+    batches=(replace(_ROUTE_TABLES, name="{props.RouteTableId}"),),
+    properties={"RouteTableId": Prop(), "SubnetId": Prop()},
+)
+
+TYPES = (ROUTE_TABLE, ROUTE, SUBNET_ROUTE_TABLE_ASSOCIATION)

@@ -1,0 +1,368 @@
+"""Security groups and their rules.
+
+EC2 returns permissions, each with lists of sources; CloudFormation has one flat rule per source.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import non_empty, normalize_ip_protocol, tag_list
+from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, refers_to
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
+
+_CIDRS: Final = frozenset({"CidrIp", "CidrIpv6"})
+
+_Rule = dict[str, Any]
+_Sources = tuple[tuple[str, Mapping[str, str]], ...]
+
+_SOURCES: Final[_Sources] = (
+    ("IpRanges", {"CidrIp": "CidrIp"}),
+    ("Ipv6Ranges", {"CidrIpv6": "CidrIpv6"}),
+    ("UserIdGroupPairs", {"GroupId": "SourceSecurityGroupId", "UserId": "SourceSecurityGroupOwnerId"}),
+    ("PrefixListIds", {"PrefixListId": "SourcePrefixListId"}),
+)
+_DESTINATIONS: Final[_Sources] = (
+    *_SOURCES[:2],
+    ("UserIdGroupPairs", {"GroupId": "DestinationSecurityGroupId"}),
+    ("PrefixListIds", {"PrefixListId": "DestinationPrefixListId"}),
+)
+
+
+def _flatten_permissions(permissions: Iterable[Mapping[str, Any]], peers: _Sources) -> Iterator[_Rule]:
+    """Yield one rule per source, in `peers` order. A permission without sources yields one rule."""
+    for permission in permissions:
+        base = _pick_present(permission, "IpProtocol", "FromPort", "ToPort")
+        rules = [
+            base
+            | {
+                property_name: source[api_name]
+                for api_name, property_name in fields.items()
+                if source.get(api_name) is not None
+            }
+            | _pick_present(source, "Description")
+            for list_field, fields in peers
+            for source in permission.get(list_field) or ()
+        ]
+        yield from rules or [base]
+
+
+def _pick_present(value: Mapping[str, Any], *names: str) -> _Rule:
+    return {name: value[name] for name in names if value.get(name) is not None}
+
+
+def _build_rule_key(rule: Mapping[str, Any]) -> frozenset[tuple[str, str]]:
+    """Build a comparison key with normalized protocol, ports and CIDR blocks."""
+    fields = {k: str(v) for k, v in rule.items() if v not in (None, "") and not _is_any_port(k, v)}
+    fields |= {k: normalize_cidr(v) for k, v in fields.items() if k in _CIDRS}
+    return frozenset((fields | {"IpProtocol": normalize_ip_protocol(str(rule.get("IpProtocol")))}).items())
+
+
+def _is_any_port(name: str, value: Any) -> bool:
+    return name in {"FromPort", "ToPort"} and str(value) == "-1"
+
+
+def _sort_like_template(live: list[_Rule], declared: Any) -> list[_Rule]:
+    """Put declared rules first, in template order. EC2 does not preserve order."""
+    rest = list(live)
+    first = []
+    for rule in declared if isinstance(declared, list) else ():
+        same = (r for r in rest if isinstance(rule, Mapping) and _build_rule_key(r) == _build_rule_key(rule))
+        found = next(same, None)
+        if found is not None:
+            rest.remove(found)
+            first.append(found)
+    return first + rest
+
+
+def _read_ingress(reading: ResourceRead) -> list[_Rule]:
+    live = list(_flatten_permissions(reading.get("main.IpPermissions", ()), _SOURCES))
+    return _sort_like_template(live, reading.get("props.SecurityGroupIngress"))
+
+
+def _read_egress(reading: ResourceRead) -> list[_Rule]:
+    live = list(_flatten_permissions(reading.get("main.IpPermissionsEgress", ()), _DESTINATIONS))
+    declared = reading.get("props.SecurityGroupEgress")
+    if not isinstance(declared, list):
+        live = [rule for rule in live if not _allows_all(rule)]
+    return _sort_like_template(live, declared)
+
+
+def _allows_all(rule: Mapping[str, Any]) -> bool:
+    """Match the default egress rule that EC2 adds when the template declares none."""
+    return {k: v for k, v in rule.items() if not _is_any_port(k, v)} == {
+        "IpProtocol": "-1",
+        "CidrIp": "0.0.0.0/0",
+    }
+
+
+_DIRECTIONS: Final = {
+    "SecurityGroupIngress": ("Ingress", _SOURCES),
+    "SecurityGroupEgress": ("Egress", _DESTINATIONS),
+}
+_VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions", "RevokeSecurityGroup")
+
+
+def _set_rules(update: ResourceUpdate) -> None:
+    """Apply the rule difference, authorizing before revoking so that connections are not interrupted."""
+    drifted = [name for name in _DIRECTIONS if update.differs(name)]
+    for name in drifted:
+        _check_rules_revertible(name, update)
+    changes = {name: dict(zip(_VERBS, _diff_rules(update, name), strict=True)) for name in drifted}
+    for verb in _VERBS:
+        for name in drifted:
+            direction, peers = _DIRECTIONS[name]
+            for rule in changes[name][verb]:
+                request = {"GroupId": update.id, "IpPermissions": [_build_permission(rule, peers)]}
+                update.call(f"{verb}{direction}", request, already_applied_codes=_ALREADY_APPLIED_CODES)
+
+
+_ALREADY_APPLIED_CODES: Final = ("InvalidPermission.Duplicate", "InvalidPermission.NotFound")
+
+
+def _check_rules_revertible(name: str, update: ResourceUpdate) -> None:
+    """Refuse if the baseline has no rule list, or the revert would unintentionally remove all egress."""
+    if name not in update.desired:
+        raise UpdateFailed(f"the baseline has no {name}, so the rules to keep are unknown")
+    undeclared = not isinstance(update.record.properties.get(name), list)
+    if name == "SecurityGroupEgress" and undeclared and not update.desired[name]:
+        raw = _flatten_permissions(update.get("main.IpPermissionsEgress", ()), _DESTINATIONS)
+        if not any(_allows_all(rule) for rule in raw):
+            raise UpdateFailed("revoking the extra rules would leave the group with no egress at all")
+
+
+def _diff_rules(update: ResourceUpdate, name: str) -> tuple[list[_Rule], list[_Rule], list[_Rule]]:
+    """Return (missing rules, rules with a changed description, extra rules)."""
+    desired, live = (
+        {_drop_non_identifying(_build_rule_key(r)): r for r in properties.get(name) or ()}
+        for properties in (update.desired, update.live)
+    )
+    missing = [rule for source, rule in desired.items() if source not in live]
+    reworded = [
+        rule
+        for source, rule in desired.items()
+        if source in live and (rule.get("Description") or "") != (live[source].get("Description") or "")
+    ]
+    return missing, reworded, [rule for source, rule in live.items() if source not in desired]
+
+
+def _build_permission(rule: Mapping[str, Any], peers: _Sources) -> dict[str, Any]:
+    result: dict[str, Any] = {"IpProtocol": str(rule.get("IpProtocol", "-1"))}
+    result |= {name: int(rule[name]) for name in ("FromPort", "ToPort") if rule.get(name) is not None}
+    for list_field, fields in peers:
+        source = {
+            api_name: rule[property_name]
+            for api_name, property_name in fields.items()
+            if rule.get(property_name)
+        }
+        if source:
+            result[list_field] = [source | _pick_present(rule, "Description")]
+    return result
+
+
+def _revokes(desired: Any, live: Any) -> bool:
+    desired_keys, live_keys = (
+        {_drop_non_identifying(_build_rule_key(rule)) for rule in rules} if isinstance(rules, list) else set()
+        for rules in (desired, live)
+    )
+    return not live_keys <= desired_keys
+
+
+def _finalize_description_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Update the description in place. Revoking and reauthorizing the rule would interrupt traffic."""
+    rule = dict(update.live)
+    rule.pop("Description", None)
+    if not update.is_unset("Description"):
+        rule["Description"] = update.get_desired("Description")
+    return {**request, "IpPermissions": [_build_permission(rule, _SOURCES)]}
+
+
+_WITH_PORTS: Final = frozenset({"tcp", "udp", "icmp", "icmpv6"})
+
+
+def _build_port_normalizer(field: str) -> Callable[[Mapping[str, Any]], Any]:
+    """Normalize the port to -1 for protocols without ports (EC2 API, IpPermission)."""
+
+    def normalize(rule: Mapping[str, Any]) -> Any:
+        declared = rule.get("IpProtocol")
+        has_ports = isinstance(declared, str | int) and normalize_ip_protocol(str(declared)) in _WITH_PORTS
+        return rule.get(field) if has_ports else -1
+
+    return normalize
+
+
+_FROM_PORT: Final = Prop(normalize=_build_port_normalizer("FromPort"), evidence="IpPermission reference")
+_PROTOCOL: Final = Prop(kind=ComparisonKind.PROTOCOL, evidence="IpPermission reference")
+_TO_PORT: Final = Prop(normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference")
+
+_RULES = CustomWrite(
+    _set_rules,
+    (
+        "AuthorizeSecurityGroupIngress",
+        "UpdateSecurityGroupRuleDescriptionsIngress",
+        "RevokeSecurityGroupIngress",
+        "AuthorizeSecurityGroupEgress",
+        "UpdateSecurityGroupRuleDescriptionsEgress",
+        "RevokeSecurityGroupEgress",
+    ),
+)
+
+
+def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
+    def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+        for other in stack.of_type(f"AWS::EC2::SecurityGroup{kind}"):
+            if refers_to(
+                other.properties.get("GroupId"), record
+            ) or record.physical_id == other.properties.get("GroupName"):
+                yield {
+                    key: value
+                    for key, value in other.properties.items()
+                    if key not in ("GroupId", "GroupName")
+                }
+
+    return find_rules
+
+
+_GROUPS: Final = build_id_batch("DescribeSecurityGroups", "SecurityGroups", "GroupId", "group-id", "{id.0}")
+
+SECURITY_GROUP = ResourceType(
+    name="AWS::EC2::SecurityGroup",
+    service="ec2",
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id}"]}, result_path="SecurityGroups.0"),),
+    batches=(_GROUPS,),
+    properties={
+        "GroupDescription": Prop(response_path="Description"),
+        "GroupName": Prop(),
+        "SecurityGroupEgress": Prop(
+            read=_read_egress,
+            write=_RULES,
+            warn=RevertWarning("all rules not in the baseline are revoked", _revokes),
+            owned_by=_build_sibling_rule_finder("Egress"),
+        ),
+        "SecurityGroupEgress.*.FromPort": _FROM_PORT,
+        "SecurityGroupEgress.*.IpProtocol": _PROTOCOL,
+        "SecurityGroupEgress.*.ToPort": _TO_PORT,
+        "SecurityGroupIngress": Prop(
+            read=_read_ingress,
+            never_defaulted=True,
+            write=_RULES,
+            warn=RevertWarning("all rules not in the baseline are revoked", _revokes),
+            owned_by=_build_sibling_rule_finder("Ingress"),
+            evidence=RECORDED,
+        ),
+        "SecurityGroupIngress.*.FromPort": _FROM_PORT,
+        "SecurityGroupIngress.*.IpProtocol": _PROTOCOL,
+        "SecurityGroupIngress.*.ToPort": _TO_PORT,
+        "Tags": Prop(lambda tags: non_empty()(tag_list(tags)), write=TAGS),
+        "VpcId": Prop(),
+    },
+    writes=(_RULES, TAGS),
+)
+
+
+_NON_IDENTIFYING_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
+"""Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
+
+
+def _find_ingress_rule(response: Any, reading: ResourceRead) -> Any:
+    """Find the rule that matches the physical id `group|protocol|from|to` and the declared source."""
+    groups = response.get("SecurityGroups")
+    if groups is None:
+        raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
+    _, protocol, *ports = reading.parts
+    permissions = [
+        p
+        for group in groups
+        for p in group.get("IpPermissions") or ()
+        if normalize_ip_protocol(str(p.get("IpProtocol"))) == normalize_ip_protocol(protocol)
+        and [str(p.get("FromPort", -1)), str(p.get("ToPort", -1))] == ports
+    ]
+    rule = _select_rule(list(_flatten_permissions(permissions, _SOURCES)), reading)
+    return rule if rule is ABSENT else rule | {"OfGroup": groups[0].get("GroupName")}
+
+
+def _read_group_name(reading: ResourceRead) -> Any:
+    """Read GroupName, which a template may set to the group id."""
+    declared = reading.get("props.GroupName")
+    return declared if declared == reading.parts[0] else reading.get("main.OfGroup")
+
+
+def _select_rule(rules: list[_Rule], reading: ResourceRead) -> Any:
+    for recorded in (reading.properties, reading.record.observed or {}):
+        if any(recorded.get(name) for name in _SOURCE_NAMES - _NON_IDENTIFYING_FIELDS):
+            return _match_recorded_rule(rules, recorded)
+    return next(iter(rules), ABSENT)
+
+
+def _match_recorded_rule(rules: list[_Rule], recorded: Mapping[str, Any]) -> Any:
+    """Find the rule with the recorded source, preferring an exact match."""
+    declared = _build_rule_key({k: v for k, v in recorded.items() if k in _INGRESS})
+    source = _drop_non_identifying(declared)
+    exact = (rule for rule in rules if _build_rule_key(rule) == declared)
+    reworded = (rule for rule in rules if _drop_non_identifying(_build_rule_key(rule)) == source)
+    return next(exact, None) or next(reworded, ABSENT)
+
+
+def _drop_non_identifying(identity: frozenset[tuple[str, str]]) -> frozenset[tuple[str, str]]:
+    return frozenset((k, v) for k, v in identity if k not in _NON_IDENTIFYING_FIELDS)
+
+
+_SOURCE_NAMES: Final = frozenset(property_name for _, fields in _SOURCES for property_name in fields.values())
+_INGRESS: Final = ("IpProtocol", "FromPort", "ToPort", "Description", *sorted(_SOURCE_NAMES))
+
+_UPDATE_DESCRIPTION = Write(
+    "UpdateSecurityGroupRuleDescriptionsIngress",
+    {"GroupId": "{id.0}"},
+    style="bare",
+    finalize_request=_finalize_description_request,
+)
+
+SECURITY_GROUP_INGRESS = ResourceType(
+    name="AWS::EC2::SecurityGroupIngress",
+    service="ec2",
+    id_parts=4,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id.0}"]}, result_path=_find_ingress_rule),),
+    batches=(_GROUPS,),
+    properties={
+        "CidrIp": Prop(),
+        "CidrIpv6": Prop(),
+        "Description": Prop(write=_UPDATE_DESCRIPTION),
+        "FromPort": _FROM_PORT,
+        "GroupId": Prop(response_path="id.0"),
+        "GroupName": Prop(read=_read_group_name),
+        "IpProtocol": _PROTOCOL,
+        "SourcePrefixListId": Prop(),
+        "SourceSecurityGroupId": Prop(),
+        "SourceSecurityGroupName": Prop(
+            unreadable_reason="EC2 returns the id of the source group, not its name",
+            partly_compared=True,
+            evidence="UserIdGroupPair reference",
+        ),
+        "SourceSecurityGroupOwnerId": Prop(),
+        "ToPort": _TO_PORT,
+    },
+    writes=(_UPDATE_DESCRIPTION,),
+)
+
+SECURITY_GROUP_EGRESS = ResourceType(
+    name="AWS::EC2::SecurityGroupEgress",
+    properties={"FromPort": _FROM_PORT, "IpProtocol": _PROTOCOL, "ToPort": _TO_PORT},
+)
+
+
+TYPES = (SECURITY_GROUP, SECURITY_GROUP_INGRESS, SECURITY_GROUP_EGRESS)

@@ -1,0 +1,177 @@
+"""VPCs and subnets."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_VPC_NOT_FOUND_CODES = ("InvalidVpcID.NotFound",)
+
+
+def _build_attribute_call(name: str, result_key: str) -> Call:
+    return Call(
+        "DescribeVpcAttribute",
+        {"VpcId": "{id}", "Attribute": f"{name[0].lower()}{name[1:]}"},
+        result_path=f"{name}.Value",
+        result_key=result_key,
+        not_configured_codes=_VPC_NOT_FOUND_CODES,
+    )
+
+
+def _wants_dns_support(update: ResourceUpdate) -> bool:
+    """Return whether DNS support should be enabled, which is the default."""
+    return update.is_unset("EnableDnsSupport") or update.get_desired("EnableDnsSupport") is True
+
+
+_EXCLUSIONS: Final = (
+    "EgressOnlyInternetGateway",
+    "ElasticFileSystem",
+    "InternetGateway",
+    "Lambda",
+    "NatGateway",
+    "VirtualPrivateGateway",
+    "VpcLattice",
+    "VpcPeering",
+)
+
+
+def _convert_encryption_control(control: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert each exclusion's state to CloudFormation's `enable` or `disable`."""
+    states = control.get("ResourceExclusions") or {}
+    excluded = {
+        f"{name}Exclusion": "enable" if states[name].get("State") in ("enabled", "enabling") else "disable"
+        for name in _EXCLUSIONS
+        if states.get(name)
+    }
+    return {**pick("Mode")(control), **excluded}
+
+
+_ID_PARAMS: Final = {"VpcId": "{id}"}
+# Hostnames require DNS support, so it is enabled before them and disabled after them.
+_ENABLE_DNS = Write("ModifyVpcAttribute", _ID_PARAMS, when=_wants_dns_support)
+_HOST_NAMES = Write("ModifyVpcAttribute", _ID_PARAMS)
+_DISABLE_DNS = Write("ModifyVpcAttribute", _ID_PARAMS, when=lambda update: not _wants_dns_support(update))
+_VPC_TENANCY = Write("ModifyVpcTenancy", _ID_PARAMS)
+
+VPC = ResourceType(
+    name="AWS::EC2::VPC",
+    service="ec2",
+    not_found_codes=_VPC_NOT_FOUND_CODES,
+    calls=(
+        Call("DescribeVpcs", {"VpcIds": ["{id}"]}, result_path="Vpcs.0"),
+        _build_attribute_call("EnableDnsHostnames", "hostnames"),
+        _build_attribute_call("EnableDnsSupport", "support"),
+    ),
+    batches=(build_id_batch("DescribeVpcs", "Vpcs", "VpcId", "vpc-id"),),
+    properties={
+        "CidrBlock": Prop(),
+        "EnableDnsHostnames": Prop(
+            response_path="hostnames",
+            write=_HOST_NAMES,
+            request_path="EnableDnsHostnames.Value",
+            unset=False,
+            warn=RevertWarning("instances lose their public DNS names", becomes(False)),
+        ),
+        "EnableDnsSupport": Prop(
+            response_path="support",
+            write=(_ENABLE_DNS, _DISABLE_DNS),
+            request_path="EnableDnsSupport.Value",
+            unset=True,
+            warn=RevertWarning("instances can no longer resolve names", becomes(False)),
+        ),
+        "InstanceTenancy": Prop(
+            write=_VPC_TENANCY,
+            unset="default",
+            refuse=RevertWarning(
+                "a VPC can only be made dedicated when it is created", becomes("dedicated", "host")
+            ),
+        ),
+        "Tags": Prop(tag_list, write=TAGS),
+        "VpcEncryptionControl": Prop(
+            drop_empty_result(_convert_encryption_control), response_path="EncryptionControl"
+        ),
+    },
+    writes=(_ENABLE_DNS, _HOST_NAMES, _DISABLE_DNS, _VPC_TENANCY, TAGS),
+)
+
+# The operation changes one attribute at a time.
+_SUBNET_ATTRIBUTE = Write("ModifySubnetAttribute", {"SubnetId": "{id}"}, style="each")
+
+
+def _find_active_ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:
+    """Skip disassociated blocks, which stay listed for a while."""
+    used = (b for b in blocks if get_path(b, "Ipv6CidrBlockState.State") in ("associated", "associating"))
+    return next((block.get("Ipv6CidrBlock", ABSENT) for block in used), ABSENT)
+
+
+_RECORDS_ON_LAUNCH: Final = ("EnableResourceNameDnsAAAARecord", "EnableResourceNameDnsARecord")
+
+SUBNET = ResourceType(
+    name="AWS::EC2::Subnet",
+    service="ec2",
+    not_found_codes=("InvalidSubnetID.NotFound",),
+    calls=(Call("DescribeSubnets", {"SubnetIds": ["{id}"]}, result_path="Subnets.0"),),
+    batches=(build_id_batch("DescribeSubnets", "Subnets", "SubnetId", "subnet-id"),),
+    properties={
+        "AssignIpv6AddressOnCreation": Prop(
+            default=False,
+            write=_SUBNET_ATTRIBUTE,
+            request_path="AssignIpv6AddressOnCreation.Value",
+            warn=RevertWarning("new instances get a public address", becomes(True)),
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "AvailabilityZone": Prop(),
+        "AvailabilityZoneId": Prop(),
+        "CidrBlock": Prop(),
+        "EnableDns64": Prop(
+            default=False,
+            write=_SUBNET_ATTRIBUTE,
+            request_path="EnableDns64.Value",
+            warn=RevertWarning("IPv6-only hosts can no longer reach IPv4-only destinations", becomes(False)),
+            evidence="Terraform's aws_subnet: enable_dns64",
+        ),
+        "Ipv6CidrBlock": Prop(_find_active_ipv6_block, response_path="Ipv6CidrBlockAssociationSet"),
+        "Ipv6Native": Prop(),
+        "MapPublicIpOnLaunch": Prop(
+            write=_SUBNET_ATTRIBUTE,
+            request_path="MapPublicIpOnLaunch.Value",
+            unset=False,
+            warn=RevertWarning("new instances get a public address", becomes(True)),
+        ),
+        "OutpostArn": Prop(non_empty()),
+        "PrivateDnsNameOptionsOnLaunch": Prop(drop_empty_result(pick(*_RECORDS_ON_LAUNCH, "HostnameType"))),
+        **{
+            f"PrivateDnsNameOptionsOnLaunch.{name}": Prop(
+                default=False,
+                write=_SUBNET_ATTRIBUTE,
+                request_path=f"{name}OnLaunch.Value",
+                evidence="Terraform's aws_subnet: enable_resource_name_dns_..._on_launch",
+            )
+            for name in _RECORDS_ON_LAUNCH
+        },
+        "PrivateDnsNameOptionsOnLaunch.HostnameType": Prop(
+            write=_SUBNET_ATTRIBUTE, request_path="PrivateDnsHostnameTypeOnLaunch"
+        ),
+        "Tags": Prop(tag_list, write=TAGS),
+        "VpcId": Prop(),
+    },
+    writes=(_SUBNET_ATTRIBUTE, TAGS),
+)
+
+PREFIX_LIST = ResourceType(
+    name="AWS::EC2::PrefixList", properties={"Entries": Prop(kind=KeyedList(("Cidr",)), evidence=TERRAFORM)}
+)
+
+
+TYPES = (VPC, SUBNET, PREFIX_LIST)

@@ -1,0 +1,148 @@
+"""Amazon ECR."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+
+_NOT_FOUND_CODES = ("RepositoryNotFoundException",)
+
+
+def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    kind = configuration.get("encryptionType", "AES256")
+    key = {"KmsKey": configuration["kmsKey"]} if kind == "KMS" and "kmsKey" in configuration else {}
+    return {"EncryptionType": kind} | key
+
+
+def _drop_unused_filters(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Send exclusion filters only with a `*_EXCLUSION` mutability, as ECR requires."""
+    if not request["imageTagMutability"].endswith("_EXCLUSION"):
+        request.pop("imageTagMutabilityExclusionFilters", None)
+    return request
+
+
+_IMAGE_SCANNING_CONFIGURATION = Write("PutImageScanningConfiguration", {"repositoryName": "{id}"})
+_MUTABILITY = Write(
+    "PutImageTagMutability", {"repositoryName": "{id}"}, style="whole", finalize_request=_drop_unused_filters
+)
+_LIFECYCLE_POLICY = Write("PutLifecyclePolicy", {"repositoryName": "{id}"})
+_DELETE_LIFECYCLE_POLICY = Write("DeleteLifecyclePolicy", {"repositoryName": "{id}"})
+_REPOSITORY_POLICY = Write("SetRepositoryPolicy", {"repositoryName": "{id}"})
+_DELETE_REPOSITORY_POLICY = Write("DeleteRepositoryPolicy", {"repositoryName": "{id}"})
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"resourceArn": "{repositoryArn}"}, tags_path="tags", keys_path="tagKeys"
+)
+
+REPOSITORY = ResourceType(
+    name="AWS::ECR::Repository",
+    service="ecr",
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND_CODES,
+    calls=(
+        Call("DescribeRepositories", {"repositoryNames": ["{id}"]}, result_path="repositories.0"),
+        Call(
+            "GetLifecyclePolicy",
+            {"repositoryName": "{id}"},
+            result_path="lifecyclePolicyText",
+            result_key="lifecycle",
+            not_configured_codes=("LifecyclePolicyNotFoundException",),
+            detects_deletion=False,
+        ),
+        Call(
+            "GetRepositoryPolicy",
+            {"repositoryName": "{id}"},
+            result_path="policyText",
+            result_key="policy",
+            not_configured_codes=("RepositoryPolicyNotFoundException",),
+            detects_deletion=False,
+        ),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{repositoryArn}"},
+            result_path="tags",
+            result_key="tags",
+            default=[],
+            not_configured_codes=_NOT_FOUND_CODES,
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "DescribeRepositories",
+            {"repositoryNames": RESOURCE_NAMES},
+            "repositories",
+            "repositoryName",
+            max_names=100,
+        ),
+        build_tag_batch("ListTagsForResource", build_arn_template("ecr", "repository/{id}"), "tags"),
+    ),
+    properties={
+        "EncryptionConfiguration": Prop(_convert_encryption, empty={"EncryptionType": "AES256"}),
+        "ImageScanningConfiguration": Prop(
+            lambda scan: {"ScanOnPush": scan},
+            response_path="imageScanningConfiguration.scanOnPush",
+            empty={"ScanOnPush": False},
+            write=_IMAGE_SCANNING_CONFIGURATION,
+            request_path="imageScanningConfiguration.scanOnPush",
+            serialize=lambda scan: scan.get("ScanOnPush", False),
+        ),
+        "ImageTagMutability": Prop(write=_MUTABILITY, unset="MUTABLE"),
+        "ImageTagMutabilityExclusionFilters": Prop(
+            non_empty(
+                map_items(
+                    pick(
+                        ImageTagMutabilityExclusionFilterType="filterType",
+                        ImageTagMutabilityExclusionFilterValue="filter",
+                    )
+                )
+            ),
+            write=_MUTABILITY,
+            unset=[],
+        ),
+        "LifecyclePolicy": Prop(
+            non_empty(lambda text: {"LifecyclePolicyText": text}),
+            response_path="lifecycle",
+            write=_LIFECYCLE_POLICY,
+            remove=_DELETE_LIFECYCLE_POLICY,
+            request_path="lifecyclePolicyText",
+            serialize=lambda policy: policy["LifecyclePolicyText"],
+            warn=RevertWarning(
+                "images that the recorded policy expires are deleted within a day",
+                lambda desired, live: desired != live and not becomes_empty(desired, live),
+            ),
+        ),
+        "LifecyclePolicy.RegistryId": Prop(
+            unreadable_reason="the registry is always the account's own",
+            evidence="PutLifecyclePolicy reference",
+        ),
+        "RepositoryName": Prop(),
+        "RepositoryPolicyText": Prop(
+            non_empty(json_document),
+            response_path="policy",
+            never_defaulted=True,
+            write=_REPOSITORY_POLICY,
+            remove=_DELETE_REPOSITORY_POLICY,
+            request_path="policyText",
+            warn="the principals that can pull or push images change",
+            evidence="RepositoryPolicyNotFoundException reference",
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+    },
+    writes=(
+        _IMAGE_SCANNING_CONFIGURATION,
+        _MUTABILITY,
+        _LIFECYCLE_POLICY,
+        _DELETE_LIFECYCLE_POLICY,
+        _REPOSITORY_POLICY,
+        _DELETE_REPOSITORY_POLICY,
+        _TAGS,
+    ),
+)
+
+TYPES = (REPOSITORY,)

@@ -1,0 +1,341 @@
+"""Amazon ECS: clusters and services."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import ReadError, UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.siblings import (
+    OwnedElementsFinder,
+    SiblingLookup,
+    collect_identifiers,
+    list_or_empty,
+    refers_to,
+)
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning, decreases
+
+
+def _get_resource_name(reading: ResourceRead) -> str:
+    return reading.parts[-1].rpartition("/")[2]
+
+
+def _build_extractor(operation: str, field: str, name: str) -> Callable[[Any, ResourceRead], Any]:
+    """Build a `result_path` function for a Describe response, which reports errors under `failures`.
+
+    A deleted cluster or service stays visible for a while with status INACTIVE (Amazon ECS API Reference,
+    DescribeClusters and DescribeServices).
+    """
+
+    def read(response: Any, _: ResourceRead) -> Any:
+        items = response.get(field)
+        if items and items[0].get(name):
+            return ABSENT if items[0].get("status") == "INACTIVE" else items[0]
+        reasons = [str(f.get("reason", "")) for f in response.get("failures") or ()]
+        failure = next((r for r in reasons if r != "MISSING"), None)
+        if failure is not None:
+            raise ReadError(
+                f"ecs:{operation} failed with {failure or 'no reason'}. Run the scan again.",
+                operation=f"ecs:{operation}",
+                code=failure,
+            )
+        if items or (items is None and not reasons):
+            raise EmptyResponseError(f"ecs:{operation}", field)
+        return ABSENT
+
+    return read
+
+
+def _build_tag_write(arn: str) -> TagWrite:
+    return TagWrite(
+        "TagResource",
+        "UntagResource",
+        {"resourceArn": arn},
+        tags_path="tags",
+        keys_path="tagKeys",
+        serialize_tags=capitalize_keys(),
+    )
+
+
+_CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
+_CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
+_CLUSTER_TAGS = _build_tag_write("{clusterArn}")
+
+
+def _build_association_finder(field: str) -> OwnedElementsFinder:
+    def find_elements(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+        for other in stack.of_type("AWS::ECS::ClusterCapacityProviderAssociations"):
+            if refers_to(other.properties.get("Cluster"), record, "ClusterName"):
+                yield from list_or_empty(other.properties.get(field))
+
+    return find_elements
+
+
+CLUSTER = ResourceType(
+    name="AWS::ECS::Cluster",
+    service="ecs",
+    camel_case_api=True,
+    not_found_codes=("ClusterNotFoundException",),
+    calls=(
+        Call(
+            "DescribeClusters",
+            {"clusters": ["{id}"], "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
+            result_path=_build_extractor("DescribeClusters", "clusters", "clusterName"),
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "DescribeClusters",
+            {"clusters": RESOURCE_NAMES, "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
+            "clusters",
+            "clusterName",
+            name=_get_resource_name,
+            max_names=100,
+        ),
+    ),
+    properties={
+        "CapacityProviders": Prop(
+            empty=[],
+            write=_CLUSTER_CAPACITY_PROVIDERS,
+            warn="capacity providers not in the baseline are removed from the cluster",
+            owned_by=_build_association_finder("CapacityProviders"),
+        ),
+        "ClusterName": Prop(),
+        "ClusterSettings": Prop(
+            capitalize_keys(),
+            response_path="settings",
+            empty=[],
+            write=_CLUSTER,
+            request_path="settings",
+            unset=[{"Name": "containerInsights", "Value": "disabled"}],
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
+        ),
+        "Configuration": Prop(capitalize_keys(), write=_CLUSTER),
+        "DefaultCapacityProviderStrategy": Prop(
+            capitalize_keys(),
+            empty=[],
+            write=_CLUSTER_CAPACITY_PROVIDERS,
+            owned_by=_build_association_finder("DefaultCapacityProviderStrategy"),
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
+        ),
+        "ServiceConnectDefaults": Prop(
+            lambda namespace: {"Namespace": namespace},
+            response_path="serviceConnectDefaults.namespace",
+            write=_CLUSTER,
+            request_path="serviceConnectDefaults.namespace",
+            serialize=lambda defaults: defaults.get("Namespace", ""),
+            unset={"Namespace": ""},
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_CLUSTER_TAGS),
+    },
+    writes=(_CLUSTER_CAPACITY_PROVIDERS, _CLUSTER, _CLUSTER_TAGS),
+)
+
+
+def _get_cluster(reading: ResourceRead) -> str:
+    """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
+    if len(reading.parts) > 1:
+        return reading.parts[0]
+    resource = reading.id.rpartition(":")[2].split("/") if reading.id.startswith("arn:") else []
+    if len(resource) == len(("service", "cluster", "name")):
+        return resource[1]
+    declared = reading.get("props.Cluster")
+    return declared if isinstance(declared, str) else "default"
+
+
+def _read_placement(reading: ResourceRead) -> Any:
+    """Read the placement strategy, which applies only to the EC2 and EXTERNAL launch types."""
+    strategy = reading.get("main.placementStrategy", [])
+    supports_placement = reading.get("main.launchType") in {"EC2", "EXTERNAL"}
+    return capitalize_keys()(strategy) if strategy or supports_placement else ABSENT
+
+
+def _read_capacity_providers(reading: ResourceRead) -> Any:
+    strategy = reading.get("main.capacityProviderStrategy", [])
+    return capitalize_keys()(strategy) if strategy or not reading.get("main.launchType", "") else ABSENT
+
+
+def _read_lattice_configurations(reading: ResourceRead) -> Any:
+    """Read from the PRIMARY deployment, because the service description lacks this field."""
+    deployments = reading.get("main.deployments", [])
+    current: Mapping[str, Any] = next((d for d in deployments if d.get("status") == "PRIMARY"), {})
+    return capitalize_keys()(current.get("vpcLatticeConfigurations") or []) or ABSENT
+
+
+_DEPLOYMENT_PROPERTIES: Final = frozenset(
+    {
+        "CapacityProviderStrategy",
+        "LoadBalancers",
+        "NetworkConfiguration",
+        "PlatformVersion",
+        "ServiceRegistries",
+        "TaskDefinition",
+        "VpcLatticeConfigurations",
+    }
+)
+"""Properties that start a deployment. They can be updated only with the ECS deployment controller."""
+
+
+def _check_service(update: ResourceUpdate) -> None:
+    controller = update.get("main.deploymentController.type", "ECS")
+    externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted) if controller != "ECS" else []
+    if externally_managed:
+        raise UpdateFailed(f"{', '.join(externally_managed)} is set by its {controller} deployments")
+    if "DesiredCount" in update.drifted and _is_scaled(update):
+        raise UpdateFailed("Application Auto Scaling sets its DesiredCount, which a revert would undo")
+
+
+def _force_deployment_if_needed(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Force a deployment when the capacity provider strategy changes, as ECS requires."""
+    return request | ({"forceNewDeployment": True} if "capacityProviderStrategy" in request else {})
+
+
+def _is_scaled(update: ResourceUpdate) -> bool:
+    resource = update.get("main.serviceArn").rpartition(":")[2]
+    if resource.count("/") == 1:
+        resource = f"service/{update.get('main.clusterArn').rpartition('/')[2]}/{resource.partition('/')[2]}"
+    request = {
+        "ServiceNamespace": "ecs",
+        "ResourceIds": [resource],
+        "ScalableDimension": "ecs:service:DesiredCount",
+    }
+    return bool(update.call_read("DescribeScalableTargets", request).get("ScalableTargets"))
+
+
+# Send one request, because each can start a deployment. Send only drifted fields, because resending the count
+# or task definition could undo auto scaling or another pipeline's deployment.
+_SERVICE = Write(
+    "UpdateService",
+    {"cluster": "{main.clusterArn}", "service": "{main.serviceArn}"},
+    check=_check_service,
+    finalize_request=_force_deployment_if_needed,
+)
+_ROLLING_EVIDENCE: Final = "DeploymentConfiguration reference, and services that predate this setting"
+_REDEPLOY_WARNING: Final = "a new deployment starts"
+_SERVICE_TAGS = _build_tag_write("{serviceArn}")
+
+
+def _is_service(record: ResourceState, resource: str) -> bool:
+    """Match `service/{cluster}/{name}`."""
+    _, _, rest = resource.partition("service/")
+    cluster, _, name = rest.rpartition("/")
+    declared = str(record.properties.get("Cluster", cluster)).rsplit("/", 1)[-1]
+    return name in collect_identifiers(record, "ServiceName") and cluster == declared
+
+
+SERVICE = ResourceType(
+    name="AWS::ECS::Service",
+    service="ecs",
+    camel_case_api=True,
+    not_found_codes=("ClusterNotFoundException", "ServiceNotFoundException"),
+    calls=(
+        Call(
+            "DescribeServices",
+            {"cluster": _get_cluster, "services": [lambda reading: reading.parts[-1]], "include": ["TAGS"]},
+            result_path=_build_extractor("DescribeServices", "services", "serviceName"),
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "DescribeServices",
+            {"cluster": _get_cluster, "services": RESOURCE_NAMES, "include": ["TAGS"]},
+            "services",
+            "serviceName",
+            name=_get_resource_name,
+            max_names=10,
+        ),
+    ),
+    update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
+    evidence="UpdateService reference",
+    properties={
+        "AvailabilityZoneRebalancing": Prop(write=_SERVICE),
+        "CapacityProviderStrategy": Prop(
+            read=_read_capacity_providers,
+            write=_SERVICE,
+            serialize=capitalize_keys(),
+            unset=[],
+            warn=_REDEPLOY_WARNING,
+        ),
+        "Cluster": Prop(response_path="clusterArn"),
+        "DeploymentConfiguration": Prop(capitalize_keys("hookDetails"), write=_SERVICE),
+        "DeploymentConfiguration.BakeTimeInMinutes": Prop(default=0, evidence=_ROLLING_EVIDENCE),
+        "DeploymentConfiguration.LifecycleHooks": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "DeploymentConfiguration.LifecycleHooks.*.LifecycleStages": Prop(
+            kind=ComparisonKind.SET, evidence="DeploymentLifecycleHook reference: runs at every listed stage"
+        ),
+        "DeploymentConfiguration.Strategy": Prop(default="ROLLING", evidence=_ROLLING_EVIDENCE),
+        "DeploymentController": Prop(
+            wrap_in("Type"), response_path="deploymentController.type", empty={"Type": "ECS"}
+        ),
+        "DesiredCount": Prop(
+            write=_SERVICE,
+            warn=RevertWarning("tasks are stopped", decreases),
+            autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service),
+        ),
+        "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
+        "EnableExecuteCommand": Prop(write=_SERVICE, default=False),
+        "HealthCheckGracePeriodSeconds": Prop(write=_SERVICE, unset=0),
+        "LaunchType": Prop(),
+        "LoadBalancers": Prop(
+            capitalize_keys(),
+            empty=[],
+            write=_SERVICE,
+            warn=_REDEPLOY_WARNING,
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
+        ),
+        "NetworkConfiguration": Prop(capitalize_keys(), write=_SERVICE, warn=_REDEPLOY_WARNING),
+        "PlacementConstraints": Prop(
+            capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "PlacementStrategies": Prop(
+            read=_read_placement,
+            write=_SERVICE,
+            request_path="placementStrategy",
+            serialize=capitalize_keys(),
+            unset=[],
+        ),
+        "PlacementStrategy": Prop(
+            read=_read_placement, write=_SERVICE, serialize=capitalize_keys(), unset=[]
+        ),
+        "PlatformVersion": Prop(
+            write=_SERVICE,
+            unset="LATEST",
+            warn=_REDEPLOY_WARNING,
+            kind=ComparisonKind.CHOSEN,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
+        "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),
+        "SchedulingStrategy": Prop(),
+        "ServiceName": Prop(),
+        "ServiceRegistries": Prop(
+            capitalize_keys(), empty=[], write=_SERVICE, kind=ComparisonKind.SET, evidence=SCHEMA_DESCRIPTION
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_SERVICE_TAGS),
+        "TaskDefinition": Prop(write=_SERVICE, warn="later deployments by other pipelines are rolled back"),
+        "VolumeConfigurations": Prop(response_path=None),
+        "VpcLatticeConfigurations": Prop(
+            read=_read_lattice_configurations,
+            write=_SERVICE,
+            serialize=capitalize_keys(),
+            unset=[],
+            warn=_REDEPLOY_WARNING,
+        ),
+    },
+    writes=(_SERVICE, _SERVICE_TAGS),
+)
+
+
+TYPES = (CLUSTER, SERVICE)

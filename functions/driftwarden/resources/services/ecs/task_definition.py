@@ -1,0 +1,131 @@
+"""Amazon ECS: task definitions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import (
+    capitalize_keys,
+    drop_empty_result,
+    map_items,
+    rename_fields,
+    tag_list,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+
+def _extract_task_definition(response: Any, _: ResourceRead) -> Any:
+    """Treat a deregistered task definition as deleted; it stays visible with status INACTIVE."""
+    described = response.get("taskDefinition")
+    if described is None:
+        raise EmptyResponseError("ecs:DescribeTaskDefinition", "taskDefinition")
+    if described.get("status") in {"INACTIVE", "DELETE_IN_PROGRESS"}:
+        return ABSENT
+    return described | {"tags": response.get("tags", [])}
+
+
+_USER_MAPS: Final = ("dockerLabels", "options", "driverOpts", "labels")
+
+
+def _convert_container(container: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert a container definition, dropping the defaults that ECS fills in."""
+    result = capitalize_keys(*_USER_MAPS)(container)
+    if "LinuxParameters" in result:
+        linux = result["LinuxParameters"]
+        capabilities = {"Capabilities": _drop_empty(linux["Capabilities"])} if "Capabilities" in linux else {}
+        result["LinuxParameters"] = _drop_empty(linux | capabilities)
+    defaults = {"Cpu": 0, "VersionConsistency": "enabled"}
+    return {k: v for k, v in _drop_empty(result).items() if defaults.get(k) != v}
+
+
+def _drop_empty(value: Mapping[str, Any]) -> dict[str, Any]:
+    return {k: v for k, v in value.items() if v not in ([], {})}
+
+
+def _convert_volume(volume: Mapping[str, Any]) -> dict[str, Any]:
+    result = {_VOLUME_FIELD_NAMES.get(k, k): v for k, v in capitalize_keys(*_USER_MAPS)(volume).items()}
+    if "EFSVolumeConfiguration" in result:
+        result["EFSVolumeConfiguration"] = _convert_efs_config(result["EFSVolumeConfiguration"])
+    return result
+
+
+def _convert_efs_config(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    result = {"FilesystemId" if k == "FileSystemId" else k: v for k, v in configuration.items()}
+    if "AuthorizationConfig" in result:
+        authorization = result["AuthorizationConfig"]
+        result["AuthorizationConfig"] = {"IAM" if k == "Iam" else k: v for k, v in authorization.items()}
+    return result
+
+
+_VOLUME_FIELD_NAMES: Final = {
+    "EfsVolumeConfiguration": "EFSVolumeConfiguration",
+    "FsxWindowsFileServerVolumeConfiguration": "FSxWindowsFileServerVolumeConfiguration",
+    "S3filesVolumeConfiguration": "S3FilesVolumeConfiguration",
+}
+
+
+TASK_DEFINITION = ResourceType(
+    name="AWS::ECS::TaskDefinition",
+    service="ecs",
+    camel_case_api=True,
+    not_found_codes=("ClientException: Unable to describe task definition",),
+    calls=(
+        Call(
+            "DescribeTaskDefinition",
+            {"taskDefinition": "{id}", "include": ["TAGS"]},
+            result_path=_extract_task_definition,
+        ),
+    ),
+    properties={
+        "ContainerDefinitions": Prop(map_items(_convert_container), empty=[]),
+        "ContainerDefinitions.*.Cpu": Prop(
+            default=0, evidence="ContainerDefinition reference: none is passed on as 0"
+        ),
+        "ContainerDefinitions.*.DependsOn": Prop(
+            kind=KeyedList(("ContainerName",)),
+            evidence="ContainerDefinition reference: a container may depend on several",
+        ),
+        "ContainerDefinitions.*.MountPoints": Prop(kind=KeyedList(("ContainerPath",)), evidence=UNDOCUMENTED),
+        "ContainerDefinitions.*.PortMappings.*.Protocol": Prop(
+            default="tcp", evidence="PortMapping reference"
+        ),
+        "Cpu": Prop(kind=ComparisonKind.UNITS, evidence="RegisterTaskDefinition reference"),
+        "EnableFaultInjection": Prop(),
+        "EphemeralStorage": Prop(
+            lambda size: {"SizeInGiB": size}, response_path="ephemeralStorage.sizeInGiB"
+        ),
+        "ExecutionRoleArn": Prop(),
+        "Family": Prop(),
+        "InferenceAccelerators": Prop(
+            drop_empty_result(capitalize_keys()),
+            kind=KeyedList(("DeviceName",)),
+            evidence="InferenceAccelerator reference: containers refer to its name",
+        ),
+        "IpcMode": Prop(),
+        "Memory": Prop(kind=ComparisonKind.UNITS, evidence="RegisterTaskDefinition reference"),
+        "NetworkMode": Prop(),
+        "PidMode": Prop(),
+        "PlacementConstraints": Prop(capitalize_keys(), empty=[]),
+        "ProxyConfiguration": Prop(
+            lambda proxy: rename_fields({"Properties": "ProxyConfigurationProperties"})(
+                capitalize_keys()(proxy)
+            )
+        ),
+        "RequiresCompatibilities": Prop(empty=[]),
+        "RuntimePlatform": Prop(capitalize_keys()),
+        "Tags": Prop(tag_list),
+        "TaskRoleArn": Prop(),
+        "Volumes": Prop(map_items(_convert_volume), empty=[], kind=KeyedList(("Name",)), evidence=TERRAFORM),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (TASK_DEFINITION,)

@@ -1,0 +1,207 @@
+"""Amazon EFS."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate, template_declares
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+
+_FILE_SYSTEM_NOT_FOUND = ("FileSystemNotFound",)
+_MOUNT_TARGET_NOT_FOUND = ("MountTargetNotFound",)
+
+
+def _drop_unused_throughput(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Drop the throughput value outside provisioned mode, where EFS rejects it."""
+    if request["ThroughputMode"] != "provisioned":
+        request.pop("ProvisionedThroughputInMibps", None)
+    return request
+
+
+def _is_available(update: ResourceUpdate) -> bool:
+    return bool(update.get("main.LifeCycleState", "available") == "available")
+
+
+def _split_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Put each transition in its own entry, as PutLifecycleConfiguration requires."""
+    return [{name: value} for policy in policies for name, value in policy.items()]
+
+
+_THROUGHPUT = Write(
+    "UpdateFileSystem",
+    {"FileSystemId": "{id}"},
+    style="whole",
+    finalize_request=_drop_unused_throughput,
+    wait_until=_is_available,
+)
+_LIFECYCLE_CONFIGURATION = Write(
+    "PutLifecycleConfiguration", {"FileSystemId": "{id}"}, wait_until=_is_available
+)
+_BACKUP_POLICY = Write("PutBackupPolicy", {"FileSystemId": "{id}"})
+_FILE_SYSTEM_POLICY = Write("PutFileSystemPolicy", {"FileSystemId": "{id}"})
+_DELETE_FILE_SYSTEM_POLICY = Write("DeleteFileSystemPolicy", {"FileSystemId": "{id}"})
+_FILE_SYSTEM_PROTECTION = Write("UpdateFileSystemProtection", {"FileSystemId": "{id}"})
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceId": "{id}"})
+
+
+FILE_SYSTEM = ResourceType(
+    name="AWS::EFS::FileSystem",
+    service="efs",
+    not_found_codes=_FILE_SYSTEM_NOT_FOUND,
+    calls=(
+        Call("DescribeFileSystems", {"FileSystemId": "{id}"}, result_path="FileSystems.0"),
+        Call(
+            "DescribeLifecycleConfiguration",
+            {"FileSystemId": "{id}"},
+            result_path="LifecyclePolicies",
+            result_key="lifecycle",
+        ),
+        Call(
+            "DescribeBackupPolicy",
+            {"FileSystemId": "{id}"},
+            result_path="BackupPolicy.Status",
+            result_key="backup",
+            not_configured_codes=("PolicyNotFound",),
+        ),
+        Call(
+            "DescribeFileSystemPolicy",
+            {"FileSystemId": "{id}"},
+            result_path="Policy",
+            result_key="policy",
+            not_configured_codes=("PolicyNotFound",),
+        ),
+        Call(
+            "DescribeReplicationConfigurations",
+            {"FileSystemId": "{id}"},
+            result_path="Replications.0.Destinations",
+            result_key="replication",
+            not_configured_codes=("ReplicationNotFound",),
+            detects_deletion=False,
+            when=template_declares("ReplicationConfiguration"),
+        ),
+    ),
+    retryable_codes=("IncorrectFileSystemLifeCycleState",),
+    properties={
+        "AvailabilityZoneName": Prop(),
+        "BackupPolicy": Prop(
+            lambda status: {"Status": status},
+            response_path="backup",
+            write=_BACKUP_POLICY,
+            serialize=as_is,
+            unset={"Status": "DISABLED"},
+        ),
+        "Encrypted": Prop(),
+        "FileSystemPolicy": Prop(
+            non_empty(json_document),
+            response_path="policy",
+            never_defaulted=True,
+            write=_FILE_SYSTEM_POLICY,
+            remove=_DELETE_FILE_SYSTEM_POLICY,
+            request_path="Policy",
+            warn=RevertWarning("any client that reaches a mount target has access", becomes_empty),
+            evidence=RECORDED,
+        ),
+        "FileSystemProtection": Prop(
+            lambda protection: {"ReplicationOverwriteProtection": protection},
+            response_path="FileSystemProtection.ReplicationOverwriteProtection",
+            write=_FILE_SYSTEM_PROTECTION,
+            request_path="ReplicationOverwriteProtection",
+            serialize=lambda protection: protection.get("ReplicationOverwriteProtection", "ENABLED"),
+            unset={"ReplicationOverwriteProtection": "ENABLED"},
+        ),
+        "FileSystemProtection.ReplicationOverwriteProtection": Prop(
+            warn=RevertWarning("a replication may overwrite its files", becomes("DISABLED")),
+            refuse=RevertWarning("only replication can set this value", becomes("REPLICATING")),
+        ),
+        "FileSystemTags": Prop(tag_list, response_path="Tags", empty=[], write=_TAGS),
+        "KmsKeyId": Prop(),
+        "LifecyclePolicies": Prop(
+            non_empty(),
+            response_path="lifecycle",
+            never_defaulted=True,
+            write=_LIFECYCLE_CONFIGURATION,
+            serialize=_split_transitions,
+            unset=[],
+            warn="files move to another storage class, which incurs charges",
+            kind=ComparisonKind.SET,
+            evidence=RECORDED,
+        ),
+        "PerformanceMode": Prop(),
+        "ProvisionedThroughputInMibps": Prop(write=_THROUGHPUT),
+        "ReplicationConfiguration": Prop(
+            lambda destinations: {
+                "Destinations": map_items(pick("FileSystemId", "Region", "RoleArn"))(destinations)
+            },
+            response_path="replication",
+        ),
+        "ThroughputMode": Prop(
+            write=_THROUGHPUT, unset="bursting", warn="the mode cannot change again for 24 hours"
+        ),
+    },
+    writes=(
+        _THROUGHPUT,
+        _LIFECYCLE_CONFIGURATION,
+        _BACKUP_POLICY,
+        _FILE_SYSTEM_POLICY,
+        _DELETE_FILE_SYSTEM_POLICY,
+        _FILE_SYSTEM_PROTECTION,
+        _TAGS,
+    ),
+)
+
+ACCESS_POINT = ResourceType(
+    name="AWS::EFS::AccessPoint",
+    service="efs",
+    not_found_codes=("AccessPointNotFound",),
+    calls=(Call("DescribeAccessPoints", {"AccessPointId": "{id}"}, result_path="AccessPoints.0"),),
+    properties={
+        "AccessPointTags": Prop(non_empty(tag_list), response_path="Tags", write=_TAGS),
+        "ClientToken": Prop(),
+        "FileSystemId": Prop(),
+        "PosixUser": Prop(
+            lambda user: non_empty()(pick("Uid", "Gid", SecondaryGids=("SecondaryGids", non_empty()))(user))
+        ),
+        "RootDirectory": Prop(lambda root: non_empty()(pick("Path", "CreationInfo")(root))),
+    },
+    writes=(_TAGS,),
+)
+
+_MOUNT_TARGET_SECURITY_GROUPS = Write("ModifyMountTargetSecurityGroups", {"MountTargetId": "{id}"})
+
+MOUNT_TARGET = ResourceType(
+    name="AWS::EFS::MountTarget",
+    service="efs",
+    not_found_codes=_MOUNT_TARGET_NOT_FOUND,
+    calls=(
+        Call("DescribeMountTargets", {"MountTargetId": "{id}"}, result_path="MountTargets.0"),
+        Call(
+            "DescribeMountTargetSecurityGroups",
+            {"MountTargetId": "{id}"},
+            result_path="SecurityGroups",
+            result_key="groups",
+            not_configured_codes=_MOUNT_TARGET_NOT_FOUND,
+        ),
+    ),
+    properties={
+        "FileSystemId": Prop(),
+        "IpAddress": Prop(),
+        "Ipv6Address": Prop(),
+        "SecurityGroups": Prop(
+            response_path="groups",
+            empty=[],
+            write=_MOUNT_TARGET_SECURITY_GROUPS,
+            unset=ABSENT,
+            warn="the set of clients that can mount the file system changes",
+        ),
+        "SubnetId": Prop(),
+    },
+    writes=(_MOUNT_TARGET_SECURITY_GROUPS,),
+)
+
+TYPES = (FILE_SYSTEM, ACCESS_POINT, MOUNT_TARGET)

@@ -1,0 +1,214 @@
+"""Amazon ElastiCache."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
+
+_CLUSTER_NOT_FOUND = ("CacheClusterNotFound",)
+_SUBNET_GROUP_NOT_FOUND = ("CacheSubnetGroupNotFoundFault",)
+
+
+def _build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
+    return Call(
+        "ListTagsForResource",
+        {"ResourceName": "{ARN}"},
+        result_path="TagList",
+        result_key="tags",
+        default=[],
+        not_configured_codes=not_found_codes,
+    )
+
+
+def _get_active_topic(configuration: dict[str, Any]) -> Any:
+    inactive = configuration.get("TopicStatus") == "inactive"
+    return ABSENT if inactive else configuration.get("TopicArn", ABSENT)
+
+
+def _read_transit_encryption(context: ResourceRead) -> Any:
+    return context.get("main.TransitEncryptionEnabled") if context.get("main.Engine") == "redis" else ABSENT
+
+
+_TAG_WRITES: Final = TagWrite("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": "{ARN}"})
+
+
+def _check_no_pending_changes(update: ResourceUpdate) -> None:
+    """Fail if changes are pending, because ApplyImmediately would apply them too."""
+    pending = {k: v for k, v in update.get("main.PendingModifiedValues", {}).items() if v}
+    if pending:
+        pending_names = ", ".join(sorted(pending))
+        raise UpdateFailed(f"pending maintenance changes would also be applied immediately: {pending_names}")
+
+
+def _set_topic_status(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Add NotificationTopicStatus, which enables or disables the topic."""
+    if "NotificationTopicArn" not in request:
+        return request
+    if request["NotificationTopicArn"]:
+        return {**request, "NotificationTopicStatus": "active"}
+    rest = {name: value for name, value in request.items() if name != "NotificationTopicArn"}
+    return {**rest, "NotificationTopicStatus": "inactive"}
+
+
+_MODIFY = Write(
+    "ModifyCacheCluster",
+    {"CacheClusterId": "{id}", "ApplyImmediately": True},
+    check=_check_no_pending_changes,
+    finalize_request=_set_topic_status,
+    wait_until=lambda update: bool(update.get("main.CacheClusterStatus", "") == "available"),
+)
+
+CACHE_CLUSTER = ResourceType(
+    name="AWS::ElastiCache::CacheCluster",
+    service="elasticache",
+    not_found_codes=_CLUSTER_NOT_FOUND,
+    calls=(
+        Call(
+            "DescribeCacheClusters",
+            {"CacheClusterId": "{id}", "ShowCacheNodeInfo": True},
+            result_path="CacheClusters.0",
+        ),
+        _build_tags_call(_CLUSTER_NOT_FOUND),
+    ),
+    properties={
+        "AZMode": Prop(unreadable_reason="the API returns the zones, but not how they were chosen"),
+        "AutoMinorVersionUpgrade": Prop(
+            write=_MODIFY, warn=RevertWarning("automatic engine patching is disabled", becomes(False))
+        ),
+        "CacheNodeType": Prop(),
+        "CacheParameterGroupName": Prop(
+            response_path="CacheParameterGroup.CacheParameterGroupName", write=_MODIFY
+        ),
+        "CacheSubnetGroupName": Prop(),
+        "ClusterName": Prop(response_path="CacheClusterId"),
+        "Engine": Prop(),
+        "EngineVersion": Prop(
+            write=_MODIFY,
+            warn="cached data is lost while the engine is replaced",
+            refuse=RevertWarning("the engine cannot be downgraded to an older version", downgrades),
+        ),
+        "IpDiscovery": Prop(write=_MODIFY),
+        "LogDeliveryConfigurations": Prop(
+            drop_empty_result(
+                map_items(pick("DestinationDetails", "DestinationType", "LogFormat", "LogType"))
+            ),
+            kind=KeyedList(("LogType",)),
+            evidence=RECORDED,
+        ),
+        "NetworkType": Prop(),
+        "NotificationTopicArn": Prop(
+            _get_active_topic,
+            response_path="NotificationConfiguration",
+            write=_MODIFY,
+            serialize=as_is,
+            unset="",
+        ),
+        "NumCacheNodes": Prop(
+            write=_MODIFY, refuse=RevertWarning("removing nodes deletes their cached data", decreases)
+        ),
+        "Port": Prop(response_path="CacheNodes.0.Endpoint.Port"),
+        "PreferredAvailabilityZone": Prop(),
+        "PreferredAvailabilityZones": Prop(
+            drop_empty_result(pluck("CustomerAvailabilityZone")), response_path="CacheNodes"
+        ),
+        "PreferredMaintenanceWindow": Prop(write=_MODIFY),
+        "SnapshotRetentionLimit": Prop(
+            default=0,
+            write=_MODIFY,
+            warn=RevertWarning("older automatic snapshots are deleted", decreases, loses_data=True),
+            evidence="CreateCacheCluster reference",
+        ),
+        "SnapshotWindow": Prop(write=_MODIFY),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
+        "TransitEncryptionEnabled": Prop(read=_read_transit_encryption),
+        "VpcSecurityGroupIds": Prop(
+            pluck("SecurityGroupId"),
+            response_path="SecurityGroups",
+            empty=[],
+            write=_MODIFY,
+            request_path="SecurityGroupIds",
+            serialize=as_is,
+            unset=ABSENT,
+            warn="the set of clients that can connect changes",
+        ),
+    },
+    writes=(_MODIFY, _TAG_WRITES),
+)
+
+_CACHE_SUBNET_GROUP = Write("ModifyCacheSubnetGroup", {"CacheSubnetGroupName": "{id}"})
+
+SUBNET_GROUP = ResourceType(
+    name="AWS::ElastiCache::SubnetGroup",
+    service="elasticache",
+    not_found_codes=_SUBNET_GROUP_NOT_FOUND,
+    calls=(
+        Call(
+            "DescribeCacheSubnetGroups", {"CacheSubnetGroupName": "{id}"}, result_path="CacheSubnetGroups.0"
+        ),
+        _build_tags_call(_SUBNET_GROUP_NOT_FOUND),
+    ),
+    properties={
+        "CacheSubnetGroupDescription": Prop(write=_CACHE_SUBNET_GROUP),
+        "CacheSubnetGroupName": Prop(),
+        "Description": Prop(
+            response_path="CacheSubnetGroupDescription",
+            write=_CACHE_SUBNET_GROUP,
+            request_path="CacheSubnetGroupDescription",
+        ),
+        "SubnetIds": Prop(
+            pluck("SubnetIdentifier"),
+            response_path="Subnets",
+            empty=[],
+            write=_CACHE_SUBNET_GROUP,
+            serialize=as_is,
+            unset=ABSENT,
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
+    },
+    writes=(_CACHE_SUBNET_GROUP, _TAG_WRITES),
+)
+
+
+def normalize_access_string(properties: Mapping[str, Any]) -> str:
+    """Return a user's `AccessString` as the service stores it.
+
+    Users start with no commands, so `on ~app:* +@read` becomes `on ~app:* -@all +@read` (ElastiCache User
+    Guide, "Access strings").
+    """
+    words = str(properties.get("AccessString", "")).split()
+    first = next((number for number, word in enumerate(words) if word[0] in "+-"), len(words))
+    has_base_rule = words[first : first + 1] in (["-@all"], ["+@all"]) or {"allcommands", "nocommands"} & set(
+        words
+    )
+    return " ".join(words if has_base_rule else [*words[:first], "-@all", *words[first:]])
+
+
+USER = ResourceType(
+    name="AWS::ElastiCache::User",
+    properties={"AccessString": Prop(normalize=normalize_access_string, evidence=RECORDED)},
+)
+
+_is_group: Final = match_resource_id("replication-group", "ReplicationGroupId")
+
+REPLICATION_GROUP = ResourceType(
+    name="AWS::ElastiCache::ReplicationGroup",
+    properties={
+        "LogDeliveryConfigurations": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
+        "ReplicasPerNodeGroup": Prop(
+            autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
+        ),
+    },
+)
+
+TYPES = (CACHE_CLUSTER, REPLICATION_GROUP, SUBNET_GROUP, USER)

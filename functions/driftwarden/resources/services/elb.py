@@ -1,0 +1,32 @@
+"""Elastic Load Balancing, Classic Load Balancers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
+from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+
+def _find_autoscaled_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Treat all instances as managed when an Auto Scaling group uses the load balancer."""
+    for group in stack.of_type("AWS::AutoScaling::AutoScalingGroup"):
+        if any(refers_to(name, record) for name in list_or_empty(group.properties.get("LoadBalancerNames"))):
+            yield ALL_ELEMENTS
+
+
+LOAD_BALANCER = ResourceType(
+    name="AWS::ElasticLoadBalancing::LoadBalancer",
+    properties={
+        "Instances": Prop(owned_by=_find_autoscaled_instances),
+        "Listeners": Prop(kind=KeyedList(("LoadBalancerPort",)), evidence=SCHEMA_DESCRIPTION),
+        "Policies": Prop(kind=KeyedList(("PolicyName",)), evidence="CreateLoadBalancerPolicy reference"),
+    },
+)
+
+
+TYPES = (LOAD_BALANCER,)

@@ -1,0 +1,52 @@
+"""Attribute and tag handling shared by the Elastic Load Balancing v2 types."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.converters import pick, sort_by
+from driftwarden.resources.spec.types import Call, ListWrite, TagWrite
+
+_MAX_ARNS: Final = 20
+"""Maximum ARNs per request (DescribeTags and DescribeLoadBalancers references)."""
+
+
+def build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
+    """Build the DescribeTags call for a resource whose physical id is its ARN."""
+    return Call(
+        "DescribeTags",
+        {"ResourceArns": ["{id}"]},
+        result_path="TagDescriptions.0.Tags",
+        result_key="tags",
+        default=[],
+        not_configured_codes=not_found_codes,
+    )
+
+
+def build_arn_batch(operation: str, arn_field: str, result_path: str, name_path: str) -> BatchRead:
+    """Build a batch read by ARN. One deleted resource fails the whole request."""
+    return BatchRead(operation, {arn_field: RESOURCE_NAMES}, result_path, name_path, max_names=_MAX_ARNS)
+
+
+TAGS_BATCH: Final = build_arn_batch("DescribeTags", "ResourceArns", "TagDescriptions", "ResourceArn")
+
+
+def build_attributes_call(operation: str, arn_field: str) -> Call:
+    """Build the call that reads `[{Key, Value}]` attributes, passing the ARN in `arn_field`."""
+    return Call(operation, {arn_field: "{id}"}, result_path="Attributes", result_key="attributes", default=[])
+
+
+def normalize_attributes(attributes: list[Mapping[str, Any]]) -> Any:
+    """Sort attributes by key and drop those without a key or value."""
+    valid = [a for a in attributes if a.get("Key") is not None and a.get("Value") is not None]
+    return sort_by("Key")([pick("Key", "Value")(a) for a in valid])
+
+
+TAGS: Final = TagWrite("AddTags", "RemoveTags", {"ResourceArns": ["{id}"]})
+
+
+def build_attributes_write(operation: str, arn_field: str) -> ListWrite:
+    """Build the write that sends the baseline attributes whose live values differ."""
+    return ListWrite(operation, "", {arn_field: "{id}"}, key="Key", add_path="Attributes", batched=True)

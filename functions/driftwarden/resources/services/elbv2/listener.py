@@ -1,0 +1,215 @@
+"""Load balancer listeners, with their rules and certificates."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.elbv2.common import (
+    TAGS,
+    TAGS_BATCH,
+    build_arn_batch,
+    build_attributes_call,
+    build_attributes_write,
+    build_tags_call,
+    normalize_attributes,
+)
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import map_items, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+from driftwarden.resources.spec.sources import BUG_REPORT, TERRAFORM
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+
+_NOT_FOUND: Final = ("ListenerNotFound",)
+
+
+def _modify_listener(update: ResourceUpdate) -> None:
+    """Update the listener. Protocol, certificate and security policy must change in one request."""
+    secure = update.desired.get("Protocol") in _SECURE
+    fields = ("Port", "Protocol", "DefaultActions", *(_SECURE_ONLY if secure else ()))
+    request: dict[str, Any] = {"ListenerArn": update.id}
+    for name in fields:
+        value = _build_request_field(name, update) if update.differs(name) else ABSENT
+        if value is not ABSENT:
+            request[name] = value
+    if len(request) > 1:
+        update.call("ModifyListener", request)
+    if secure and update.differs("Certificates"):
+        _set_additional_certificates(update)
+
+
+def _build_request_field(name: str, update: ResourceUpdate) -> Any:
+    """Return the value of a ModifyListener field, or ABSENT to omit it."""
+    return _FIELD_BUILDERS[name](update) if name in _FIELD_BUILDERS else update.get_desired(name)
+
+
+_SECURE: Final = frozenset({"HTTPS", "TLS"})
+_SECURE_ONLY: Final = ("SslPolicy", "Certificates", "AlpnPolicy", "MutualAuthentication")
+
+
+def _build_actions(update: ResourceUpdate) -> Any:
+    """Build DefaultActions, reusing the existing OIDC client secret, which cannot be read."""
+    has_secret = any("AuthenticateOidcConfig" in action for action in update.live.get("DefaultActions") or ())
+    result = []
+    for action in update.get_desired("DefaultActions"):
+        oidc = action.get("AuthenticateOidcConfig")
+        if oidc is None:
+            result.append(action)
+            continue
+        if not has_secret:
+            raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; deploy the stack")
+        oidc_config = {k: v for k, v in oidc.items() if k != "ClientSecret"} | {
+            "UseExistingClientSecret": True
+        }
+        result.append(action | {"AuthenticateOidcConfig": oidc_config})
+    return _coerce_numbers(result)
+
+
+_NUMERIC_FIELDS: Final = frozenset({"Order", "SessionTimeout", "Weight", "DurationSeconds"})
+
+
+def _coerce_numbers(value: Any) -> Any:
+    """Convert numeric strings, which templates allow and the API rejects, to integers."""
+    if isinstance(value, Mapping):
+        return {
+            k: int(v) if k in _NUMERIC_FIELDS and isinstance(v, str) else _coerce_numbers(v)
+            for k, v in value.items()
+        }
+    return [_coerce_numbers(v) for v in value] if isinstance(value, list) else value
+
+
+def _get_default_certificate(certificates: Any) -> Any:
+    """Return the ARN of the default certificate, or ABSENT."""
+    listed = certificates if isinstance(certificates, list) else []
+    defaults = (c for c in listed if c.get("IsDefault"))
+    return next(defaults, listed[0] if listed else {}).get("CertificateArn", ABSENT)
+
+
+def _build_certificates(update: ResourceUpdate) -> Any:
+    desired, live = (
+        _get_default_certificate(properties.get("Certificates"))
+        for properties in (update.desired, update.live)
+    )
+    if desired is ABSENT:
+        raise UpdateFailed("the baseline has no certificate for this HTTPS or TLS listener")
+    return ABSENT if desired == live else [{"CertificateArn": desired}]
+
+
+def _set_additional_certificates(update: ResourceUpdate) -> None:
+    desired, live = (
+        [c["CertificateArn"] for c in properties.get("Certificates") or () if c.get("CertificateArn")]
+        for properties in (update.desired, update.live)
+    )
+    default, live_default = (
+        _get_default_certificate(properties.get("Certificates"))
+        for properties in (update.desired, update.live)
+    )
+    for operation, arns in (
+        ("AddListenerCertificates", [arn for arn in desired if arn not in live and arn != default]),
+        ("RemoveListenerCertificates", [arn for arn in live if arn not in desired and arn != live_default]),
+    ):
+        if arns:
+            certificates = [{"CertificateArn": arn} for arn in arns]
+            update.call(operation, {"ListenerArn": update.id, "Certificates": certificates})
+
+
+def _build_mutual_authentication(update: ResourceUpdate) -> Any:
+    configured = {} if update.is_unset("MutualAuthentication") else update.get_desired("MutualAuthentication")
+    return {"Mode": "off"} | {k: v for k, v in configured.items() if k != "TrustStoreAssociationStatus"}
+
+
+_FIELD_BUILDERS: Final[Mapping[str, Callable[[ResourceUpdate], Any]]] = {
+    "DefaultActions": _build_actions,
+    "Certificates": _build_certificates,
+    "SslPolicy": lambda update: ABSENT if update.is_unset("SslPolicy") else update.get_desired("SslPolicy"),
+    "AlpnPolicy": lambda update: (
+        ["None"] if update.is_unset("AlpnPolicy") else update.get_desired("AlpnPolicy")
+    ),
+    "MutualAuthentication": _build_mutual_authentication,
+}
+
+_LISTENER = CustomWrite(
+    _modify_listener, ("ModifyListener", "AddListenerCertificates", "RemoveListenerCertificates")
+)
+_ATTRIBUTES = build_attributes_write("ModifyListenerAttributes", "ListenerArn")
+
+
+def _find_sibling_certificates(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::ElasticLoadBalancingV2::ListenerCertificate"):
+        if other.properties.get("ListenerArn") == record.physical_id:
+            yield from list_or_empty(other.properties.get("Certificates"))
+
+
+_ON_UNAUTHENTICATED = Prop(default="authenticate", evidence="AuthenticateOidcActionConfig reference")
+
+LISTENER = ResourceType(
+    name="AWS::ElasticLoadBalancingV2::Listener",
+    service="elbv2",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeListeners", {"ListenerArns": ["{id}"]}, result_path="Listeners.0"),
+        build_attributes_call("DescribeListenerAttributes", "ListenerArn"),
+        build_tags_call(_NOT_FOUND),
+    ),
+    batches=(build_arn_batch("DescribeListeners", "ListenerArns", "Listeners", "ListenerArn"), TAGS_BATCH),
+    properties={
+        "AlpnPolicy": Prop(empty=[], write=_LISTENER),
+        "Certificates": Prop(
+            map_items(pick("CertificateArn", "IsDefault")),
+            empty=[],
+            write=_LISTENER,
+            owned_by=_find_sibling_certificates,
+            kind=ComparisonKind.SET,
+            evidence="AddListenerCertificates reference: what is listed already is not added again",
+        ),
+        "DefaultActions": Prop(
+            empty=[],
+            write=_LISTENER,
+            warn="traffic is rerouted, which may undo an intentional traffic shift",
+            refuse=RevertWarning("a listener requires DefaultActions", becomes_empty),
+        ),
+        "DefaultActions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
+        "DefaultActions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
+        "DefaultActions.*.ForwardConfig.TargetGroups": Prop(
+            kind=KeyedList(("TargetGroupArn",)), evidence=TERRAFORM
+        ),
+        "ListenerAttributes": Prop(
+            normalize_attributes,
+            response_path="attributes",
+            kind=ComparisonKind.ATTRIBUTES,
+            write=_ATTRIBUTES,
+            evidence=BUG_REPORT,
+        ),
+        "LoadBalancerArn": Prop(),
+        "MutualAuthentication": Prop(empty={}, write=_LISTENER),
+        "Port": Prop(write=_LISTENER, refuse=RevertWarning("a listener requires Port", becomes_empty)),
+        "Protocol": Prop(
+            write=_LISTENER,
+            warn=RevertWarning("the certificate and the security policy are dropped", becomes("HTTP", "TCP")),
+            refuse=RevertWarning("a listener requires Protocol", becomes_empty),
+        ),
+        "SslPolicy": Prop(write=_LISTENER),
+        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+    },
+    writes=(_LISTENER, _ATTRIBUTES, TAGS),
+)
+
+LISTENER_RULE = ResourceType(
+    name="AWS::ElasticLoadBalancingV2::ListenerRule",
+    properties={
+        "Actions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
+        "Actions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
+    },
+)
+
+LISTENER_CERTIFICATE = ResourceType(
+    name="AWS::ElasticLoadBalancingV2::ListenerCertificate",
+    properties={"Certificates": Prop(kind=ComparisonKind.SET, evidence="AddListenerCertificates reference")},
+)
+
+
+TYPES = (LISTENER, LISTENER_RULE, LISTENER_CERTIFICATE)

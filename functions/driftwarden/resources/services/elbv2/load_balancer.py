@@ -1,0 +1,164 @@
+"""Load balancers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.elbv2.common import (
+    TAGS,
+    TAGS_BATCH,
+    build_arn_batch,
+    build_attributes_call,
+    build_attributes_write,
+    build_tags_call,
+    normalize_attributes,
+)
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import pick, pluck, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
+
+_NOT_FOUND: Final = ("LoadBalancerNotFound",)
+
+
+def _disables_deletion_protection(desired: Any, live: Any) -> bool:
+    off = {"Key": "deletion_protection.enabled", "Value": "false"}
+    return isinstance(desired, list) and off in desired
+
+
+def _check_no_static_addresses(update: ResourceUpdate) -> None:
+    """Fail if a Network Load Balancer has static addresses, which SetSubnets would drop."""
+    zones = update.get("main.AvailabilityZones", [])
+    addresses = [address for zone in zones for address in zone.get("LoadBalancerAddresses") or ()]
+    if any(a.get("AllocationId") or a.get("PrivateIPv4Address") or a.get("IPv6Address") for a in addresses):
+        raise UpdateFailed("changing subnets would replace the load balancer's static IP addresses")
+
+
+def _convert_subnet_mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    return [_convert_subnet_mapping(zone) for zone in zones if zone.get("SubnetId")]
+
+
+def _convert_subnet_mapping(zone: Mapping[str, Any]) -> dict[str, Any]:
+    pick_addresses = pick("AllocationId", "PrivateIPv4Address", "IPv6Address")
+    addresses = zone.get("LoadBalancerAddresses") or ()
+    result = {name: value for address in addresses for name, value in pick_addresses(address).items()}
+    prefixes = zone.get("SourceNatIpv6Prefixes") or ()
+    prefix = {"SourceNatIpv6Prefix": prefixes[0]} if prefixes else {}
+    return {"SubnetId": zone["SubnetId"], **result, **prefix}
+
+
+def _include_full_list(name: str) -> Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]]:
+    """Build a hook that adds the list `name`, which the API requires even if it did not drift."""
+    return lambda update, request: {name: update.desired[name], **request}
+
+
+_SUBNETS = Write(
+    "SetSubnets",
+    {"LoadBalancerArn": "{id}"},
+    check=_check_no_static_addresses,
+    finalize_request=_include_full_list("Subnets"),
+)
+_GROUPS = Write(
+    "SetSecurityGroups", {"LoadBalancerArn": "{id}"}, finalize_request=_include_full_list("SecurityGroups")
+)
+_IP_ADDRESS_TYPE = Write("SetIpAddressType", {"LoadBalancerArn": "{id}"})
+_IP_POOLS = Write("ModifyIpPools", {"LoadBalancerArn": "{id}"})
+_REMOVE_IP_POOLS = Write("ModifyIpPools", {"LoadBalancerArn": "{id}", "RemoveIpamPools": ["ipv4"]})
+_CAPACITY_RESERVATION = Write("ModifyCapacityReservation", {"LoadBalancerArn": "{id}"})
+_RESET_CAPACITY_RESERVATION = Write(
+    "ModifyCapacityReservation", {"LoadBalancerArn": "{id}", "ResetCapacityReservation": True}
+)
+_ATTRIBUTES = build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalancerArn")
+
+LOAD_BALANCER = ResourceType(
+    name="AWS::ElasticLoadBalancingV2::LoadBalancer",
+    service="elbv2",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeLoadBalancers", {"LoadBalancerArns": ["{id}"]}, result_path="LoadBalancers.0"),
+        Call(
+            "DescribeCapacityReservation",
+            {"LoadBalancerArn": "{id}"},
+            result_path="MinimumLoadBalancerCapacity",
+            result_key="capacity",
+            # Partitions and emulators without capacity reservations do not know the operation.
+            not_configured_codes=("InvalidAction",),
+        ),
+        build_attributes_call("DescribeLoadBalancerAttributes", "LoadBalancerArn"),
+        build_tags_call(_NOT_FOUND),
+    ),
+    batches=(
+        build_arn_batch("DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"),
+        TAGS_BATCH,
+    ),
+    properties={
+        "EnablePrefixForIpv6SourceNat": Prop(write=_SUBNETS, unset="off"),
+        "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic": Prop(write=_GROUPS, unset="on"),
+        "IpAddressType": Prop(write=_IP_ADDRESS_TYPE, unset="ipv4"),
+        "Ipv4IpamPoolId": Prop(
+            response_path="IpamPools.Ipv4IpamPoolId",
+            write=_IP_POOLS,
+            remove=_REMOVE_IP_POOLS,
+            request_path="IpamPools.Ipv4IpamPoolId",
+        ),
+        "LoadBalancerAttributes": Prop(
+            normalize_attributes,
+            response_path="attributes",
+            kind=ComparisonKind.ATTRIBUTES,
+            write=_ATTRIBUTES,
+            warn=RevertWarning("deletion protection is disabled", _disables_deletion_protection),
+            evidence=RECORDED,
+        ),
+        "MinimumLoadBalancerCapacity": Prop(
+            lambda capacity: capacity if capacity.get("CapacityUnits", 0) > 0 else ABSENT,
+            response_path="capacity",
+            write=_CAPACITY_RESERVATION,
+            remove=_RESET_CAPACITY_RESERVATION,
+            serialize=as_is,
+        ),
+        "Name": Prop(response_path="LoadBalancerName"),
+        "Scheme": Prop(),
+        "SecurityGroups": Prop(
+            empty=[],
+            write=_GROUPS,
+            warn="the set of clients that can connect changes",
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
+        ),
+        "SubnetMappings": Prop(
+            _convert_subnet_mappings,
+            response_path="AvailabilityZones",
+            kind=KeyedList(("SubnetId",)),
+            alternate="Subnets",
+            evidence=BUG_REPORT,
+        ),
+        "Subnets": Prop(
+            pluck("SubnetId"),
+            response_path="AvailabilityZones",
+            empty=[],
+            write=_SUBNETS,
+            serialize=as_is,
+            warn=RevertWarning("connections through the removed subnets are dropped", removes_elements),
+            refuse=RevertWarning("it would be left without any subnet", becomes_empty),
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+        "Type": Prop(),
+    },
+    writes=(
+        _SUBNETS,
+        _GROUPS,
+        _IP_ADDRESS_TYPE,
+        _IP_POOLS,
+        _REMOVE_IP_POOLS,
+        _CAPACITY_RESERVATION,
+        _RESET_CAPACITY_RESERVATION,
+        _ATTRIBUTES,
+        TAGS,
+    ),
+)
+
+TYPES = (LOAD_BALANCER,)

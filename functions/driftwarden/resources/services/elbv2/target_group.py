@@ -1,0 +1,198 @@
+"""Target groups."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.elbv2.common import (
+    TAGS,
+    TAGS_BATCH,
+    build_arn_batch,
+    build_attributes_call,
+    build_attributes_write,
+    build_tags_call,
+    normalize_attributes,
+)
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
+
+_NOT_FOUND: Final = ("TargetGroupNotFound",)
+
+
+def _read_targets(context: ResourceRead) -> Any:
+    """Return the registered targets. Draining targets count as deregistered."""
+    described = context.get("targets")
+    if described is ABSENT:
+        return ABSENT
+    return [
+        _convert_target(d.get("Target") or {}, context)
+        for d in described
+        if get_path(d, "TargetHealth.State") != "draining"
+    ]
+
+
+def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[str, Any]:
+    result: dict[str, Any] = pick("Id")(target)
+    if target.get("Port") not in (None, context.get("main.Port")):
+        result["Port"] = target["Port"]
+    if context.get("main.TargetType") == "ip" and target.get("AvailabilityZone") not in (None, "all"):
+        result["AvailabilityZone"] = target["AvailabilityZone"]
+    if target.get("QuicServerId") and context.record.observed is None:
+        result["QuicServerId"] = target["QuicServerId"]  # cdkd does not capture it
+    return result
+
+
+def _set_targets(update: ResourceUpdate) -> None:
+    """Register missing targets, then deregister extra ones.
+
+    The template must list targets. Otherwise ECS services or Auto Scaling groups manage them.
+    """
+    if not update.record.properties.get("Targets"):
+        raise UpdateFailed("the template lists no targets, so they are managed outside the stack")
+    desired, live = (
+        {_get_target_key(t): t for t in properties.get("Targets") or ()}
+        for properties in (update.desired, update.live)
+    )
+    changes = (
+        ("RegisterTargets", [_serialize_target(t) for a, t in desired.items() if a not in live]),
+        ("DeregisterTargets", [_serialize_target(t) for a, t in live.items() if a not in desired]),
+    )
+    for operation, targets in changes:
+        if targets:
+            update.call(operation, {"TargetGroupArn": update.id, "Targets": targets})
+
+
+def _get_target_key(target: Mapping[str, Any]) -> tuple[str, str]:
+    return str(target.get("Id")), str(target.get("Port", ""))
+
+
+def _serialize_target(target: Mapping[str, Any]) -> dict[str, Any]:
+    port = {"Port": int(target["Port"])} if target.get("Port") else {}
+    result: dict[str, Any] = pick("Id", "AvailabilityZone")(target)
+    return result | port
+
+
+_TARGETS = CustomWrite(_set_targets, ("RegisterTargets", "DeregisterTargets"), can_unset=False)
+_TARGET_GROUP = Write("ModifyTargetGroup", {"TargetGroupArn": "{id}"})
+_ATTRIBUTES = build_attributes_write("ModifyTargetGroupAttributes", "TargetGroupArn")
+
+
+def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Treat all targets as managed when an ECS service or Auto Scaling group uses the group."""
+    for other in stack.of_type(
+        "AWS::ECS::Service", "AWS::ECS::TaskSet", "AWS::AutoScaling::AutoScalingGroup"
+    ):
+        balancers = [
+            item for item in list_or_empty(other.properties.get("LoadBalancers")) if isinstance(item, Mapping)
+        ]
+        groups = [item.get("TargetGroupArn") for item in balancers]
+        if record.physical_id in [*groups, *list_or_empty(other.properties.get("TargetGroupARNs"))]:
+            yield ALL_ELEMENTS
+
+
+def _build_health_check_default(
+    fallback: Any, *, for_lambda: Any = ABSENT, **by_protocol: Any
+) -> Callable[[Mapping[str, Any]], Any]:
+    """Build a function that selects a health check default by target type and protocol."""
+
+    def default(group: Mapping[str, Any]) -> Any:
+        if group.get("TargetType") == "lambda":
+            return for_lambda
+        return by_protocol.get(group.get("Protocol", ""), fallback)
+
+    return default
+
+
+def _get_default_path(group: Mapping[str, Any]) -> str:
+    return "/AWS.ALB/healthcheck" if group.get("ProtocolVersion") == "GRPC" else "/"
+
+
+TARGET_GROUP = ResourceType(
+    name="AWS::ElasticLoadBalancingV2::TargetGroup",
+    service="elbv2",
+    not_found_codes=_NOT_FOUND,
+    evidence="CreateTargetGroup reference",
+    calls=(
+        Call("DescribeTargetGroups", {"TargetGroupArns": ["{id}"]}, result_path="TargetGroups.0"),
+        build_attributes_call("DescribeTargetGroupAttributes", "TargetGroupArn"),
+        Call(
+            "DescribeTargetHealth",
+            {"TargetGroupArn": "{id}"},
+            result_path="TargetHealthDescriptions",
+            result_key="targets",
+            default=[],
+            not_configured_codes=_NOT_FOUND,
+        ),
+        build_tags_call(_NOT_FOUND),
+    ),
+    batches=(
+        build_arn_batch("DescribeTargetGroups", "TargetGroupArns", "TargetGroups", "TargetGroupArn"),
+        TAGS_BATCH,
+    ),
+    properties={
+        "HealthCheckEnabled": Prop(
+            write=_TARGET_GROUP, default=_build_health_check_default(True, for_lambda=False)
+        ),
+        "HealthCheckIntervalSeconds": Prop(
+            write=_TARGET_GROUP, default=_build_health_check_default(30, for_lambda=35, GENEVE=10)
+        ),
+        "HealthCheckPath": Prop(write=_TARGET_GROUP, default=_get_default_path),
+        "HealthCheckPort": Prop(
+            write=_TARGET_GROUP,
+            default=_build_health_check_default("traffic-port", GENEVE="80"),
+            unset="traffic-port",
+        ),
+        "HealthCheckProtocol": Prop(
+            write=_TARGET_GROUP, default=_build_health_check_default(ABSENT, HTTP="HTTP")
+        ),
+        # Network Load Balancer defaults have changed, and older groups keep the previous ones.
+        "HealthCheckTimeoutSeconds": Prop(
+            write=_TARGET_GROUP,
+            default=_build_health_check_default(ABSENT, for_lambda=30, HTTP=5, HTTPS=5),
+            evidence=RECORDED,
+        ),
+        "HealthyThresholdCount": Prop(
+            write=_TARGET_GROUP, default=_build_health_check_default(ABSENT, HTTP=5, HTTPS=5)
+        ),
+        "IpAddressType": Prop(),
+        "Matcher": Prop(empty={}, write=_TARGET_GROUP, unset=ABSENT),
+        "Name": Prop(response_path="TargetGroupName"),
+        "Port": Prop(),
+        "Protocol": Prop(),
+        "ProtocolVersion": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", write=TAGS),
+        "TargetControlPort": Prop(),
+        "TargetGroupAttributes": Prop(
+            normalize_attributes,
+            response_path="attributes",
+            kind=ComparisonKind.ATTRIBUTES,
+            write=_ATTRIBUTES,
+            evidence=RECORDED,
+        ),
+        "TargetType": Prop(),
+        "Targets": Prop(
+            read=_read_targets,
+            write=_TARGETS,
+            warn=RevertWarning(
+                "targets that are not in the baseline are taken out of service", removes_elements
+            ),
+            owned_by=_find_managed_targets,
+        ),
+        "UnhealthyThresholdCount": Prop(
+            write=_TARGET_GROUP, default=_build_health_check_default(ABSENT, HTTP=2, HTTPS=2)
+        ),
+        "VpcId": Prop(),
+    },
+    writes=(_TARGETS, _TARGET_GROUP, _ATTRIBUTES, TAGS),
+)
+
+TYPES = (TARGET_GROUP,)

@@ -1,0 +1,465 @@
+"""Amazon EMR."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import (
+    ConvertFunction,
+    drop_empty_result,
+    map_items,
+    non_empty,
+    pick,
+    tag_list,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
+
+_PLACEMENT: Final = pick(
+    "Ec2KeyName",
+    "Ec2SubnetId",
+    "EmrManagedMasterSecurityGroup",
+    "EmrManagedSlaveSecurityGroup",
+    "ServiceAccessSecurityGroup",
+    "AdditionalMasterSecurityGroups",
+    "AdditionalSlaveSecurityGroups",
+    Ec2SubnetIds="RequestedEc2SubnetIds",
+)
+_GROUP: Final = pick(
+    "Name", "Market", "BidPrice", "CustomAmiId", "InstanceType", InstanceCount="RequestedInstanceCount"
+)
+_FLEET: Final = pick("Name", "TargetOnDemandCapacity", "TargetSpotCapacity")
+
+
+def _convert_group(group: Mapping[str, Any]) -> dict[str, Any]:
+    fields: dict[str, Any] = _GROUP(group)
+    return {"InstanceCount": 0, "InstanceType": ""} | fields
+
+
+def _uses_fleets(context: ResourceRead) -> bool:
+    return bool(context.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
+
+
+def _convert_configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
+    inner = [_convert_configuration(item) for item in configuration.get("Configurations") or ()]
+    result: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
+        configuration
+    )
+    return result | ({"Configurations": inner} if inner else {})
+
+
+def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mapping[str, Any], Any], Any]:
+    """Build a reader that returns the converted field, or None if it is empty."""
+    return lambda response, _: convert(response[field]) if response.get(field) else None
+
+
+def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
+    """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
+    volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
+    kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
+    fields = {
+        "EbsBlockDeviceConfigs": [
+            {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
+        ],
+        "EbsOptimized": response.get("EbsOptimized", False),
+    }
+    return {name: value for name, value in fields.items() if name in declared}
+
+
+_TYPE: Final = pick(
+    "InstanceType",
+    "WeightedCapacity",
+    "BidPrice",
+    "BidPriceAsPercentageOfOnDemandPrice",
+    "CustomAmiId",
+    "Priority",
+    Configurations=("Configurations", non_empty(map_items(_convert_configuration))),
+)
+
+
+def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
+    """Convert a fleet's instance types, including EBS settings where declared."""
+    disks = {item.get("InstanceType"): item.get("EbsConfiguration") for item in declared}
+    return [
+        _TYPE(kind) | ({"EbsConfiguration": _convert_ebs_configuration(kind, desired)} if desired else {})
+        for kind in fleet.get("InstanceTypeSpecifications") or ()
+        for desired in (disks.get(kind.get("InstanceType")),)
+    ] or None
+
+
+_UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
+    "InstanceGroup": {
+        "AutoScalingPolicy": _build_field_reader("AutoScalingPolicy", pick("Constraints", "Rules")),
+        "Configurations": _build_field_reader("Configurations", map_items(_convert_configuration)),
+        "EbsConfiguration": _convert_ebs_configuration,
+    },
+    "InstanceFleet": {
+        "InstanceTypeConfigs": _convert_instance_types,
+        "LaunchSpecifications": _build_field_reader("LaunchSpecifications", as_is),
+        "ResizeSpecifications": _build_field_reader("ResizeSpecifications", as_is),
+    },
+}
+"""Readers for fields that cdkd does not capture. They run only if the template declares the field."""
+
+
+def _group_by_role(
+    entries: list[dict[str, Any]], kind: str, convert: ConvertFunction, declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
+    result: dict[str, Any] = {}
+    for entry in entries:
+        role = entry.get(f"{kind}Type")
+        if role in ("MASTER", "CORE"):
+            name = f"{role.capitalize()}{kind}"
+            result[name] = convert(entry) | _read_uncaptured_fields(entry, kind, declared.get(name, {}))
+        elif role == "TASK":
+            name = f"Task{kind}s"
+            same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
+            result.setdefault(name, []).append(
+                convert(entry) | _read_uncaptured_fields(entry, kind, next(same, {}))
+            )
+    return result
+
+
+def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
+    """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
+    if isinstance(response, Mapping):
+        return {name: _restore_cluster_placeholder(value, cluster) for name, value in response.items()}
+    if isinstance(response, list):
+        return [_restore_cluster_placeholder(value, cluster) for value in response]
+    return "${emr.clusterId}" if response == cluster else response
+
+
+def _read_uncaptured_fields(
+    entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    return {
+        name: read(entry, declared[name])
+        for name, read in _UNCAPTURED_READERS[kind].items()
+        if name in declared
+    }
+
+
+def _read_instances(context: ResourceRead) -> dict[str, Any]:
+    declared = context.get("props.Instances", {})
+    return {
+        **_group_by_role(
+            _restore_cluster_placeholder(context.get("groups", []), context.id),
+            "InstanceGroup",
+            _convert_group,
+            declared,
+        ),
+        **_group_by_role(context.get("fleets", []), "InstanceFleet", _FLEET, declared),
+        **_PLACEMENT(context.get("main.Ec2InstanceAttributes", {})),
+        **pick("TerminationProtected", "UnhealthyNodeReplacement")(context.get("main")),
+        "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
+        "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(
+            context.get("main.Ec2InstanceAttributes", {})
+        ),
+    }
+
+
+def _build_list_call(kind: str, result_key: str, when: Callable[[ResourceRead], bool]) -> Call:
+    return Call(
+        f"List{kind}",
+        {"ClusterId": "{id}"},
+        result_path=kind,
+        result_key=result_key,
+        paginate=True,
+        when=when,
+        detects_deletion=False,
+    )
+
+
+def _build_policy_call(name: str, result_key: str) -> Call:
+    return Call(
+        f"Get{name}",
+        {"ClusterId": "{id}"},
+        result_path=name,
+        result_key=result_key,
+        detects_deletion=False,
+        when=template_declares(name),
+    )
+
+
+def _convert_bootstrap_action(action: Mapping[str, Any]) -> dict[str, Any]:
+    script = pick(Path="ScriptPath", Args=("Args", non_empty()))(action)
+    return {**pick("Name")(action), "ScriptBootstrapAction": script}
+
+
+def _convert_steps(steps: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Convert steps in creation order. EMR lists the newest first."""
+    return [_convert_step(step) for step in reversed(steps)]
+
+
+def _convert_step(step: Mapping[str, Any]) -> dict[str, Any]:
+    jar: dict[str, Any] = pick(
+        "Jar",
+        "MainClass",
+        Args=("Args", non_empty()),
+        StepProperties=("Properties", non_empty(_convert_step_properties)),
+    )(step.get("Config", {}))
+    return {**pick("ActionOnFailure", "Name")(step), "HadoopJarStep": jar}
+
+
+def _convert_step_properties(fields: Mapping[str, str]) -> list[dict[str, str]]:
+    return [{"Key": key, "Value": value} for key, value in sorted(fields.items())]
+
+
+def _build_instance_props(*paths: str) -> dict[str, Prop]:
+    """Declare the properties shared by instance groups and fleet instance types."""
+    props = {
+        "Configurations": Prop(kind=KeyedList(("Classification",)), evidence="Configuration reference"),
+        "EbsConfiguration.EbsBlockDeviceConfigs": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "EbsConfiguration.EbsBlockDeviceConfigs.*.VolumesPerInstance": Prop(
+            default=1, evidence="Terraform's aws_emr_cluster: volumes_per_instance"
+        ),
+    }
+    return {f"Instances.{path}.{name}": prop for path in paths for name, prop in props.items()}
+
+
+_CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
+
+
+def _resize(update: ResourceUpdate) -> None:
+    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
+    groups = _find_changed_sizes(
+        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
+    )
+    fleets = _find_changed_sizes(
+        update, "InstanceFleet", update.get("fleets", []), **{c: c for c in _CAPACITIES}
+    )
+    if not groups and not fleets:
+        return
+    cluster = update.fill({"ClusterId": "{id}"})
+    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
+    if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
+        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
+    if groups:
+        update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
+    for fleet in fleets:
+        update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
+
+
+def _find_changed_sizes(
+    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
+) -> list[dict[str, Any]]:
+    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
+    desired = update.desired["Instances"]
+    recorded = {("TASK", item.get("Name")): item for item in desired.get(f"Task{kind}s", ())}
+    recorded["CORE", None] = desired.get(f"Core{kind}", {})
+    changed = []
+    for entry in entries:
+        role = entry[f"{kind}Type"]
+        baseline = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
+        size = {
+            n: baseline[n]
+            for n, response_field in fields.items()
+            if n in baseline and baseline[n] != entry.get(response_field, 0)
+        }
+        if size:
+            changed.append({f"{kind}Id": entry["Id"], **size})
+    return changed
+
+
+def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+    """Yield the range within which managed scaling may resize any group or fleet."""
+    policy = record.properties.get("ManagedScalingPolicy")
+    limits = policy.get("ComputeLimits") if isinstance(policy, Mapping) else None
+    if isinstance(limits, Mapping):
+        yield 0, limits.get("MaximumCapacityUnits")
+
+
+_SCALED: Final = Prop(autoscaled_by=_get_managed_scaling_range, evidence="PutManagedScalingPolicy reference")
+
+
+def _shortens_idle_timeout(desired: Any, live: Any) -> bool:
+    idle = [side.get("IdleTimeout") if isinstance(side, Mapping) else None for side in (desired, live)]
+    return idle[0] is not None and decreases(*idle)
+
+
+_BY_ID: Final = {"ClusterId": "{id}"}
+_BY_JOB_FLOW_ID: Final = {"JobFlowIds": ["{id}"]}
+_PROTECTION = Write("SetTerminationProtection", _BY_JOB_FLOW_ID)
+_LIFETIME = Write("SetKeepJobFlowAliveWhenNoSteps", _BY_JOB_FLOW_ID)
+_REPLACEMENT = Write("SetUnhealthyNodeReplacement", _BY_JOB_FLOW_ID)
+_VISIBILITY = Write("SetVisibleToAllUsers", _BY_JOB_FLOW_ID)
+_SIZES = CustomWrite(_resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
+_STEP_CONCURRENCY = Write("ModifyCluster", _BY_ID)
+_AUTO_TERMINATION = Write("PutAutoTerminationPolicy", _BY_ID)
+_REMOVE_AUTO_TERMINATION = Write("RemoveAutoTerminationPolicy", _BY_ID)
+_SCALING = Write("PutManagedScalingPolicy", _BY_ID)
+_REMOVE_SCALING = Write("RemoveManagedScalingPolicy", _BY_ID)
+_TAGS = TagWrite("AddTags", "RemoveTags", {"ResourceId": "{id}"})
+
+
+CLUSTER = ResourceType(
+    name="AWS::EMR::Cluster",
+    service="emr",
+    # EMR has no not-found code; it rejects an unknown cluster id as an invalid request.
+    not_found_codes=("InvalidRequestException",),
+    calls=(
+        Call("DescribeCluster", {"ClusterId": "{id}"}, result_path="Cluster"),
+        _build_list_call("InstanceGroups", "groups", lambda context: not _uses_fleets(context)),
+        _build_list_call("InstanceFleets", "fleets", _uses_fleets),
+        _build_list_call("BootstrapActions", "bootstrap", template_declares("BootstrapActions")),
+        _build_list_call("Steps", "steps", template_declares("Steps")),
+        _build_policy_call("AutoTerminationPolicy", "idle"),
+        _build_policy_call("ManagedScalingPolicy", "scaling"),
+    ),
+    properties={
+        "AdditionalInfo": Prop(
+            unreadable_reason="no API returns it", partly_compared=True, evidence="Cluster reference"
+        ),
+        "Applications": Prop(empty=[], kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "AutoScalingRole": Prop(empty=""),
+        "AutoTerminationPolicy": Prop(
+            drop_empty_result(pick("IdleTimeout")),
+            response_path="idle",
+            write=_AUTO_TERMINATION,
+            remove=_REMOVE_AUTO_TERMINATION,
+            warn=RevertWarning(
+                "the cluster terminates, with its data, after a shorter idle time", _shortens_idle_timeout
+            ),
+        ),
+        "BootstrapActions": Prop(map_items(_convert_bootstrap_action), response_path="bootstrap"),
+        "Configurations": Prop(
+            drop_empty_result(map_items(_convert_configuration)),
+            kind=KeyedList(("Classification",)),
+            evidence="Configuration reference",
+        ),
+        "CustomAmiId": Prop(empty=""),
+        "EbsRootVolumeIops": Prop(),
+        "EbsRootVolumeSize": Prop(),
+        "EbsRootVolumeThroughput": Prop(),
+        "Instances": Prop(
+            read=_read_instances,
+            write=_SIZES,
+            refuse=RevertWarning(
+                "the instances of a running cluster can change only in number",
+                differs_outside(
+                    *_CAPACITIES,
+                    "HadoopVersion",
+                    "InstanceCount",
+                    "KeepJobFlowAliveWhenNoSteps",
+                    "TerminationProtected",
+                    "UnhealthyNodeReplacement",
+                ),
+            ),
+        ),
+        **_build_instance_props("CoreInstanceFleet.InstanceTypeConfigs.*"),
+        **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
+        **_build_instance_props("CoreInstanceGroup"),
+        "Instances.CoreInstanceGroup.InstanceCount": replace(
+            _SCALED,
+            warn=RevertWarning(
+                "core nodes are removed after HDFS decommissioning, which can take hours", decreases
+            ),
+        ),
+        "Instances.HadoopVersion": Prop(
+            unreadable_reason="determined by the EMR release", evidence=NOT_IN_RESPONSE
+        ),
+        "Instances.KeepJobFlowAliveWhenNoSteps": Prop(
+            if_declared=True,
+            write=_LIFETIME,
+            request_path="KeepJobFlowAliveWhenNoSteps",
+            warn=RevertWarning("the cluster terminates, with its data, after its last step", becomes(False)),
+        ),
+        **_build_instance_props("MasterInstanceFleet.InstanceTypeConfigs.*", "MasterInstanceGroup"),
+        "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
+        "Instances.Placement": Prop(if_declared=True),
+        **_build_instance_props("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
+        **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
+        **_build_instance_props("TaskInstanceGroups.*"),
+        "Instances.TaskInstanceGroups.*.InstanceCount": _SCALED,
+        "Instances.TerminationProtected": Prop(
+            write=_PROTECTION,
+            request_path="TerminationProtected",
+            warn=RevertWarning("termination protection is disabled", becomes(False)),
+        ),
+        "Instances.UnhealthyNodeReplacement": Prop(
+            write=_REPLACEMENT, request_path="UnhealthyNodeReplacement"
+        ),
+        "JobFlowRole": Prop(response_path="Ec2InstanceAttributes.IamInstanceProfile", empty=""),
+        "KerberosAttributes": Prop(drop_empty_result(pick("ADDomainJoinUser", "Realm"))),
+        **{
+            f"KerberosAttributes.{name}": Prop(
+                unreadable_reason="passwords cannot be read", evidence=UNDOCUMENTED
+            )
+            for name in ("ADDomainJoinPassword", "CrossRealmTrustPrincipalPassword", "KdcAdminPassword")
+        },
+        "LogEncryptionKmsKeyId": Prop(empty=""),
+        "LogUri": Prop(empty=""),
+        "ManagedScalingPolicy": Prop(
+            drop_empty_result(as_is),
+            response_path="scaling",
+            write=_SCALING,
+            serialize=as_is,
+            remove=_REMOVE_SCALING,
+        ),
+        "Name": Prop(empty=""),
+        "OSReleaseLabel": Prop(empty=""),
+        "PlacementGroupConfigs": Prop(
+            drop_empty_result(map_items(pick("InstanceRole", "PlacementStrategy"))),
+            response_path="PlacementGroups",
+        ),
+        "ReleaseLabel": Prop(empty=""),
+        "ScaleDownBehavior": Prop(empty=""),
+        "SecurityConfiguration": Prop(empty=""),
+        "ServiceRole": Prop(empty=""),
+        "StepConcurrencyLevel": Prop(write=_STEP_CONCURRENCY, unset=1),
+        "Steps": Prop(
+            _convert_steps,
+            response_path="steps",
+            kind=ComparisonKind.AT_LEAST,
+            evidence="AddJobFlowSteps reference",
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_TAGS),
+        "VisibleToAllUsers": Prop(
+            empty=False,
+            write=_VISIBILITY,
+            warn=RevertWarning("only the cluster's creator can manage it", becomes(False)),
+        ),
+    },
+    writes=(
+        _PROTECTION,
+        _LIFETIME,
+        _REPLACEMENT,
+        _VISIBILITY,
+        _STEP_CONCURRENCY,
+        _AUTO_TERMINATION,
+        _REMOVE_AUTO_TERMINATION,
+        _SCALING,
+        _REMOVE_SCALING,
+        _TAGS,
+        _SIZES,
+    ),
+)
+
+
+def _is_group(record: ResourceState, resource: str) -> bool:
+    """Match a scalable target id of the form `instancegroup/{cluster}/{group}`."""
+    return resource.rpartition("/")[2] == record.physical_id
+
+
+INSTANCE_GROUP_CONFIG = ResourceType(
+    name="AWS::EMR::InstanceGroupConfig",
+    properties={
+        "InstanceCount": Prop(
+            autoscaled_by=scaled_by("elasticmapreduce:instancegroup:InstanceCount", _is_group)
+        ),
+    },
+)
+
+
+TYPES = (CLUSTER, INSTANCE_GROUP_CONFIG)

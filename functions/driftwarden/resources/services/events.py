@@ -1,0 +1,247 @@
+"""Amazon EventBridge rules and event buses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import (
+    Converter,
+    capitalize_keys,
+    convert_fields,
+    json_document,
+    map_items,
+    non_empty,
+    pick,
+    rename_fields,
+    tag_list,
+    to_request_value,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, TERRAFORM
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_NOT_FOUND = ("ResourceNotFoundException",)
+_DEFAULT_BUS = "default"
+
+_ecs_names = rename_fields({"Tags": "TagList", "PlacementStrategy": "PlacementStrategies"})
+_ecs_fields = convert_fields(
+    NetworkConfiguration=rename_fields({"awsvpcConfiguration": "AwsVpcConfiguration"}),
+    PlacementStrategy=capitalize_keys(),
+    PlacementConstraints=capitalize_keys(),
+    CapacityProviderStrategy=capitalize_keys(),
+)
+
+
+def _get_rule_name(context: ResourceRead) -> str:
+    return context.id.rsplit("/", 1)[-1]
+
+
+def _get_bus_name(context: ResourceRead) -> str:
+    """Extract the bus from `...:rule/BUS/NAME`. Partner bus names contain slashes."""
+    _, _, path = context.id.partition(":rule/")
+    return path.rpartition("/")[0] or _DEFAULT_BUS
+
+
+def _get_rule_arn(context: ResourceRead) -> Any:
+    """Return the ARN for tag calls. The physical id may be only the rule name."""
+    arn = context.get("main.Arn", context.id)
+    return context.id if context.id.startswith("arn:") else arn
+
+
+def _build_rule_arn(context: ResourceRead) -> Any:
+    return (
+        context.id
+        if context.id.startswith("arn:")
+        else context.fill(build_arn_template("events", "rule/{id}"))
+    )
+
+
+def _omit_default_bus(name: str) -> Any:
+    return ABSENT if name == _DEFAULT_BUS else name
+
+
+_ecs_parameters = Converter(
+    read=lambda response: _ecs_names(_ecs_fields(response)),
+    write=lambda value: to_request_value(_ecs_fields, _ecs_names.write(value)),
+)
+"""Converts an ECS target between EventBridge's ECS-style field names and CloudFormation's."""
+
+_target = convert_fields(EcsParameters=_ecs_parameters)
+
+
+def _build_dead_letter_config(arn: str) -> dict[str, str]:
+    return {"Arn": arn}
+
+
+def _omit_empty_queue(queue: Mapping[str, Any]) -> Any:
+    return queue if queue.get("Arn") else ABSENT
+
+
+def _check_not_service_managed(update: ResourceUpdate) -> None:
+    """Fail for rules managed by an AWS service, which only a forced request can change."""
+    owner = update.get("main.ManagedBy")
+    if owner is not ABSENT:
+        raise UpdateFailed(f"the rule is managed by {owner}")
+
+
+def _loses_targets(desired: Any, live: Any) -> bool:
+    desired_ids, live_ids = (_get_target_ids(side) for side in (desired, live))
+    return bool(live_ids - desired_ids)
+
+
+def _get_target_ids(targets: Any) -> set[Any]:
+    listed: Iterable[Mapping[str, Any]] = targets if isinstance(targets, list) else ()
+    return {target.get("Id") for target in listed}
+
+
+def _lacks_trigger(update: ResourceUpdate) -> bool:
+    return update.is_unset("EventPattern") and update.is_unset("ScheduleExpression")
+
+
+def _validate_rule(update: ResourceUpdate) -> None:
+    """Require an event pattern or a schedule, because PutRule replaces the whole rule."""
+    _check_not_service_managed(update)
+    if _lacks_trigger(update):
+        raise UpdateFailed("a rule needs an event pattern or a schedule")
+
+
+_RULE = Write(
+    "PutRule", {"Name": _get_rule_name, "EventBusName": _get_bus_name}, style="whole", check=_validate_rule
+)
+_TARGETS = ListWrite(
+    "PutTargets",
+    "RemoveTargets",
+    {"Rule": _get_rule_name, "EventBusName": _get_bus_name},
+    key="Id",
+    add_path="Targets",
+    remove_path="Ids",
+    batched=10,
+    check=_check_not_service_managed,
+)
+_RULE_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": _get_rule_arn})
+
+RULE = ResourceType(
+    name="AWS::Events::Rule",
+    service="events",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeRule", {"Name": _get_rule_name, "EventBusName": _get_bus_name}),
+        Call(
+            "ListTargetsByRule",
+            {"Rule": _get_rule_name, "EventBusName": _get_bus_name},
+            result_path="Targets",
+            result_key="targets",
+            paginate=True,
+            not_configured_codes=_NOT_FOUND,
+        ),
+        Call(
+            "ListTagsForResource",
+            {"ResourceARN": _get_rule_arn},
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=_NOT_FOUND,
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "ListRules",
+            {"EventBusName": _get_bus_name},
+            "Rules",
+            "Name",
+            name=_get_rule_name,
+            response_builders={"DescribeRule": lambda item, _: item},
+            paginate=True,
+        ),
+        build_tag_batch("ListTagsForResource", _build_rule_arn),
+    ),
+    properties={
+        "Description": Prop(empty="", write=_RULE, unset=ABSENT),
+        "EventBusName": Prop(_omit_default_bus, default="default", evidence="PutRule reference"),
+        "EventPattern": Prop(json_document, write=_RULE),
+        "Name": Prop(),
+        "RoleArn": Prop(write=_RULE),
+        "ScheduleExpression": Prop(write=_RULE),
+        "State": Prop(
+            default="ENABLED",
+            write=_RULE,
+            unset=ABSENT,
+            warn=RevertWarning(
+                "a rule that was paused fires again", lambda desired, _: desired != "DISABLED"
+            ),
+            evidence="PutRule reference",
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_RULE_TAGS),
+        "Targets": Prop(
+            map_items(_target),
+            response_path="targets",
+            kind=KeyedList(("Id",)),
+            write=_TARGETS,
+            serialize=map_items(_target),
+            warn=RevertWarning("targets that are not in the baseline stop receiving events", _loses_targets),
+            evidence="PutTargets reference",
+        ),
+        "Targets.*.EcsParameters.PlacementConstraints": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "Targets.*.EcsParameters.PlatformVersion": Prop(
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+        ),
+    },
+    writes=(_RULE, _TARGETS, _RULE_TAGS),
+)
+
+
+# UpdateEventBus resets omitted fields to their defaults.
+_BUS = Write("UpdateEventBus", {"Name": "{id}"}, style="whole")
+_PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
+_REMOVE_PERMISSION = Write(
+    "RemovePermission",
+    {"EventBusName": "{id}", "RemoveAllPermissions": True},
+    already_applied_codes=("ResourceNotFoundException",),
+)
+_EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
+
+EVENT_BUS = ResourceType(
+    name="AWS::Events::EventBus",
+    service="events",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeEventBus", {"Name": "{id}"}),
+        Call("ListTagsForResource", {"ResourceARN": "{main.Arn}"}, result_path="Tags", result_key="tags"),
+    ),
+    properties={
+        "DeadLetterConfig": Prop(
+            _build_dead_letter_config,
+            response_path="DeadLetterConfig.Arn",
+            empty={"Arn": ""},
+            write=_BUS,
+            serialize=_omit_empty_queue,
+            unset=ABSENT,
+            evidence=CDKD_READER,
+        ),
+        "Description": Prop(empty="", write=_BUS, unset=ABSENT),
+        "KmsKeyIdentifier": Prop(
+            empty="", write=_BUS, unset=ABSENT, warn="senders and archives without access to that key fail"
+        ),
+        "LogConfig": Prop(non_empty(pick("IncludeDetail", "Level")), write=_BUS),
+        "Name": Prop(),
+        "Policy": Prop(
+            non_empty(json_document),
+            never_defaulted=True,
+            write=_PERMISSION,
+            remove=_REMOVE_PERMISSION,
+            warn="the set of accounts that can send events changes",
+            evidence=RECORDED,
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_EVENT_BUS_TAGS),
+    },
+    writes=(_BUS, _PERMISSION, _REMOVE_PERMISSION, _EVENT_BUS_TAGS),
+)
+
+
+TYPES = (RULE, EVENT_BUS)

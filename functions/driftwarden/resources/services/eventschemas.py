@@ -1,0 +1,15 @@
+"""The schema registry of Amazon EventBridge."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+SCHEMA = ResourceType(
+    name="AWS::EventSchemas::Schema",
+    properties={"Content": Prop(kind=ComparisonKind.JSON, evidence=TERRAFORM)},
+)
+
+
+TYPES = (SCHEMA,)

@@ -1,0 +1,187 @@
+"""Amazon Data Firehose."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+
+def _drop_empty_objects(value: Any) -> Any:
+    """Remove empty objects recursively, preserving list lengths."""
+    if isinstance(value, list):
+        return [_drop_empty_objects(element) for element in value]
+    if not isinstance(value, Mapping):
+        return value
+    kept = {name: _drop_empty_objects(field_value) for name, field_value in value.items()}
+    return {name: field_value for name, field_value in kept.items() if field_value != {}}
+
+
+def _convert_s3(description: Mapping[str, Any]) -> dict[str, Any]:
+    cleaned: dict[str, Any] = _drop_empty_objects(pick(*_S3)(description))
+    return {"EncryptionConfiguration": {}, "CloudWatchLoggingOptions": {}} | cleaned
+
+
+def _convert_extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
+    extended: dict[str, Any] = _drop_empty_objects(pick(*_EXTENDED, S3BackupMode="S3BackupMode")(description))
+    backup = description.get("S3BackupDescription")
+    result = _convert_s3(description) | {name: {} for name in _EXTENDED} | extended
+    return result | {"S3BackupConfiguration": _convert_s3(backup) if backup else {}}
+
+
+def _convert_search_destination(description: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert an OpenSearch or Splunk destination, dropping the VpcId that Firehose adds."""
+    result = {
+        name: field_value
+        for name, field_value in description.items()
+        if name != "VpcConfigurationDescription"
+    }
+    vpc = description.get("VpcConfigurationDescription", {})
+    result["VpcConfiguration"] = {name: field_value for name, field_value in vpc.items() if name != "VpcId"}
+    cleaned: dict[str, Any] = _drop_empty_objects(result)
+    return cleaned
+
+
+_S3: Final = (
+    "RoleARN",
+    "BucketARN",
+    "Prefix",
+    "ErrorOutputPrefix",
+    "BufferingHints",
+    "CompressionFormat",
+    "EncryptionConfiguration",
+    "CloudWatchLoggingOptions",
+)
+_EXTENDED: Final = (
+    "ProcessingConfiguration",
+    "DataFormatConversionConfiguration",
+    "DynamicPartitioningConfiguration",
+)
+
+_DESTINATIONS: Final[Mapping[str, ConvertFunction]] = {
+    "ExtendedS3": _convert_extended_s3,
+    "S3": _convert_s3,
+    "Redshift": pick(
+        "RoleARN",
+        "ClusterJDBCURL",
+        "CopyCommand",
+        "Username",
+        "RetryOptions",
+        "ProcessingConfiguration",
+        "S3BackupMode",
+        "CloudWatchLoggingOptions",
+        "SecretsManagerConfiguration",
+        S3Configuration=("S3DestinationDescription", _convert_s3),
+        S3BackupConfiguration=("S3BackupDescription", _convert_s3),
+    ),
+    "Elasticsearch": _convert_search_destination,
+    "Amazonopensearchservice": _convert_search_destination,
+    "AmazonOpenSearchServerless": _convert_search_destination,
+    "Splunk": _convert_search_destination,
+    "HttpEndpoint": pick(
+        "EndpointConfiguration",
+        "BufferingHints",
+        "CloudWatchLoggingOptions",
+        "RequestConfiguration",
+        "ProcessingConfiguration",
+        "RoleARN",
+        "RetryOptions",
+        "SecretsManagerConfiguration",
+    ),
+}
+"""Converters in lookup order. Firehose also returns an extended S3 destination as a plain one."""
+
+
+def _convert_backup(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the declared S3 backup settings under their CloudFormation names.
+
+    cdkd captures them under Firehose's names, or not at all.
+    """
+    found: dict[str, Any] = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _convert_s3))(
+        description
+    )
+    return {name: value for name, value in found.items() if name in declared}
+
+
+def _build_destination_reader(kind: str) -> Callable[[ResourceRead], Any]:
+    def read(context: ResourceRead) -> Any:
+        described = context.get("main.Destinations.0", {})
+        found = next((k for k in _DESTINATIONS if f"{k}DestinationDescription" in described), None)
+        if found != kind:
+            return ABSENT
+        description = described[f"{kind}DestinationDescription"]
+        declared = context.get(f"props.{kind}DestinationConfiguration", {})
+        return {**_convert_backup(description, declared), **_DESTINATIONS[kind](description)}
+
+    return read
+
+
+_PARAMETERS: Final = "DestinationConfiguration.ProcessingConfiguration.Processors.*.Parameters"
+_PROCESSOR_PARAMETERS: Final = Prop(
+    kind=ComparisonKind.AT_LEAST,
+    evidence="reports: Firehose adds the parameters that a processor's declaration leaves out",
+)
+
+DELIVERY_STREAM = ResourceType(
+    name="AWS::KinesisFirehose::DeliveryStream",
+    service="firehose",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(
+        Call(
+            "DescribeDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="DeliveryStreamDescription"
+        ),
+        Call(
+            "ListTagsForDeliveryStream", {"DeliveryStreamName": "{id}"}, result_path="Tags", result_key="tags"
+        ),
+    ),
+    properties={
+        "AmazonOpenSearchServerlessDestinationConfiguration": Prop(
+            read=_build_destination_reader("AmazonOpenSearchServerless")
+        ),
+        f"AmazonOpenSearchServerless{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "AmazonopensearchserviceDestinationConfiguration": Prop(
+            read=_build_destination_reader("Amazonopensearchservice")
+        ),
+        f"Amazonopensearchservice{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "DeliveryStreamEncryptionConfigurationInput": Prop(
+            pick("KeyARN", "KeyType"), response_path="DeliveryStreamEncryptionConfiguration", empty={}
+        ),
+        "DeliveryStreamName": Prop(),
+        "DeliveryStreamType": Prop(),
+        "DirectPutSourceConfiguration": Prop(
+            pick("ThroughputHintInMBs"), response_path="Source.DirectPutSourceDescription"
+        ),
+        "ElasticsearchDestinationConfiguration": Prop(read=_build_destination_reader("Elasticsearch")),
+        f"Elasticsearch{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "ExtendedS3DestinationConfiguration": Prop(read=_build_destination_reader("ExtendedS3")),
+        f"ExtendedS3{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "HttpEndpointDestinationConfiguration": Prop(read=_build_destination_reader("HttpEndpoint")),
+        f"HttpEndpoint{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        f"Iceberg{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "KinesisStreamSourceConfiguration": Prop(
+            pick("KinesisStreamARN", "RoleARN"), response_path="Source.KinesisStreamSourceDescription"
+        ),
+        "RedshiftDestinationConfiguration": Prop(read=_build_destination_reader("Redshift")),
+        f"Redshift{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "S3DestinationConfiguration": Prop(
+            read=_build_destination_reader("S3"),
+            alternate="ExtendedS3DestinationConfiguration",
+            evidence=RECORDED,
+        ),
+        f"Snowflake{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "SplunkDestinationConfiguration": Prop(read=_build_destination_reader("Splunk")),
+        f"Splunk{_PARAMETERS}": _PROCESSOR_PARAMETERS,
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (DELIVERY_STREAM,)

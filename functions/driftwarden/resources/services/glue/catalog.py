@@ -1,0 +1,159 @@
+"""The data catalog: databases, tables and connections."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import pick_with_defaults, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+
+
+def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
+    """Build request parameters, adding CatalogId if the template declares one."""
+
+    def params(context: ResourceRead) -> Any:
+        catalog = context.get("props.CatalogId", "")
+        has_catalog = (
+            isinstance(catalog, str | int | float) and not isinstance(catalog, bool) and catalog != ""
+        )
+        return context.fill(fields | {"CatalogId": str(catalog)} if has_catalog else fields)
+
+    return params
+
+
+_DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), style="whole")
+
+DATABASE = ResourceType(
+    name="AWS::Glue::Database",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetDatabase", _build_catalog_params(Name="{id}"), result_path="Database"),),
+    properties={
+        "CatalogId": Prop(
+            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
+        ),
+        "DatabaseInput": Prop(
+            pick_with_defaults(
+                {"Description": "", "Parameters": {}},
+                "Name",
+                "LocationUri",
+                "TargetDatabase",
+                "FederatedDatabase",
+                "CreateTableDefaultPermissions",
+            ),
+            response_path="main",
+            write=_DATABASE,
+            serialize=as_is,
+        ),
+        "DatabaseInput.CreateTableDefaultPermissions": Prop(
+            unreadable_reason="the returned value depends on the account's Lake Formation settings",
+            partly_compared=True,
+            initial_value=UNKNOWN,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "DatabaseInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "DatabaseName": Prop(response_path="Name"),
+    },
+    writes=(_DATABASE,),
+)
+
+_TABLE: Final = {"Description": "", "PartitionKeys": [], "Parameters": {}}
+_TABLE_FIELDS: Final = (
+    "Name",
+    "Owner",
+    "Retention",
+    "TableType",
+    "StorageDescriptor",
+    "ViewOriginalText",
+    "ViewExpandedText",
+    "TargetTable",
+)
+
+_CRAWLER_STATISTIC: Final = Prop(
+    rewritten_reason="updated by every crawler run",
+    evidence="Parameters set on Data Catalog tables by crawler",
+)
+
+TABLE = ResourceType(
+    name="AWS::Glue::Table",
+    service="glue",
+    id_parts=2,
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetTable", _build_catalog_params(DatabaseName="{id.0}", Name="{id.1}"), result_path="Table"),
+    ),
+    properties={
+        "CatalogId": Prop(
+            unreadable_reason="only identifies the catalog to query", evidence=SCHEMA_DESCRIPTION
+        ),
+        "DatabaseName": Prop(response_path="id.0", kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "Name": Prop(response_path="id.1"),
+        "TableInput": Prop(
+            pick_with_defaults(_TABLE, *_TABLE_FIELDS),
+            convert_uncaptured=pick_with_defaults(_TABLE, *_TABLE_FIELDS, "ViewDefinition"),
+            response_path="main",
+        ),
+        "TableInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
+        "TableInput.Parameters": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "TableInput.Parameters.UPDATED_BY_CRAWLER": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.averageRecordSize": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.metadata_location": Prop(
+            rewritten_reason="updated by every Iceberg commit",
+            refuse="the table would lose every commit since the deploy",
+            evidence="Apache Iceberg's BaseMetastoreTableOperations",
+        ),
+        "TableInput.Parameters.objectCount": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.previous_metadata_location": Prop(
+            rewritten_reason="updated by every Iceberg commit",
+            evidence="Apache Iceberg's BaseMetastoreTableOperations",
+        ),
+        "TableInput.Parameters.recordCount": _CRAWLER_STATISTIC,
+        "TableInput.Parameters.sizeKey": _CRAWLER_STATISTIC,
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+CONNECTION = ResourceType(
+    name="AWS::Glue::Connection",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetConnection", _build_catalog_params(Name="{id}"), result_path="Connection"),
+        *build_tag_calls("connection", when=template_declares("Tags")),
+    ),
+    properties={
+        "CatalogId": Prop(unreadable_reason="only identifies the catalog to query"),
+        "ConnectionInput": Prop(
+            pick_with_defaults(
+                {
+                    "Name": "",
+                    "Description": "",
+                    "ConnectionType": "",
+                    "ConnectionProperties": {},
+                    "AthenaProperties": {},
+                    "SparkProperties": {},
+                    "PythonProperties": {},
+                    "MatchCriteria": [],
+                    "PhysicalConnectionRequirements": {},
+                }
+            ),
+            response_path="main",
+        ),
+        "Tags": Prop(tag_map, response_path="tags"),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+USER_DEFINED_FUNCTION = ResourceType(
+    name="AWS::Glue::UserDefinedFunction",
+    properties={"ResourceUris": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)},
+)

@@ -1,0 +1,158 @@
+"""Glue jobs, crawlers, triggers, workflows and security configurations."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls, get_name
+from driftwarden.resources.spec.converters import (
+    Converter,
+    convert_fields,
+    map_items,
+    pick,
+    pick_with_defaults,
+    rename_fields,
+    tag_list,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+WORKFLOW = ResourceType(
+    name="AWS::Glue::Workflow",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetWorkflow", {"Name": "{id}", "IncludeGraph": False}, result_path="Workflow"),
+        *build_tag_calls("workflow"),
+    ),
+    properties={
+        "DefaultRunProperties": Prop(empty={}),
+        "Description": Prop(empty=""),
+        "MaxConcurrentRuns": Prop(),
+        "Name": Prop(read=get_name),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _convert_encryption(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    pick_fields = pick("CloudWatchEncryption", "JobBookmarksEncryption", S3Encryptions="S3Encryption")
+    configured: dict[str, Any] = pick_fields(configuration.get("EncryptionConfiguration", {}))
+    return {"CloudWatchEncryption": {}, "JobBookmarksEncryption": {}, "S3Encryptions": []} | configured
+
+
+SECURITY_CONFIGURATION = ResourceType(
+    name="AWS::Glue::SecurityConfiguration",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetSecurityConfiguration", {"Name": "{id}"}, result_path="SecurityConfiguration"),),
+    properties={"EncryptionConfiguration": Prop(_convert_encryption, response_path="main"), "Name": Prop()},
+)
+
+
+def _build_defaulted_reader(path: str, value: Any) -> Callable[[ResourceRead], Any]:
+    """Build a reader for the object in `path` (`Parent.Field`) that defaults the field to `value`."""
+    parent, name = path.split(".")
+
+    def read(context: ResourceRead) -> Any:
+        return pick_with_defaults({name: value})(context.get(f"main.{parent}", {}))
+
+    return read
+
+
+JOB = ResourceType(
+    name="AWS::Glue::Job",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetJob", {"JobName": "{id}"}, result_path="Job"), *build_tag_calls("job")),
+    properties={
+        "AllocatedCapacity": Prop(
+            response_path="AllocatedCapacity",
+            empty=0,
+            initial_value=UNKNOWN,
+            unreadable_reason="Glue derives it from the declared capacity",
+            evidence="Job reference: deprecated",
+        ),
+        "Command": Prop(empty={}),
+        "Connections": Prop(read=_build_defaulted_reader("Connections.Connections", [])),
+        "DefaultArguments": Prop(empty={}),
+        "Description": Prop(empty=""),
+        "ExecutionClass": Prop(empty="", initial_value="STANDARD", evidence=RECORDED),
+        "ExecutionProperty": Prop(read=_build_defaulted_reader("ExecutionProperty.MaxConcurrentRuns", 1)),
+        "GlueVersion": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
+        "JobMode": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
+        "JobRunQueuingEnabled": Prop(empty=False),
+        "LogUri": Prop(empty=""),
+        "MaintenanceWindow": Prop(empty=""),
+        "MaxCapacity": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "MaxRetries": Prop(empty=0),
+        "Name": Prop(read=get_name),
+        "NonOverridableArguments": Prop(empty={}),
+        "NotificationProperty": Prop(
+            read=_build_defaulted_reader("NotificationProperty.NotifyDelayAfter", 0)
+        ),
+        "NumberOfWorkers": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "Role": Prop(empty=""),
+        "SecurityConfiguration": Prop(empty=""),
+        "SourceControlDetails": Prop(empty={}),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Timeout": Prop(empty=0, initial_value=UNKNOWN, evidence=RECORDED),
+        "WorkerType": Prop(empty="", initial_value=UNKNOWN, evidence=RECORDED),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+_DYNAMODB_TARGET: Converter = rename_fields({"scanAll": "ScanAll", "scanRate": "ScanRate"})
+
+CRAWLER = ResourceType(
+    name="AWS::Glue::Crawler",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetCrawler", {"Name": "{id}"}, result_path="Crawler"), *build_tag_calls("crawler")),
+    properties={
+        "Classifiers": Prop(empty=[]),
+        "Configuration": Prop(empty=""),
+        "CrawlerSecurityConfiguration": Prop(empty=""),
+        "DatabaseName": Prop(empty=""),
+        "Description": Prop(empty=""),
+        "LakeFormationConfiguration": Prop(empty={}),
+        "LineageConfiguration": Prop(empty={}),
+        "Name": Prop(read=get_name),
+        "RecrawlPolicy": Prop(empty={}),
+        "Role": Prop(empty=""),
+        "Schedule": Prop(pick("ScheduleExpression"), empty={}),
+        "SchemaChangePolicy": Prop(empty={}),
+        "TablePrefix": Prop(empty=""),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Targets": Prop(convert_fields(DynamoDBTargets=map_items(_DYNAMODB_TARGET)), empty={}),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TRIGGER = ResourceType(
+    name="AWS::Glue::Trigger",
+    service="glue",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetTrigger", {"Name": "{id}"}, result_path="Trigger"), *build_tag_calls("trigger")),
+    properties={
+        "Actions": Prop(empty=[]),
+        "Description": Prop(empty=""),
+        "EventBatchingCondition": Prop(empty={}),
+        "Name": Prop(read=get_name),
+        "Predicate": Prop(pick_with_defaults({"Logical": "", "Conditions": []}), empty={}),
+        "Schedule": Prop(empty=""),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+        "Type": Prop(empty=""),
+        "WorkflowName": Prop(empty=""),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)

@@ -1,0 +1,43 @@
+"""Calls that read the tags of Glue resources."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call
+
+NOT_FOUND: Final = ("EntityNotFoundException",)
+
+
+def get_name(context: ResourceRead) -> Any:
+    """Return the name in the Glue response, or else the physical id."""
+    return context.get("main.Name", context.id)
+
+
+def _make_arn_builder(kind: str) -> Callable[[ResourceRead], str]:
+    """Build ARNs from the caller's partition and account, since Glue does not return them."""
+
+    def make(context: ResourceRead) -> str:
+        caller = context.get("caller.Arn", "")
+        partition = caller.split(":")[1] if caller.startswith("arn:") else "aws"
+        account = context.get("caller.Account", "")
+        return f"arn:{partition}:glue:{context.region}:{account}:{kind}/{get_name(context)}"
+
+    return make
+
+
+def build_tag_calls(kind: str, when: Callable[[ResourceRead], bool] | None = None) -> tuple[Call, Call]:
+    """Build the calls that read tags into `tags`. `kind` is the ARN resource type, such as `job`."""
+    return (
+        Call("GetCallerIdentity", service="sts", result_key="caller", when=when),
+        Call(
+            "GetTags",
+            {"ResourceArn": _make_arn_builder(kind)},
+            result_path="Tags",
+            result_key="tags",
+            not_configured_codes=NOT_FOUND,
+            when=when,
+        ),
+    )

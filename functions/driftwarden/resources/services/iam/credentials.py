@@ -1,0 +1,105 @@
+"""IAM instance profiles, access keys and OIDC providers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.iam.common import NOT_FOUND
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import pluck
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import ResourceDeletedError
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+
+def _set_role(update: ResourceUpdate) -> None:
+    """Replace the profile's single role, restoring the old one if adding the new one fails."""
+    desired, live = (list(properties.get("Roles") or []) for properties in (update.desired, update.live))
+    new, old = (
+        [role for role in roles if role not in excluded]
+        for roles, excluded in ((desired, live), (live, desired))
+    )
+    for role in new:
+        if update.call_read("GetRole", {"RoleName": role}, not_configured_codes=NOT_FOUND) is ABSENT:
+            raise UpdateFailed(f"the baseline role {role} does not exist any more")
+    profile = {"InstanceProfileName": update.id}
+    for role in old:
+        update.call(
+            "RemoveRoleFromInstanceProfile", {**profile, "RoleName": role}, already_applied_codes=NOT_FOUND
+        )
+    try:
+        for role in new:
+            update.call("AddRoleToInstanceProfile", {**profile, "RoleName": role})
+    except UpdateFailed:
+        for role in old:
+            update.call("AddRoleToInstanceProfile", {**profile, "RoleName": role})
+        raise
+
+
+_ROLE = CustomWrite(_set_role, ("RemoveRoleFromInstanceProfile", "AddRoleToInstanceProfile"))
+
+INSTANCE_PROFILE = ResourceType(
+    name="AWS::IAM::InstanceProfile",
+    service="iam",
+    not_found_codes=NOT_FOUND,
+    calls=(Call("GetInstanceProfile", {"InstanceProfileName": "{id}"}, result_path="InstanceProfile"),),
+    update_read_calls=(Call("GetRole"),),
+    properties={
+        "InstanceProfileName": Prop(),
+        "Path": Prop(),
+        "Roles": Prop(pluck("RoleName"), empty=[], write=_ROLE, warn="instances briefly have no credentials"),
+    },
+    writes=(_ROLE,),
+)
+
+
+def _find_access_key(keys: Any, context: ResourceRead) -> Any:
+    matches = [key for key in keys.get("AccessKeyMetadata", []) if key.get("AccessKeyId") == context.id]
+    if not matches:
+        raise ResourceDeletedError
+    return matches[0]
+
+
+_ACCESS_KEY = Write("UpdateAccessKey", {"AccessKeyId": "{id}", "UserName": "{key.UserName}"})
+
+ACCESS_KEY = ResourceType(
+    name="AWS::IAM::AccessKey",
+    service="iam",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetAccessKeyLastUsed", {"AccessKeyId": "{id}"}, result_path="UserName"),
+        Call(
+            "ListAccessKeys",
+            {"UserName": "{main}"},
+            result_path=_find_access_key,
+            result_key="key",
+            paginate=True,
+        ),
+    ),
+    properties={
+        "Serial": Prop(unreadable_reason="only triggers key replacement on deploy; it is not sent to IAM"),
+        "Status": Prop(
+            response_path="key.Status",
+            write=_ACCESS_KEY,
+            refuse=RevertWarning(
+                "a deactivated key may have leaked; review and reactivate it manually",
+                becomes("Active"),
+            ),
+        ),
+        "UserName": Prop(response_path="key.UserName"),
+    },
+    writes=(_ACCESS_KEY,),
+)
+
+OIDC_PROVIDER = ResourceType(
+    name="AWS::IAM::OIDCProvider",
+    properties={
+        "Url": Prop(
+            kind=ComparisonKind.URL,
+            evidence="CreateOpenIDConnectProvider reference: its ARN leaves out the scheme",
+        )
+    },
+)

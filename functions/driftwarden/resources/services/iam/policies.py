@@ -1,0 +1,217 @@
+"""IAM inline and managed policies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.iam.common import INLINE_POLICY, NOT_FOUND, build_list_call
+from driftwarden.resources.services.iam.siblings import build_attachment_finder
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, ResourceDeletedError
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_PRINCIPALS: Final = (
+    ("Roles", "GetRolePolicy", "RoleName"),
+    ("Groups", "GetGroupPolicy", "GroupName"),
+    ("Users", "GetUserPolicy", "UserName"),
+)
+
+
+def _read_policy(context: ResourceRead) -> dict[str, Any]:
+    """Read an inline policy from each principal of the first declared kind (roles, groups or users).
+
+    Principals without the policy are omitted. If the copies differ, a changed document is returned.
+    """
+    template = context.properties
+    kind, operation, name_field = _get_first_principal_kind(context)
+    name = context.id.split(":", 1)[0]
+    documents = {
+        principal: _fetch_document(context, operation, {name_field: principal, "PolicyName": name})
+        for principal in template[kind]
+    }
+    principals = [principal for principal, document in documents.items() if document is not ABSENT]
+    if not principals:
+        raise ResourceDeletedError
+    changed = [p for p in principals if documents[p] != template["PolicyDocument"]]
+    return {
+        "PolicyName": name,
+        "PolicyDocument": documents[(changed or principals)[0]],
+        **{key: template[key] for key, _, _ in _PRINCIPALS if key in template},
+        kind: principals,
+    }
+
+
+def _get_first_principal_kind(context: ResourceRead) -> tuple[str, str, str]:
+    if context.get("props.PolicyDocument") is not ABSENT:
+        for kind in _PRINCIPALS:
+            if context.properties.get(kind[0]):
+                return kind
+    raise NotAddressableError(
+        f"the state of {context.record.logical_id} names no principal that has the policy"
+    )
+
+
+def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, str]) -> Any:
+    response = context.call(operation, params, not_configured_codes=NOT_FOUND)
+    if response is not ABSENT and not response.get("PolicyDocument"):
+        raise EmptyResponseError(f"iam:{operation}", "PolicyDocument")
+    return response if response is ABSENT else response["PolicyDocument"]
+
+
+def _put_documents(update: ResourceUpdate) -> None:
+    """Write the policy to those principals that were read and whose copy differs."""
+    kind, get, name_field = _get_first_principal_kind(update.reading)
+    desired, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
+    if not desired:
+        raise UpdateFailed(f"the baseline has no document for the inline policy {name}")
+    principals = update.desired.get(kind) or []
+    for principal in principals:
+        policy = {name_field: principal, "PolicyName": name}
+        live = update.call_read(get, policy, not_configured_codes=NOT_FOUND)
+        if live is ABSENT or live.get("PolicyDocument") != desired:
+            update.call(f"Put{get[3:]}", {**policy, "PolicyDocument": json_document.write(desired)})
+    for principal in update.live.get(kind) or []:
+        if principal not in principals:
+            update.call(
+                f"Delete{get[3:]}",
+                {name_field: principal, "PolicyName": name},
+                already_applied_codes=NOT_FOUND,
+            )
+
+
+_DOCUMENTS = CustomWrite(
+    _put_documents,
+    (
+        "PutRolePolicy",
+        "DeleteRolePolicy",
+        "PutGroupPolicy",
+        "DeleteGroupPolicy",
+        "PutUserPolicy",
+        "DeleteUserPolicy",
+    ),
+    can_unset=False,
+)
+
+POLICY = ResourceType(
+    name=INLINE_POLICY,
+    service="iam",
+    not_found_codes=NOT_FOUND,
+    extra_read_calls=tuple(Call(operation) for _, operation, _ in _PRINCIPALS),
+    custom_reader=_read_policy,
+    properties={
+        "Groups": Prop(write=_DOCUMENTS),
+        "PolicyDocument": Prop(write=_DOCUMENTS),
+        "Roles": Prop(write=_DOCUMENTS),
+        "Users": Prop(write=_DOCUMENTS),
+    },
+    writes=(_DOCUMENTS,),
+)
+
+_MAX_VERSIONS: Final = 5
+"""Maximum number of versions of a managed policy (IAM quotas)."""
+
+
+def _set_document(update: ResourceUpdate) -> None:
+    """Create a new default version. At the quota, delete the oldest inactive version first."""
+    versions = update.call_read("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
+    if len(versions) >= _MAX_VERSIONS:
+        inactive = [version for version in versions if not version["IsDefaultVersion"]]
+        oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
+        update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
+    document = json_document.write(update.desired["PolicyDocument"])
+    update.call(
+        "CreatePolicyVersion", {"PolicyArn": update.id, "PolicyDocument": document, "SetAsDefault": True}
+    )
+
+
+def _build_attach_write(kind: str) -> ListWrite:
+    """Build an attach-only write, since principals outside the stack may use the policy too."""
+    return ListWrite(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, add_path=f"{kind}Name")
+
+
+def _would_detach(desired: Any, live: Any) -> bool:
+    recorded = desired if isinstance(desired, list) else []
+    return isinstance(live, list) and any(principal not in recorded for principal in live)
+
+
+_ATTACHED_ELSEWHERE: Final = RevertWarning(
+    "it is attached to principals that are not in the baseline, which would lose permissions",
+    _would_detach,
+)
+
+_DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)
+_ROLES, _GROUPS, _USERS = (_build_attach_write(kind) for kind in ("Role", "Group", "User"))
+_TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
+
+MANAGED_POLICY = ResourceType(
+    name="AWS::IAM::ManagedPolicy",
+    service="iam",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetPolicy", {"PolicyArn": "{id}"}, result_path="Policy"),
+        Call(
+            "GetPolicyVersion",
+            {"PolicyArn": "{id}", "VersionId": "{main.DefaultVersionId}"},
+            result_path="PolicyVersion.Document",
+            result_key="document",
+            not_configured_codes=NOT_FOUND,
+        ),
+        Call(
+            "ListEntitiesForPolicy",
+            {"PolicyArn": "{id}"},
+            result_path=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
+            result_key="entities",
+            paginate=True,
+            not_configured_codes=NOT_FOUND,
+        ),
+        build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
+    ),
+    update_read_calls=(Call("ListPolicyVersions"),),
+    properties={
+        "Description": Prop(empty=""),
+        "Groups": Prop(
+            pluck("GroupName"),
+            response_path="entities.PolicyGroups",
+            kind=ComparisonKind.AT_LEAST,
+            write=_GROUPS,
+            refuse=_ATTACHED_ELSEWHERE,
+            owned_by=build_attachment_finder("Group"),
+            evidence="ListEntitiesForPolicy reference",
+        ),
+        "ManagedPolicyName": Prop(response_path="PolicyName"),
+        "Path": Prop(default="/", evidence="CreatePolicy reference"),
+        "PolicyDocument": Prop(
+            non_empty(),
+            response_path="document",
+            write=_DOCUMENT,
+            warn="the permissions of all attached principals change",
+        ),
+        "Roles": Prop(
+            pluck("RoleName"),
+            response_path="entities.PolicyRoles",
+            kind=ComparisonKind.AT_LEAST,
+            write=_ROLES,
+            refuse=_ATTACHED_ELSEWHERE,
+            owned_by=build_attachment_finder("Role"),
+            evidence=RECORDED,
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+        "Users": Prop(
+            pluck("UserName"),
+            response_path="entities.PolicyUsers",
+            kind=ComparisonKind.AT_LEAST,
+            write=_USERS,
+            refuse=_ATTACHED_ELSEWHERE,
+            owned_by=build_attachment_finder("User"),
+            evidence="ListEntitiesForPolicy reference",
+        ),
+    },
+    writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),
+)

@@ -1,0 +1,165 @@
+"""Amazon Kinesis Data Streams."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.types import (
+    Call,
+    CustomWrite,
+    ListWrite,
+    Prop,
+    ResourceType,
+    TagWrite,
+    Write,
+    as_is,
+)
+from driftwarden.resources.spec.warnings import RevertWarning, decreases
+
+_NOT_FOUND = ("ResourceNotFoundException",)
+
+
+def _read_shard_count(context: ResourceRead) -> object:
+    """Return the shard count, or ABSENT for on-demand streams, which scale with traffic."""
+    if context.get("main.StreamModeDetails.StreamMode") != "PROVISIONED":
+        return ABSENT
+    return len(context.get("main.Shards", []))
+
+
+def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+    """Allow any shard count in on-demand mode, where Cloud Control still returns one."""
+    if record.baseline.get("StreamModeDetails") == {"StreamMode": "ON_DEMAND"}:
+        yield 1, float("inf")
+
+
+def _read_encryption(context: ResourceRead) -> dict[str, Any]:
+    key = context.get("main.KeyId")
+    kind = {"EncryptionType": context.get("main.EncryptionType", "NONE")}
+    return kind if key is ABSENT else kind | {"KeyId": key}
+
+
+def _set_encryption(update: ResourceUpdate) -> None:
+    """Start or stop encryption. Starting it again changes the key."""
+    desired, live = (properties.get("StreamEncryption") or {} for properties in (update.desired, update.live))
+    encryption = desired if desired.get("EncryptionType", "NONE") != "NONE" else live
+    request = {
+        **update.fill(_BY_NAME),
+        "EncryptionType": "KMS",
+        "KeyId": encryption.get("KeyId", _AWS_MANAGED_KEY),
+    }
+    update.call("StartStreamEncryption" if encryption is desired else "StopStreamEncryption", request)
+    update.wait(_is_active)
+
+
+def _is_active(update: ResourceUpdate) -> bool:
+    return bool(update.get("main.StreamStatus") == "ACTIVE")
+
+
+def _increases_retention(update: ResourceUpdate) -> bool:
+    return not decreases(
+        update.desired.get("RetentionPeriodHours", 24), update.live.get("RetentionPeriodHours")
+    )
+
+
+_BY_NAME: Final = {"StreamName": "{id}"}
+_AWS_MANAGED_KEY: Final = "alias/aws/kinesis"
+_BY_ARN: Final = {"StreamARN": "{main.StreamARN}"}
+_INCREASE_RETENTION = Write(
+    "IncreaseStreamRetentionPeriod", _BY_NAME, when=_increases_retention, wait_until=_is_active
+)
+_DECREASE_RETENTION = Write(
+    "DecreaseStreamRetentionPeriod",
+    _BY_NAME,
+    when=lambda update: not _increases_retention(update),
+    wait_until=_is_active,
+)
+_MODE = Write("UpdateStreamMode", _BY_ARN, wait_until=_is_active)
+_SHARDS = Write("UpdateShardCount", {**_BY_NAME, "ScalingType": "UNIFORM_SCALING"}, wait_until=_is_active)
+_SIZE = Write("UpdateMaxRecordSize", _BY_ARN, wait_until=_is_active)
+_ENCRYPTION = CustomWrite(_set_encryption, ("StartStreamEncryption", "StopStreamEncryption"))
+_MONITORING = ListWrite(
+    "EnableEnhancedMonitoring",
+    "DisableEnhancedMonitoring",
+    _BY_NAME,
+    add_path="ShardLevelMetrics",
+    batched=True,
+)
+_TAGS = TagWrite("AddTagsToStream", "RemoveTagsFromStream", _BY_NAME, serialize_tags=tag_map)
+
+
+def _flatten_metrics(monitoring: list[dict[str, Any]]) -> list[str]:
+    return [metric for entry in monitoring for metric in entry.get("ShardLevelMetrics", [])]
+
+
+STREAM = ResourceType(
+    name="AWS::Kinesis::Stream",
+    service="kinesis",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeStream", {"StreamName": "{id}"}, result_path="StreamDescription"),
+        Call(
+            "DescribeStreamSummary",
+            {"StreamName": "{id}"},
+            result_path="StreamDescriptionSummary",
+            result_key="summary",
+        ),
+        Call("ListTagsForStream", {"StreamName": "{id}"}, result_path="Tags", result_key="tags"),
+    ),
+    properties={
+        "DesiredShardLevelMetrics": Prop(
+            _flatten_metrics, response_path="EnhancedMonitoring", empty=[], write=_MONITORING, serialize=as_is
+        ),
+        "MaxRecordSizeInKiB": Prop(response_path="summary.MaxRecordSizeInKiB", write=_SIZE),
+        "Name": Prop(response_path="StreamName"),
+        "RecordDistributionStrategy": Prop(response_path="summary.RecordDistributionStrategy"),
+        "RetentionPeriodHours": Prop(
+            write=(_INCREASE_RETENTION, _DECREASE_RETENTION),
+            default=24,
+            warn=RevertWarning(
+                "records older than the retention period are deleted", decreases, loses_data=True
+            ),
+            evidence="PutRecord reference",
+        ),
+        "ShardCount": Prop(
+            read=_read_shard_count,
+            write=_SHARDS,
+            request_path="TargetShardCount",
+            serialize=as_is,
+            warn="shards are split or merged, which may override automatic scaling",
+            autoscaled_by=_get_on_demand_range,
+            evidence="StreamModeDetails reference",
+        ),
+        "StreamEncryption": Prop(
+            read=_read_encryption,
+            write=_ENCRYPTION,
+            warn="record encryption changes, and consumers need access to the key",
+        ),
+        "StreamModeDetails": Prop(
+            wrap_in("StreamMode"), response_path="StreamModeDetails.StreamMode", write=_MODE, serialize=as_is
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+    },
+    writes=(_INCREASE_RETENTION, _DECREASE_RETENTION, _MODE, _SHARDS, _SIZE, _ENCRYPTION, _MONITORING, _TAGS),
+)
+
+STREAM_CONSUMER = ResourceType(
+    name="AWS::Kinesis::StreamConsumer",
+    service="kinesis",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeStreamConsumer", {"ConsumerARN": "{id}"}, result_path="ConsumerDescription"),
+        Call("ListTagsForResource", {"ResourceARN": "{id}"}, result_path="Tags", result_key="tags"),
+    ),
+    properties={
+        "ConsumerName": Prop(),
+        "StreamARN": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+    },
+)
+
+TYPES = (STREAM, STREAM_CONSUMER)

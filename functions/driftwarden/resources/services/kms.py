@@ -1,0 +1,148 @@
+"""AWS Key Management Service."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
+
+_NOT_FOUND = ("NotFoundException",)
+_SYMMETRIC = "SYMMETRIC_DEFAULT"
+
+
+def _supports_rotation(context: ResourceRead) -> bool:
+    """Check for a symmetric encryption key. GetKeyRotationStatus fails for other keys."""
+    return bool(context.get("main.KeySpec", _SYMMETRIC) == _SYMMETRIC)
+
+
+def _is_rotation_enabled(status: dict[str, Any]) -> Any:
+    return status.get("KeyRotationEnabled", False)
+
+
+def _should_be_enabled(update: ResourceUpdate) -> bool:
+    """Return the desired `Enabled` value, which defaults to true."""
+    return update.is_unset("Enabled") or update.get_desired("Enabled") is True
+
+
+def _set_rotation(update: ResourceUpdate) -> None:
+    """Enable or disable rotation. The period can be set only through EnableKeyRotation."""
+    key = {"KeyId": update.id}
+    if update.get_desired("EnableKeyRotation") is True:
+        days = update.desired.get("RotationPeriodInDays")
+        update.call("EnableKeyRotation", {**key, "RotationPeriodInDays": int(days)} if days else key)
+    elif "EnableKeyRotation" in update.drifted:
+        update.call("DisableKeyRotation", key)
+
+
+def _serialize_tags(tags: list[dict[str, str]]) -> list[dict[str, str]]:
+    return [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in tag_list(tags)]
+
+
+# Enable first and disable last, because a disabled key rejects most other calls.
+_ENABLE = Write("EnableKey", {"KeyId": "{id}"}, style="bare", when=_should_be_enabled)
+_KEY_DESCRIPTION = Write("UpdateKeyDescription", {"KeyId": "{id}"})
+_ROTATE = CustomWrite(_set_rotation, ("EnableKeyRotation", "DisableKeyRotation"))
+_TAGS = TagWrite("TagResource", "UntagResource", {"KeyId": "{id}"}, serialize_tags=_serialize_tags)
+_KEY_POLICY = Write("PutKeyPolicy", {"KeyId": "{id}", "PolicyName": "default"})
+_DISABLE = Write(
+    "DisableKey", {"KeyId": "{id}"}, style="bare", when=lambda update: not _should_be_enabled(update)
+)
+
+KEY = ResourceType(
+    name="AWS::KMS::Key",
+    service="kms",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("DescribeKey", {"KeyId": "{id}"}, result_path="KeyMetadata"),
+        Call(
+            "GetKeyPolicy",
+            {"KeyId": "{main.KeyId}", "PolicyName": "default"},
+            result_path="Policy",
+            result_key="policy",
+        ),
+        Call(
+            "GetKeyRotationStatus",
+            {"KeyId": "{main.KeyId}"},
+            result_key="rotation",
+            when=_supports_rotation,
+            not_configured_codes=("UnsupportedOperationException",),
+        ),
+        Call(
+            "ListResourceTags",
+            {"KeyId": "{main.KeyId}"},
+            result_path="Tags",
+            result_key="tags",
+            paginate=True,
+        ),
+    ),
+    properties={
+        "Description": Prop(empty="", never_defaulted=True, write=_KEY_DESCRIPTION, evidence=RECORDED),
+        "EnableKeyRotation": Prop(
+            _is_rotation_enabled,
+            response_path="rotation",
+            default=False,
+            write=_ROTATE,
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "Enabled": Prop(
+            default=True,
+            write=(_ENABLE, _DISABLE),
+            warn="all use of the key is blocked if it is disabled, or allowed again if it is enabled",
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "KeyPolicy": Prop(
+            non_empty(json_document),
+            response_path="policy",
+            initial_value=UNKNOWN,
+            write=_KEY_POLICY,
+            request_path="Policy",
+            warn="the set of principals that can use and manage the key changes",
+            evidence=RECORDED,
+        ),
+        "KeySpec": Prop(),
+        "KeyUsage": Prop(),
+        "MultiRegion": Prop(),
+        "Origin": Prop(),
+        "RotationPeriodInDays": Prop(response_path="rotation.RotationPeriodInDays", write=_ROTATE),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+    },
+    writes=(_ENABLE, _KEY_DESCRIPTION, _ROTATE, _TAGS, _KEY_POLICY, _DISABLE),
+)
+
+_ALIAS = Write("UpdateAlias", {"AliasName": "{id}"})
+
+ALIAS = ResourceType(
+    name="AWS::KMS::Alias",
+    service="kms",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call(
+            "ListAliases",
+            result_path="Aliases",
+            match=lambda alias, context: alias.get("AliasName") == context.id,
+            paginate=True,
+        ),
+    ),
+    batches=(BatchRead("ListAliases", {}, "Aliases", "AliasName", paginate=True),),
+    properties={
+        "AliasName": Prop(),
+        "TargetKeyId": Prop(
+            non_empty(),
+            write=_ALIAS,
+            warn="data already encrypted through the alias still needs the current key",
+        ),
+    },
+    writes=(_ALIAS,),
+)
+
+REPLICA_KEY = ResourceType(
+    name="AWS::KMS::ReplicaKey",
+    properties={"Enabled": Prop(default=True, evidence="KeyMetadata reference: keys start enabled")},
+)
+
+TYPES = (KEY, ALIAS, REPLICA_KEY)

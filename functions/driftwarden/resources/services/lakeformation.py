@@ -1,0 +1,21 @@
+"""AWS Lake Formation."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+DATA_LAKE_SETTINGS = ResourceType(
+    name="AWS::LakeFormation::DataLakeSettings",
+    properties={
+        "Admins": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "MutationType": Prop(
+            unreadable_reason="only controls how a deploy updates the admins", evidence=NOT_IN_RESPONSE
+        ),
+        "ReadOnlyAdmins": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+    },
+)
+
+
+TYPES = (DATA_LAKE_SETTINGS,)

@@ -1,0 +1,174 @@
+"""Lambda event source mappings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import rename_fields, sort_by, tag_list, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_BATCH_SOURCES: Final = frozenset({"sqs", "kinesis", "dynamodb"})
+_SECURED_SOURCES: Final = frozenset({"kafka", "mq", "documentdb"})
+_KAFKA_BLOCKS: Final = (
+    "SelfManagedEventSource",
+    "SelfManagedKafkaEventSourceConfig",
+    "AmazonManagedKafkaEventSourceConfig",
+)
+_ENABLED_STATES: Final = frozenset({"Enabled", "Enabling", "Updating"})
+
+
+def _get_source_kind(context: ResourceRead) -> str:
+    """Identify the source service from its configuration block, or else from its ARN."""
+    if any(context.get(f"main.{block}") is not ABSENT for block in _KAFKA_BLOCKS):
+        return "kafka"
+    if context.get("main.DocumentDBEventSourceConfig") is not ABSENT:
+        return "documentdb"
+    segments = str(context.get("main.EventSourceArn", "")).split(":")
+    service = segments[2] if len(segments) > 2 else ""  # noqa: PLR2004
+    return "documentdb" if service == "rds" else service
+
+
+def _build_list_reader(name: str, kinds: frozenset[str]) -> Callable[[ResourceRead], Any]:
+    """Build a reader for a list that defaults to empty for the given source kinds."""
+    return lambda context: context.get(f"main.{name}", [] if _get_source_kind(context) in kinds else ABSENT)
+
+
+def _read_function_name(context: ResourceRead) -> Any:
+    """Return the function's name if the template uses the name, otherwise its ARN."""
+    arn = context.get("main.FunctionArn")
+    name = context.get("props.FunctionName")
+    return name if arn is not ABSENT and name == arn.rsplit(":", 1)[-1] else arn
+
+
+def _convert_self_managed(source: Any) -> Any:
+    if "Endpoints" not in source:
+        return source
+    endpoints = rename_fields({"KAFKA_BOOTSTRAP_SERVERS": "KafkaBootstrapServers"})(source["Endpoints"])
+    return {**source, "Endpoints": endpoints}
+
+
+_GROUP_IS_FIXED: Final = "the consumer group cannot be changed after creation"
+
+_CHANGING: Final = frozenset({"Creating", "Disabling", "Enabling", "Updating"})
+
+
+def _is_update_complete(update: ResourceUpdate) -> bool:
+    return update.get("main.State") not in _CHANGING
+
+
+def _lowers_limit(desired: Any, live: Any) -> bool:
+    """Check whether the desired limit is lower. -1 or no value means unlimited."""
+    desired_limit, live_limit = (
+        float("inf") if n in (-1, None, ABSENT) else float(n) for n in (desired, live)
+    )
+    return desired_limit < live_limit
+
+
+_EVENT_SOURCE_MAPPING = Write("UpdateEventSourceMapping", {"UUID": "{id}"}, wait_until=_is_update_complete)
+_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"Resource": "{main.EventSourceMappingArn}"}, serialize_tags=tag_map
+)
+
+EVENT_SOURCE_MAPPING = ResourceType(
+    name="AWS::Lambda::EventSourceMapping",
+    service="lambda",
+    evidence="UpdateEventSourceMapping reference; the batch size varies",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(
+        Call("GetEventSourceMapping", {"UUID": "{id}"}),
+        Call("ListTags", {"Resource": "{main.EventSourceMappingArn}"}, result_path="Tags", result_key="tags"),
+    ),
+    batches=(
+        BatchRead(
+            "ListEventSourceMappings",
+            {},
+            "EventSourceMappings",
+            "UUID",
+            response_builders={"GetEventSourceMapping": lambda item, _: item},
+            paginate=True,
+        ),
+    ),
+    properties={
+        "AmazonManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
+        "AmazonManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
+        "BatchSize": Prop(write=_EVENT_SOURCE_MAPPING),
+        "BisectBatchOnFunctionError": Prop(write=_EVENT_SOURCE_MAPPING, unset=False),
+        "DestinationConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
+        "DocumentDBEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
+        "Enabled": Prop(
+            lambda state: state in _ENABLED_STATES,
+            response_path="State",
+            write=_EVENT_SOURCE_MAPPING,
+            serialize=as_is,
+            warn=RevertWarning("the backlog at the event source is processed", becomes(True)),
+        ),
+        "EventSourceArn": Prop(),
+        "FilterCriteria": Prop(
+            write=_EVENT_SOURCE_MAPPING,
+            unset={},
+            warn="the event filter changes, and non-matching events are discarded permanently",
+        ),
+        "FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "FunctionName": Prop(
+            read=_read_function_name,
+            write=_EVENT_SOURCE_MAPPING,
+            serialize=as_is,
+            warn="events go to a different function",
+        ),
+        "FunctionResponseTypes": Prop(
+            read=_build_list_reader("FunctionResponseTypes", _BATCH_SOURCES),
+            write=_EVENT_SOURCE_MAPPING,
+            serialize=as_is,
+            unset=[],
+        ),
+        "KmsKeyArn": Prop(
+            response_path="KMSKeyArn", write=_EVENT_SOURCE_MAPPING, request_path="KMSKeyArn", unset=""
+        ),
+        "LoggingConfig": Prop(write=_EVENT_SOURCE_MAPPING),
+        "MaximumBatchingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
+        "MaximumRecordAgeInSeconds": Prop(
+            write=_EVENT_SOURCE_MAPPING,
+            unset=-1,
+            warn=RevertWarning("older records are discarded", _lowers_limit),
+        ),
+        "MaximumRetryAttempts": Prop(
+            write=_EVENT_SOURCE_MAPPING,
+            unset=-1,
+            warn=RevertWarning("failed batches are discarded after fewer retries", _lowers_limit),
+        ),
+        "MetricsConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={"Metrics": []}),
+        "ParallelizationFactor": Prop(write=_EVENT_SOURCE_MAPPING, unset=1),
+        "ProvisionedPollerConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
+        "Queues": Prop(),
+        "ScalingConfig": Prop(write=_EVENT_SOURCE_MAPPING, unset={}),
+        "SelfManagedEventSource": Prop(_convert_self_managed),
+        "SelfManagedEventSource.Endpoints.KafkaBootstrapServers": Prop(
+            kind=ComparisonKind.SET, evidence=RECORDED
+        ),
+        "SelfManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
+        "SelfManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
+        "SourceAccessConfigurations": Prop(
+            read=_build_list_reader("SourceAccessConfigurations", _SECURED_SOURCES),
+            write=_EVENT_SOURCE_MAPPING,
+            serialize=as_is,
+            unset=[],
+            kind=ComparisonKind.SET,
+            evidence=TERRAFORM,
+        ),
+        "StartingPosition": Prop(),
+        "StartingPositionTimestamp": Prop(lambda timestamp: int(timestamp.timestamp())),
+        "Tags": Prop(
+            lambda tags: sort_by("Key")(tag_list(tags)), response_path="tags", empty=[], write=_TAGS
+        ),
+        "Topics": Prop(),
+        "TumblingWindowInSeconds": Prop(write=_EVENT_SOURCE_MAPPING, unset=0),
+    },
+    writes=(_EVENT_SOURCE_MAPPING, _TAGS),
+)

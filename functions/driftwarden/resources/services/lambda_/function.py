@@ -1,0 +1,321 @@
+"""Lambda functions, layer versions and microVM images."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import (
+    drop_empty_result,
+    map_items,
+    non_empty,
+    pick,
+    pick_with_defaults,
+    pluck,
+    tag_list,
+    tag_map,
+    wrap_in,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_NOT_FOUND: Final = ("ResourceNotFoundException",)
+_NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualStack": False}
+
+
+def _extract_configuration(response: Any, _: ResourceRead) -> Any:
+    """Merge GetFunction's Configuration with its Code, Concurrency and Tags."""
+    configuration = response.get("Configuration")
+    if not configuration:
+        raise EmptyResponseError("lambda:GetFunction", "Configuration")
+    top_level = {name: response.get(name) for name in ("Code", "Concurrency", "Tags")}
+    return {**configuration, **top_level}
+
+
+def _is_zip_package(context: ResourceRead) -> bool:
+    """Container images have no managed runtime, and cannot be signed."""
+    return bool(context.get("main.PackageType") != "Image")
+
+
+def _convert_environment(environment: Any) -> dict[str, Any]:
+    """Return the variables, or UNKNOWN if Lambda could not decrypt them for the caller."""
+    variables = environment.get("Variables", {})
+    return {"Variables": UNKNOWN if environment.get("Error") and not variables else variables}
+
+
+def _convert_logging(config: Any) -> Any:
+    picked = pick("LogFormat", "ApplicationLogLevel", "SystemLogLevel", "LogGroup")(config)
+    return picked if "LogFormat" in picked else ABSENT
+
+
+def _convert_runtime_management(config: Any) -> Any:
+    return pick("UpdateRuntimeOn", "RuntimeVersionArn")(config) if config.get("UpdateRuntimeOn") else ABSENT
+
+
+_FUNCTION: Final = {"FunctionName": "{id}"}
+
+
+def _is_update_complete(update: ResourceUpdate) -> bool:
+    """Check whether Lambda can accept the next update, and raise if the last one failed."""
+    status = update.get("main.LastUpdateStatus", "Successful")
+    if status == "Failed":
+        reason = update.get("main.LastUpdateStatusReasonCode", "no reason given")
+        raise UpdateFailed(f"Lambda could not apply the configuration to {update.id} ({reason})")
+    return bool(status == "Successful")
+
+
+def _stops_or_starts(desired: Any, live: Any) -> bool:
+    return bool(desired == 0) != bool(live == 0)
+
+
+def _removes_code_signing(desired: Any, _: Any) -> bool:
+    return desired is ABSENT or not desired
+
+
+_FUNCTION_CONFIGURATION = Write("UpdateFunctionConfiguration", _FUNCTION, wait_until=_is_update_complete)
+_FUNCTION_RECURSION_CONFIG = Write("PutFunctionRecursionConfig", _FUNCTION)
+_FUNCTION_CONCURRENCY = Write("PutFunctionConcurrency", _FUNCTION)
+_DELETE_FUNCTION_CONCURRENCY = Write("DeleteFunctionConcurrency", _FUNCTION)
+_FUNCTION_CODE_SIGNING_CONFIG = Write("PutFunctionCodeSigningConfig", _FUNCTION)
+_DELETE_FUNCTION_CODE_SIGNING_CONFIG = Write("DeleteFunctionCodeSigningConfig", _FUNCTION)
+_RUNTIME_MANAGEMENT_CONFIG = Write("PutRuntimeManagementConfig", _FUNCTION, style="whole")
+_FUNCTION_TAGS = TagWrite(
+    "TagResource", "UntagResource", {"Resource": "{main.FunctionArn}"}, serialize_tags=tag_map
+)
+
+FUNCTION = ResourceType(
+    name="AWS::Lambda::Function",
+    service="lambda",
+    evidence="UpdateFunctionConfiguration reference",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        # Not batched: ListFunctions omits reserved concurrency, and GetFunctionConcurrency has a lower quota.
+        Call("GetFunction", {"FunctionName": "{id}"}, result_path=_extract_configuration),
+        Call(
+            "GetFunctionRecursionConfig",
+            {"FunctionName": "{id}"},
+            result_key="recursion",
+            not_configured_codes=_NOT_FOUND,
+        ),
+        Call(
+            "GetFunctionConcurrency",
+            {"FunctionName": "{id}"},
+            result_key="concurrency",
+            not_configured_codes=_NOT_FOUND,
+            skip_if=lambda context: context.get("main.Concurrency") is ABSENT,
+            cached_path="main.Concurrency",
+        ),
+        Call(
+            "GetRuntimeManagementConfig",
+            {"FunctionName": "{id}"},
+            result_key="runtime",
+            not_configured_codes=_NOT_FOUND,
+            when=_is_zip_package,
+        ),
+        Call(
+            "GetFunctionCodeSigningConfig",
+            {"FunctionName": "{id}"},
+            result_key="signing",
+            not_configured_codes=_NOT_FOUND,
+            when=_is_zip_package,
+        ),
+        Call(
+            "GetFunctionScalingConfig",
+            # The version that CloudFormation publishes for functions on managed instances.
+            {"FunctionName": "{id}", "Qualifier": "$LATEST.PUBLISHED"},
+            result_path="RequestedFunctionScalingConfig",
+            result_key="scaling",
+            not_configured_codes=_NOT_FOUND,
+            when=template_declares("FunctionScalingConfig"),
+        ),
+    ),
+    properties={
+        "Architectures": Prop(empty=[], initial_value=["x86_64"], evidence=RECORDED),
+        "CapacityProviderConfig": Prop(drop_empty_result(as_is)),
+        "Code": Prop(
+            wrap_in("ImageUri"),
+            response_path="Code.ImageUri",
+            unreadable_reason="the code location is returned only for container images",
+            evidence="GetFunction reference: a link to the package",
+        ),
+        "CodeSigningConfigArn": Prop(
+            response_path="signing.CodeSigningConfigArn",
+            write=_FUNCTION_CODE_SIGNING_CONFIG,
+            remove=_DELETE_FUNCTION_CODE_SIGNING_CONFIG,
+            warn=RevertWarning("unsigned code can be deployed", _removes_code_signing),
+        ),
+        "DeadLetterConfig": Prop(
+            wrap_in("TargetArn"),
+            response_path="DeadLetterConfig.TargetArn",
+            never_defaulted=True,
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset={"TargetArn": ""},
+            evidence=RECORDED,
+        ),
+        "Description": Prop(empty="", never_defaulted=True, write=_FUNCTION_CONFIGURATION, evidence=RECORDED),
+        "DurableConfig": Prop(
+            drop_empty_result(pick("ExecutionTimeout", "RetentionPeriodInDays")),
+            convert_uncaptured=drop_empty_result(as_is),
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            refuse=RevertWarning(
+                "it cannot be added to or removed from an existing function",
+                lambda desired, live: not (isinstance(desired, dict) and isinstance(live, dict)),
+            ),
+        ),
+        "Environment": Prop(
+            _convert_environment,
+            response_path="Environment",
+            empty={"Variables": {}},
+            never_defaulted=True,
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            evidence=RECORDED,
+        ),
+        "Environment.Variables": Prop(never_defaulted=True, evidence=RECORDED),
+        "EphemeralStorage": Prop(
+            wrap_in("Size"),
+            response_path="EphemeralStorage.Size",
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset={"Size": 512},
+        ),
+        "FileSystemConfigs": Prop(
+            non_empty(map_items(pick("Arn", "LocalMountPath"))),
+            convert_uncaptured=non_empty(),
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset=[],
+        ),
+        "FunctionName": Prop(),
+        "FunctionScalingConfig": Prop(
+            drop_empty_result(pick("MaxExecutionEnvironments", "MinExecutionEnvironments")),
+            response_path="scaling",
+        ),
+        "Handler": Prop(write=_FUNCTION_CONFIGURATION),
+        "ImageConfig": Prop(
+            drop_empty_result(pick("EntryPoint", "Command", "WorkingDirectory")),
+            response_path="ImageConfigResponse.ImageConfig",
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset={},
+        ),
+        "KmsKeyArn": Prop(
+            response_path="KMSKeyArn", write=_FUNCTION_CONFIGURATION, request_path="KMSKeyArn", unset=""
+        ),
+        "Layers": Prop(
+            pluck("Arn"),
+            empty=[],
+            kind=ComparisonKind.ORDERED,
+            never_defaulted=True,
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            warn="the deployed code may be incompatible with these layers",
+            evidence="Lambda Developer Guide: of a file in several layers, the last one counts",
+        ),
+        "LoggingConfig": Prop(
+            _convert_logging, write=_FUNCTION_CONFIGURATION, serialize=as_is, unset={"LogFormat": "Text"}
+        ),
+        "MemorySize": Prop(default=128, write=_FUNCTION_CONFIGURATION),
+        "PackageType": Prop(default="Zip"),
+        "RecursiveLoop": Prop(
+            response_path="recursion.RecursiveLoop", write=_FUNCTION_RECURSION_CONFIG, unset="Terminate"
+        ),
+        "ReservedConcurrentExecutions": Prop(
+            response_path="concurrency.ReservedConcurrentExecutions",
+            never_defaulted=True,
+            write=_FUNCTION_CONCURRENCY,
+            remove=_DELETE_FUNCTION_CONCURRENCY,
+            warn=RevertWarning(
+                "reserved concurrency changes to or from 0, which stops or resumes all invocations",
+                _stops_or_starts,
+            ),
+            evidence=RECORDED,
+        ),
+        "Role": Prop(write=_FUNCTION_CONFIGURATION, warn="the function's permissions change"),
+        "Runtime": Prop(write=_FUNCTION_CONFIGURATION, warn="the deployed code may not support this runtime"),
+        "RuntimeManagementConfig": Prop(_convert_runtime_management, response_path="runtime"),
+        "RuntimeManagementConfig.RuntimeVersionArn": Prop(
+            write=_RUNTIME_MANAGEMENT_CONFIG, request_path="RuntimeVersionArn"
+        ),
+        "RuntimeManagementConfig.UpdateRuntimeOn": Prop(
+            write=_RUNTIME_MANAGEMENT_CONFIG, request_path="UpdateRuntimeOn", unset="Auto"
+        ),
+        "SnapStart": Prop(
+            wrap_in("ApplyOn"),
+            response_path="SnapStart.ApplyOn",
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset={"ApplyOn": "None"},
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_FUNCTION_TAGS),
+        "TenancyConfig": Prop(pick("TenantIsolationMode")),
+        "Timeout": Prop(default=3, write=_FUNCTION_CONFIGURATION),
+        "TracingConfig": Prop(
+            wrap_in("Mode"),
+            response_path="TracingConfig.Mode",
+            empty={"Mode": "PassThrough"},
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+        ),
+        "TracingConfig.Mode": Prop(default="PassThrough"),
+        "VpcConfig": Prop(
+            pick_with_defaults(_NO_VPC),
+            empty=_NO_VPC,
+            write=_FUNCTION_CONFIGURATION,
+            serialize=as_is,
+            unset={"SubnetIds": [], "SecurityGroupIds": []},
+            warn="networking is interrupted for up to a minute, and the subnets need free IP addresses",
+        ),
+        "VpcConfig.SubnetIds": Prop(never_defaulted=True, evidence=RECORDED),
+    },
+    non_schema_fields={"CodeSha256": "main.CodeSha256"},
+    writes=(
+        _FUNCTION_CONFIGURATION,
+        _FUNCTION_RECURSION_CONFIG,
+        _FUNCTION_CONCURRENCY,
+        _DELETE_FUNCTION_CONCURRENCY,
+        _FUNCTION_CODE_SIGNING_CONFIG,
+        _DELETE_FUNCTION_CODE_SIGNING_CONFIG,
+        _RUNTIME_MANAGEMENT_CONFIG,
+        _FUNCTION_TAGS,
+    ),
+)
+
+LAYER_VERSION = ResourceType(
+    name="AWS::Lambda::LayerVersion",
+    service="lambda",
+    not_found_codes=_NOT_FOUND,
+    calls=(Call("GetLayerVersionByArn", {"Arn": "{id}"}),),
+    properties={
+        "CompatibleArchitectures": Prop(non_empty()),
+        "CompatibleRuntimes": Prop(non_empty()),
+        "Description": Prop(non_empty()),
+        "LayerName": Prop(read=lambda context: (context.id.split(":") + [ABSENT] * 7)[6]),
+        "LicenseInfo": Prop(non_empty()),
+    },
+)
+
+_MICROVM_IMAGE_TAGS = TagWrite("TagResource", "UntagResource", {"Resource": "{id}"}, serialize_tags=tag_map)
+
+MICROVM_IMAGE = ResourceType(
+    name="AWS::Lambda::MicrovmImage",
+    service="lambda-microvms",
+    camel_case_api=True,
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetMicrovmImage", {"imageIdentifier": "{id}"}),
+        Call("ListTags", {"Resource": "{id}"}, result_path="Tags", result_key="tags"),
+    ),
+    properties={
+        "Name": Prop(),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_MICROVM_IMAGE_TAGS),
+    },
+    writes=(_MICROVM_IMAGE_TAGS,),
+)

@@ -1,0 +1,27 @@
+"""Amazon Lightsail."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+CERTIFICATE = ResourceType(
+    name="AWS::Lightsail::Certificate",
+    properties={
+        "SubjectAlternativeNames": Prop(
+            kind=ComparisonKind.AT_LEAST, evidence="ACM, the issuer, includes the primary domain name"
+        ),
+        "SubjectAlternativeNames.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+    },
+)
+
+
+INSTANCE = ResourceType(
+    name="AWS::Lightsail::Instance",
+    properties={"Networking.Ports": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
+)
+
+
+TYPES = (CERTIFICATE, INSTANCE)

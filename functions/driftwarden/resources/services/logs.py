@@ -1,0 +1,203 @@
+"""Amazon CloudWatch Logs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_NOT_CONFIGURED = ("ResourceNotFoundException", "InvalidParameterException", "InvalidOperationException")
+"""Only the STANDARD log class supports data protection and indexes; others reject the calls as invalid."""
+
+
+def _get_log_group_arn(context: ResourceRead) -> Any:
+    """Return the ARN without the `:*` suffix, as tagging operations require."""
+    return context.get("main.arn", "").removesuffix(":*") or context.get("main.logGroupArn")
+
+
+def _was_never_protected(context: ResourceRead) -> bool:
+    """A log group shows the status of its data protection if it has, or ever had, a policy."""
+    return context.get("main.dataProtectionStatus") is ABSENT
+
+
+def _extract_group_policies(policies: list[dict[str, Any]]) -> list[Any]:
+    return [
+        json_document(policy["policyDocument"])
+        for policy in policies
+        if policy.get("policyDocument") and policy.get("source") != "ACCOUNT"
+    ]
+
+
+def _serialize_index_policy(documents: list[Any]) -> str:
+    """Serialize the first document. A log group has at most one index policy."""
+    return str(json_document.write(documents[0]))
+
+
+def _has_retention(update: ResourceUpdate) -> bool:
+    """Check for a desired retention period. Unlimited retention requires deleting the policy."""
+    return bool(update.desired.get("RetentionInDays"))
+
+
+def _expires_sooner(desired: Any, live: Any) -> bool:
+    forever = float("inf")
+    desired_days, live_days = (
+        forever if days is ABSENT else float(days or forever) for days in (desired, live)
+    )
+    return desired_days < live_days
+
+
+_ASSOCIATE_KMS_KEY = Write("AssociateKmsKey", {"logGroupName": "{id}"})
+_DISASSOCIATE_KMS_KEY = Write("DisassociateKmsKey", {"logGroupName": "{id}"})
+_RETENTION = Write("PutRetentionPolicy", {"logGroupName": "{id}"}, when=_has_retention)
+_DELETE_RETENTION = Write(
+    "DeleteRetentionPolicy",
+    {"logGroupName": "{id}"},
+    style="bare",
+    when=lambda update: not _has_retention(update),
+)
+_LOG_GROUP_DELETION_PROTECTION = Write("PutLogGroupDeletionProtection", {"logGroupIdentifier": "{id}"})
+_BEARER_TOKEN_AUTHENTICATION = Write("PutBearerTokenAuthentication", {"logGroupIdentifier": "{id}"})
+_DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"logGroupIdentifier": "{id}"})
+_DELETE_DATA_PROTECTION_POLICY = Write("DeleteDataProtectionPolicy", {"logGroupIdentifier": "{id}"})
+_INDEX_POLICY = Write("PutIndexPolicy", {"logGroupIdentifier": "{id}"})
+_DELETE_INDEX_POLICY = Write("DeleteIndexPolicy", {"logGroupIdentifier": "{id}"})
+_TAGS = TagWrite(
+    "TagResource",
+    "UntagResource",
+    {"resourceArn": _get_log_group_arn},
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=tag_map,
+)
+
+LOG_GROUP = ResourceType(
+    name="AWS::Logs::LogGroup",
+    service="logs",
+    camel_case_api=True,
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(
+        Call(
+            "DescribeLogGroups",
+            {"logGroupNamePrefix": "{id}"},
+            result_path="logGroups",
+            match=lambda group, context: group.get("logGroupName") == context.id,
+            paginate=True,
+        ),
+        Call(
+            "ListTagsForResource", {"resourceArn": _get_log_group_arn}, result_path="tags", result_key="tags"
+        ),
+        Call(
+            "GetDataProtectionPolicy",
+            {"logGroupIdentifier": "{id}"},
+            result_path="policyDocument",
+            result_key="protection",
+            not_configured_codes=_NOT_CONFIGURED,
+            skip_if=_was_never_protected,
+        ),
+        Call(
+            "DescribeIndexPolicies",
+            {"logGroupIdentifiers": ["{id}"]},
+            result_path="indexPolicies",
+            result_key="indexes",
+            paginate=("nextToken", "nextToken"),
+            not_configured_codes=_NOT_CONFIGURED,
+        ),
+        Call(
+            "DescribeResourcePolicies",
+            {"resourceArn": _get_log_group_arn, "policyScope": "RESOURCE"},
+            result_path="resourcePolicies.0.policyDocument",
+            result_key="policy",
+            not_configured_codes=_NOT_CONFIGURED,
+            when=template_declares("ResourcePolicyDocument"),
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "DescribeLogGroups",
+            {"logGroupIdentifiers": RESOURCE_NAMES},
+            "logGroups",
+            "logGroupName",
+            max_names=50,
+            paginate=True,
+        ),
+        build_tag_batch("ListTagsForResource", build_arn_template("logs", "log-group:{id}"), "tags"),
+    ),
+    properties={
+        "BearerTokenAuthenticationEnabled": Prop(
+            empty=False,
+            write=_BEARER_TOKEN_AUTHENTICATION,
+            warn=RevertWarning("events can be sent with a bearer token", becomes(True)),
+        ),
+        "DataProtectionPolicy": Prop(
+            non_empty(json_document),
+            response_path="protection",
+            empty="",
+            never_defaulted=True,
+            write=_DATA_PROTECTION_POLICY,
+            remove=_DELETE_DATA_PROTECTION_POLICY,
+            request_path="policyDocument",
+            warn="data masking of log events changes",
+            evidence="PutDataProtectionPolicy reference",
+        ),
+        "DeletionProtectionEnabled": Prop(
+            empty=False,
+            write=_LOG_GROUP_DELETION_PROTECTION,
+            warn=RevertWarning("deletion protection is disabled", becomes(False)),
+        ),
+        "FieldIndexPolicies": Prop(
+            _extract_group_policies,
+            response_path="indexes",
+            empty=[],
+            write=_INDEX_POLICY,
+            remove=_DELETE_INDEX_POLICY,
+            request_path="policyDocument",
+            serialize=_serialize_index_policy,
+        ),
+        "KmsKeyId": Prop(
+            empty="",
+            write=_ASSOCIATE_KMS_KEY,
+            remove=_DISASSOCIATE_KMS_KEY,
+            warn="existing log events still need the current key",
+        ),
+        "LogGroupClass": Prop(refuse="the log class cannot be changed after creation"),
+        "LogGroupName": Prop(),
+        "ResourcePolicyDocument": Prop(
+            non_empty(json_document), response_path="policy", initial_value=UNKNOWN, evidence=RECORDED
+        ),
+        "RetentionInDays": Prop(
+            empty=0,
+            write=(_RETENTION, _DELETE_RETENTION),
+            warn=RevertWarning("log events older than the retention period are deleted", _expires_sooner),
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+    },
+    writes=(
+        _ASSOCIATE_KMS_KEY,
+        _DISASSOCIATE_KMS_KEY,
+        _RETENTION,
+        _DELETE_RETENTION,
+        _LOG_GROUP_DELETION_PROTECTION,
+        _BEARER_TOKEN_AUTHENTICATION,
+        _DATA_PROTECTION_POLICY,
+        _DELETE_DATA_PROTECTION_POLICY,
+        _INDEX_POLICY,
+        _DELETE_INDEX_POLICY,
+        _TAGS,
+    ),
+)
+
+DELIVERY = ResourceType(
+    name="AWS::Logs::Delivery", properties={"RecordFields": Prop(initial_value=UNKNOWN, evidence=RECORDED)}
+)
+
+TYPES = (
+    LOG_GROUP,
+    DELIVERY,
+)

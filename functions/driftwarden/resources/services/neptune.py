@@ -1,0 +1,55 @@
+"""Amazon Neptune."""
+
+from __future__ import annotations
+
+from driftwarden.resources.services.rds.common import ROLES, build_subnet_group_type
+from driftwarden.resources.services.rds.docdb_neptune import (
+    MODIFY_CLUSTER,
+    MODIFY_INSTANCE,
+    build_cluster_type,
+    build_instance_type,
+)
+from driftwarden.resources.services.rds.modify import PARAMETER_GROUP_WARNING, UNSET_REFUSAL
+from driftwarden.resources.spec.converters import drop_empty_result, pick
+from driftwarden.resources.spec.types import Prop
+
+DB_INSTANCE = build_instance_type(
+    "AWS::Neptune::DBInstance",
+    "neptune",
+    {
+        "DBParameterGroupName": Prop(
+            response_path="DBParameterGroups.0.DBParameterGroupName",
+            write=MODIFY_INSTANCE,
+            refuse=UNSET_REFUSAL,
+            warn=PARAMETER_GROUP_WARNING,
+        ),
+        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
+        "DeletionProtection": Prop(write=MODIFY_INSTANCE, unset=False),
+        "PubliclyAccessible": Prop(),
+    },
+)
+
+DB_CLUSTER = build_cluster_type(
+    "AWS::Neptune::DBCluster",
+    "neptune",
+    {
+        "AssociatedRoles": ROLES,
+        "DBPort": Prop(response_path="Port"),
+        "GlobalClusterIdentifier": Prop(),
+        "IamAuthEnabled": Prop(
+            response_path="IAMDatabaseAuthenticationEnabled",
+            write=MODIFY_CLUSTER,
+            request_path="EnableIAMDatabaseAuthentication",
+            unset=False,
+        ),
+        "ServerlessScalingConfiguration": Prop(
+            drop_empty_result(pick("MinCapacity", "MaxCapacity")),
+            response_path="ServerlessV2ScalingConfiguration",
+            write=MODIFY_CLUSTER,
+            request_path="ServerlessV2ScalingConfiguration",
+            refuse=UNSET_REFUSAL,
+        ),
+    },
+)
+
+TYPES = (DB_INSTANCE, DB_CLUSTER, build_subnet_group_type("AWS::Neptune::DBSubnetGroup", "neptune"))

@@ -1,0 +1,23 @@
+"""Amazon EventBridge Pipes."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+PIPE = ResourceType(
+    name="AWS::Pipes::Pipe",
+    properties={
+        "SourceParameters.FilterCriteria.Filters": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "TargetParameters.EcsTaskParameters.PlacementConstraints": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "TargetParameters.EcsTaskParameters.PlatformVersion": Prop(
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+        ),
+    },
+)
+
+
+TYPES = (PIPE,)

@@ -1,0 +1,156 @@
+"""Database clusters and their subnet groups."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds.common import (
+    CLUSTER_NOT_FOUND,
+    CLUSTER_ZONES,
+    CLUSTERS_BATCH,
+    MANAGED_PASSWORD,
+    ROLES,
+    build_cluster_calls,
+    build_subnet_group_type,
+    build_tag_writes,
+)
+from driftwarden.resources.spec.converters import drop_empty_result, pick, pluck, tag_list, wrap_in
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
+
+_MODIFY: Final = modify.build_write("DBCluster")
+_MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")
+_LOGS: Final = modify.build_log_exports_write("DBCluster")
+_TAGS: Final = build_tag_writes("DBClusterArn")
+
+_SERVERLESS_V1: Final = (
+    "AutoPause",
+    "MaxCapacity",
+    "MinCapacity",
+    "SecondsBeforeTimeout",
+    "SecondsUntilAutoPause",
+    "TimeoutAction",
+)
+
+DB_CLUSTER = ResourceType(
+    name="AWS::RDS::DBCluster",
+    service="rds",
+    not_found_codes=CLUSTER_NOT_FOUND,
+    calls=build_cluster_calls("main.TagList"),
+    batches=(CLUSTERS_BATCH,),
+    properties={
+        "AllocatedStorage": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING
+        ),
+        "AssociatedRoles": ROLES,
+        "AutoMinorVersionUpgrade": Prop(
+            write=_MODIFY, refuse=modify.UNSET_REFUSAL, warn=modify.AUTO_UPGRADE_WARNING
+        ),
+        "AvailabilityZones": CLUSTER_ZONES,
+        "BacktrackWindow": Prop(
+            write=_MODIFY_IMMEDIATELY,
+            default=0,
+            warn=RevertWarning("the backtrack window is shortened", decreases),
+            evidence="CreateDBCluster reference",
+        ),
+        "BackupRetentionPeriod": Prop(
+            write=_MODIFY_IMMEDIATELY, unset=1, warn=modify.BACKUP_RETENTION_WARNING
+        ),
+        "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
+        "DBClusterIdentifier": Prop(),
+        "DBClusterInstanceClass": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
+        ),
+        "DBClusterParameterGroupName": Prop(
+            response_path="DBClusterParameterGroup",
+            write=_MODIFY,
+            refuse=modify.UNSET_REFUSAL,
+            warn=modify.PARAMETER_GROUP_WARNING,
+        ),
+        "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
+        "DBSystemId": Prop(),
+        "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
+        "DatabaseName": Prop(),
+        "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+        "Domain": Prop(response_path="DomainMemberships.0.Domain"),
+        "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),
+        "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_LOGS),
+        "EnableGlobalWriteForwarding": Prop(
+            response_path="GlobalWriteForwardingRequested", write=_MODIFY_IMMEDIATELY, unset=False
+        ),
+        "EnableHttpEndpoint": Prop(response_path="HttpEndpointEnabled", write=_MODIFY, unset=False),
+        "EnableIAMDatabaseAuthentication": Prop(
+            response_path="IAMDatabaseAuthenticationEnabled", write=_MODIFY_IMMEDIATELY, unset=False
+        ),
+        "EnableLocalWriteForwarding": Prop(
+            lambda status: status in ("enabled", "enabling", "requested"),
+            response_path="LocalWriteForwardingStatus",
+            write=_MODIFY_IMMEDIATELY,
+            serialize=as_is,
+            unset=False,
+        ),
+        "Engine": Prop(),
+        "EngineLifecycleSupport": Prop(),
+        "EngineMode": Prop(),
+        "EngineVersion": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+        ),
+        "GlobalClusterIdentifier": Prop(),
+        "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
+        "KmsKeyId": Prop(),
+        "ManageMasterUserPassword": MANAGED_PASSWORD,
+        "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
+        "MasterUsername": Prop(),
+        "MonitoringInterval": Prop(write=_MODIFY_IMMEDIATELY, unset=0),
+        "MonitoringRoleArn": Prop(write=_MODIFY_IMMEDIATELY),
+        "NetworkType": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.NETWORK_TYPE_WARNING
+        ),
+        "PerformanceInsightsEnabled": Prop(
+            write=_MODIFY, request_path="EnablePerformanceInsights", unset=False
+        ),
+        "PerformanceInsightsKmsKeyId": Prop(response_path="PerformanceInsightsKMSKeyId"),
+        "PerformanceInsightsRetentionPeriod": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "Port": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.PORT_REFUSAL, warn=modify.PORT_WARNING),
+        "PreferredBackupWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
+        "PubliclyAccessible": Prop(),
+        "ReplicationSourceIdentifier": Prop(),
+        "ScalingConfiguration": Prop(
+            drop_empty_result(pick(*_SERVERLESS_V1)),
+            response_path="ScalingConfigurationInfo",
+            write=_MODIFY,
+            refuse=modify.UNSET_REFUSAL,
+        ),
+        "ServerlessV2ScalingConfiguration": Prop(
+            drop_empty_result(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
+            write=_MODIFY_IMMEDIATELY,
+            refuse=RevertWarning("its capacity cannot be unset", becomes_empty),
+            warn="this may undo an intentional capacity change",
+        ),
+        "ServerlessV2ScalingConfiguration.SecondsUntilAutoPause": Prop(
+            default=300, evidence="ServerlessV2ScalingConfiguration reference"
+        ),
+        "StorageEncrypted": Prop(),
+        "StorageType": Prop(
+            write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING
+        ),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+        "VpcSecurityGroupIds": Prop(
+            pluck("VpcSecurityGroupId"),
+            response_path="VpcSecurityGroups",
+            empty=[],
+            write=_MODIFY,
+            serialize=as_is,
+            unset=ABSENT,
+            refuse=RevertWarning("it would be left without any security group", becomes_empty),
+        ),
+    },
+    writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),
+)
+
+
+TYPES = (DB_CLUSTER, build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds"))

@@ -1,0 +1,116 @@
+"""Declarations shared by Amazon DocumentDB and Amazon Neptune."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds.common import (
+    CLUSTER_NOT_FOUND,
+    CLUSTER_ZONES,
+    CLUSTERS_BATCH,
+    INSTANCE_NOT_FOUND,
+    INSTANCES_BATCH,
+    build_cluster_calls,
+    build_instance_calls,
+    build_tag_writes,
+)
+from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Prop, ResourceType, as_is
+
+MODIFY_INSTANCE: Final = modify.build_write("DBInstance")
+MODIFY_INSTANCE_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance")
+MODIFY_CLUSTER: Final = modify.build_write("DBCluster")
+_MODIFY_CLUSTER_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")
+_CLUSTER_LOGS: Final = modify.build_log_exports_write("DBCluster")
+
+_INSTANCE: Final[Mapping[str, Prop]] = {
+    "AutoMinorVersionUpgrade": Prop(
+        write=MODIFY_INSTANCE,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.AUTO_UPGRADE_WARNING,
+    ),
+    "AvailabilityZone": Prop(),
+    "DBClusterIdentifier": Prop(),
+    "DBInstanceClass": Prop(
+        write=MODIFY_INSTANCE_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING
+    ),
+    "DBInstanceIdentifier": Prop(),
+    "PreferredMaintenanceWindow": Prop(write=MODIFY_INSTANCE, refuse=modify.UNSET_REFUSAL),
+}
+"""Shared instance properties. Most other settings belong to the cluster."""
+
+_CLUSTER: Final[Mapping[str, Prop]] = {
+    "AvailabilityZones": CLUSTER_ZONES,
+    "BackupRetentionPeriod": Prop(write=MODIFY_CLUSTER, unset=1, warn=modify.BACKUP_RETENTION_WARNING),
+    "CopyTagsToSnapshot": Prop(write=MODIFY_CLUSTER, unset=False),
+    "DBClusterIdentifier": Prop(),
+    "DBClusterParameterGroupName": Prop(
+        response_path="DBClusterParameterGroup",
+        write=MODIFY_CLUSTER,
+        refuse=modify.UNSET_REFUSAL,
+        warn=modify.PARAMETER_GROUP_WARNING,
+    ),
+    "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
+    "DeletionProtection": Prop(write=MODIFY_CLUSTER, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
+    "EnableCloudwatchLogsExports": modify.build_log_exports_prop(_CLUSTER_LOGS),
+    "EngineVersion": Prop(
+        write=_MODIFY_CLUSTER_IMMEDIATELY, refuse=modify.DOWNGRADE_REFUSAL, warn=modify.ENGINE_WARNING
+    ),
+    "KmsKeyId": Prop(),
+    "NetworkType": Prop(write=MODIFY_CLUSTER, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
+    "Port": Prop(write=MODIFY_CLUSTER, refuse=modify.PORT_REFUSAL, warn=modify.PORT_WARNING),
+    "PreferredBackupWindow": Prop(write=MODIFY_CLUSTER, refuse=modify.UNSET_REFUSAL),
+    "PreferredMaintenanceWindow": Prop(write=MODIFY_CLUSTER, refuse=modify.UNSET_REFUSAL),
+    "StorageEncrypted": Prop(),
+    "VpcSecurityGroupIds": Prop(
+        pluck("VpcSecurityGroupId"),
+        response_path="VpcSecurityGroups",
+        empty=[],
+        write=MODIFY_CLUSTER,
+        serialize=as_is,
+        unset=ABSENT,
+        refuse=modify.UNSET_REFUSAL,
+    ),
+}
+"""Shared cluster properties.
+
+Only EngineVersion needs ApplyImmediately (ModifyDBCluster references of DocumentDB and Neptune).
+"""
+
+
+def build_instance_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
+    """Build a DB instance type from the shared properties and the service-specific `properties`."""
+    tags = build_tag_writes("DBInstanceArn")
+    return ResourceType(
+        name=name,
+        service=service,
+        not_found_codes=INSTANCE_NOT_FOUND,
+        calls=build_instance_calls(),
+        batches=(
+            INSTANCES_BATCH,
+            build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
+        ),
+        properties={**_INSTANCE, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
+        writes=(MODIFY_INSTANCE_IMMEDIATELY, MODIFY_INSTANCE, tags),
+    )
+
+
+def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
+    """Build a DB cluster type from the shared properties and the service-specific `properties`."""
+    tags = build_tag_writes("DBClusterArn")
+    return ResourceType(
+        name=name,
+        service=service,
+        not_found_codes=CLUSTER_NOT_FOUND,
+        calls=build_cluster_calls(),
+        batches=(
+            CLUSTERS_BATCH,
+            build_tag_batch("ListTagsForResource", build_arn_template("rds", "cluster:{id}"), "TagList"),
+        ),
+        properties={**_CLUSTER, **properties, "Tags": Prop(tag_list, response_path="tags", write=tags)},
+        writes=(_MODIFY_CLUSTER_IMMEDIATELY, MODIFY_CLUSTER, _CLUSTER_LOGS, tags),
+    )

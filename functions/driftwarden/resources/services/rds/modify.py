@@ -1,0 +1,126 @@
+"""ModifyDBInstance and ModifyDBCluster writes, with their revert warnings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.types import ListWrite, Prop, Write
+from driftwarden.resources.spec.warnings import (
+    RevertWarning,
+    becomes,
+    becomes_empty,
+    decreases,
+    downgrades,
+    removes_elements,
+)
+
+
+def build_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None) -> Write:
+    """Build the write for settings that take effect without ApplyImmediately.
+
+    Omitting the flag leaves pending changes for the maintenance window (RDS User Guide, "Settings for DB
+    instances").
+
+    Args:
+        kind: `DBInstance` or `DBCluster`.
+        check: Precondition that raises to prevent the request.
+    """
+    return Write(
+        f"Modify{kind}",
+        {f"{kind}Identifier": "{id}"},
+        check=check,
+        finalize_request=_add_monitoring_fields,
+        wait_until=_is_available,
+    )
+
+
+def build_immediate_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None) -> Write:
+    """Build the write for settings that need ApplyImmediately.
+
+    The flag also applies all pending changes, so the write fails if there are any. It waits until the change
+    is applied, because RDS returns the old value until then. Arguments are as for `build_write`.
+    """
+
+    def check_preconditions(update: ResourceUpdate) -> None:
+        if check:
+            check(update)
+        pending_names = ", ".join(_list_pending_changes(update))
+        if pending_names:
+            raise UpdateFailed(
+                f"pending maintenance changes would also be applied immediately: {pending_names}"
+            )
+
+    return Write(
+        f"Modify{kind}",
+        {f"{kind}Identifier": "{id}", "ApplyImmediately": True},
+        check=check_preconditions,
+        finalize_request=_add_monitoring_fields,
+        wait_until=lambda update: _is_available(update) and not _list_pending_changes(update),
+    )
+
+
+def _add_monitoring_fields(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Send the Enhanced Monitoring interval and role together.
+
+    RDS rejects one without the other (ModifyDBInstance and ModifyDBCluster references).
+    """
+    if not {"MonitoringInterval", "MonitoringRoleArn"} & request.keys():
+        return request
+    interval = request.get("MonitoringInterval", update.get_desired("MonitoringInterval"))
+    role = request.get("MonitoringRoleArn", update.get_desired("MonitoringRoleArn"))
+    rest = {k: v for k, v in request.items() if k not in ("MonitoringInterval", "MonitoringRoleArn")}
+    if interval in (ABSENT, None, 0):
+        return {**rest, "MonitoringInterval": 0}
+    role_field = {} if role in (ABSENT, None) else {"MonitoringRoleArn": role}
+    return {**rest, "MonitoringInterval": interval, **role_field}
+
+
+def build_log_exports_write(kind: str) -> ListWrite:
+    """Build the write that enables and disables log exports of a `DBInstance` or `DBCluster`."""
+    change = "CloudwatchLogsExportConfiguration"
+    return ListWrite(
+        f"Modify{kind}",
+        f"Modify{kind}",
+        {f"{kind}Identifier": "{id}"},
+        add_path=f"{change}.EnableLogTypes",
+        remove_path=f"{change}.DisableLogTypes",
+    )
+
+
+def build_log_exports_prop(write: ListWrite) -> Prop:
+    """Declare the EnableCloudwatchLogsExports property."""
+    return Prop(response_path="EnabledCloudwatchLogsExports", write=write, warn=LOG_EXPORT_WARNING)
+
+
+def _is_available(update: ResourceUpdate) -> bool:
+    status = update.get("main.DBInstanceStatus", update.get("main.Status", ""))
+    return status in {"available", "storage-optimization"}
+
+
+def _list_pending_changes(update: ResourceUpdate) -> list[str]:
+    values: Mapping[str, Any] = update.get("main.PendingModifiedValues", {})
+    return sorted(name for name, value in values.items() if value)
+
+
+UNSET_REFUSAL: Final = RevertWarning("it cannot be unset", becomes_empty)
+DELETION_PROTECTION_WARNING: Final = RevertWarning("deletion protection is disabled", becomes(False, ABSENT))
+DOWNGRADE_REFUSAL: Final = RevertWarning("the engine cannot be downgraded to an older version", downgrades)
+ENGINE_WARNING: Final = "the database is not available while its engine is replaced"
+AUTO_UPGRADE_WARNING: Final = RevertWarning("automatic engine patching is disabled", becomes(False))
+SHRINK_REFUSAL: Final = RevertWarning("storage cannot shrink", decreases)
+STORAGE_GROWTH_WARNING: Final = "the storage increase cannot be undone"
+PORT_REFUSAL: Final = RevertWarning("a database needs a port", becomes_empty)
+PORT_WARNING: Final = "the database restarts, and clients must use the new port"
+LOG_EXPORT_WARNING: Final = RevertWarning("some of its logs no longer go to CloudWatch", removes_elements)
+BACKUP_RETENTION_WARNING: Final = RevertWarning(
+    "older automated backups are deleted", decreases, loses_data=True
+)
+INSTANCE_CLASS_WARNING: Final = "the database is not available while its instance is replaced"
+NETWORK_TYPE_WARNING: Final = "clients that use the removed IP address type lose connectivity"
+CERTIFICATE_WARNING: Final = "the database may restart, and clients must trust the new CA"
+STORAGE_WARNING: Final = "storage costs change, and further storage changes are temporarily blocked"
+PARAMETER_GROUP_WARNING: Final = "some parameters take effect with the next reboot"

@@ -1,0 +1,151 @@
+"""Proxies, their endpoints and target groups."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.rds.common import build_tag_writes, build_tags_call
+from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_PROXY_NOT_FOUND = ("DBProxyNotFoundFault",)
+_PROXY_ENDPOINT_NOT_FOUND = ("DBProxyEndpointNotFoundFault",)
+_TARGET_GROUP_NOT_FOUND = (*_PROXY_NOT_FOUND, "DBProxyTargetGroupNotFoundFault")
+
+
+def _is_available(update: ResourceUpdate) -> bool:
+    return bool(update.get("main.Status", "available") == "available")
+
+
+_IPV4: Final = Prop(default="IPV4", evidence="CreateDBProxy reference")
+_DB_PROXY = Write("ModifyDBProxy", {"DBProxyName": "{id}"}, wait_until=_is_available)
+_DB_PROXY_TAGS = build_tag_writes("DBProxyArn")
+
+DB_PROXY = ResourceType(
+    name="AWS::RDS::DBProxy",
+    service="rds",
+    not_found_codes=_PROXY_NOT_FOUND,
+    calls=(
+        Call("DescribeDBProxies", {"DBProxyName": "{id}"}, result_path="DBProxies.0"),
+        build_tags_call("DBProxyArn", _PROXY_NOT_FOUND),
+    ),
+    properties={
+        "Auth": Prop(empty=[], write=_DB_PROXY, unset=ABSENT, warn="the authentication secrets change"),
+        "DBProxyName": Prop(),
+        "DebugLogging": Prop(
+            empty=False,
+            write=_DB_PROXY,
+            warn=RevertWarning("SQL statements are written to the logs", becomes(True)),
+        ),
+        "DefaultAuthScheme": Prop(
+            default="NONE",
+            write=_DB_PROXY,
+            warn="the authentication scheme changes",
+            evidence="CreateDBProxy reference",
+        ),
+        "EndpointNetworkType": _IPV4,
+        "EngineFamily": Prop(),
+        "IdleClientTimeout": Prop(write=_DB_PROXY, unset=1800),
+        "RequireTLS": Prop(
+            empty=False,
+            write=_DB_PROXY,
+            warn=RevertWarning("TLS is no longer required", becomes(False, ABSENT)),
+        ),
+        "RoleArn": Prop(write=_DB_PROXY),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_DB_PROXY_TAGS),
+        "TargetConnectionNetworkType": _IPV4,
+        "VpcSecurityGroupIds": Prop(
+            empty=[],
+            write=_DB_PROXY,
+            request_path="SecurityGroups",
+            unset=ABSENT,
+            warn="the set of clients that can connect changes",
+        ),
+        "VpcSubnetIds": Prop(empty=[]),
+    },
+    writes=(_DB_PROXY, _DB_PROXY_TAGS),
+)
+
+_DB_PROXY_ENDPOINT = Write("ModifyDBProxyEndpoint", {"DBProxyEndpointName": "{id}"}, wait_until=_is_available)
+_DB_PROXY_ENDPOINT_TAGS = build_tag_writes("DBProxyEndpointArn")
+
+DB_PROXY_ENDPOINT = ResourceType(
+    name="AWS::RDS::DBProxyEndpoint",
+    service="rds",
+    not_found_codes=_PROXY_ENDPOINT_NOT_FOUND,
+    calls=(
+        Call("DescribeDBProxyEndpoints", {"DBProxyEndpointName": "{id}"}, result_path="DBProxyEndpoints.0"),
+        build_tags_call("DBProxyEndpointArn", _PROXY_ENDPOINT_NOT_FOUND),
+    ),
+    properties={
+        "DBProxyEndpointName": Prop(),
+        "DBProxyName": Prop(),
+        "EndpointNetworkType": _IPV4,
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_DB_PROXY_ENDPOINT_TAGS),
+        "TargetRole": Prop(empty="READ_WRITE"),
+        "VpcSecurityGroupIds": Prop(
+            empty=[],
+            write=_DB_PROXY_ENDPOINT,
+            unset=ABSENT,
+            warn="the set of clients that can connect changes",
+        ),
+        "VpcSubnetIds": Prop(empty=[]),
+    },
+    writes=(_DB_PROXY_ENDPOINT, _DB_PROXY_ENDPOINT_TAGS),
+)
+
+
+def _get_target_group_name(context: ResourceRead) -> str:
+    name = context.get("props.TargetGroupName")
+    return name if isinstance(name, str) else "default"
+
+
+def _build_target_filter(kind: str) -> Callable[[Any], list[Any]]:
+    return lambda targets: pluck("RdsResourceId")([t for t in targets if t.get("Type") == kind])
+
+
+_TARGET_GROUP_TAGS = build_tag_writes("TargetGroups.0.TargetGroupArn")
+
+DB_PROXY_TARGET_GROUP = ResourceType(
+    name="AWS::RDS::DBProxyTargetGroup",
+    service="rds",
+    not_found_codes=_TARGET_GROUP_NOT_FOUND,
+    calls=(
+        Call(
+            "DescribeDBProxyTargetGroups",
+            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _get_target_group_name},
+        ),
+        Call(
+            "DescribeDBProxyTargets",
+            {"DBProxyName": "{props.DBProxyName}", "TargetGroupName": _get_target_group_name},
+            result_path="Targets",
+            result_key="targets",
+            paginate=True,
+        ),
+        replace(
+            build_tags_call("TargetGroups.0.TargetGroupArn", _TARGET_GROUP_NOT_FOUND),
+            when=template_declares("Tags"),
+        ),
+    ),
+    properties={
+        "ConnectionPoolConfigurationInfo": Prop(response_path="TargetGroups.0.ConnectionPoolConfig"),
+        "DBClusterIdentifiers": Prop(
+            _build_target_filter("TRACKED_CLUSTER"), response_path="targets", empty=[]
+        ),
+        "DBInstanceIdentifiers": Prop(
+            _build_target_filter("RDS_INSTANCE"), response_path="targets", empty=[]
+        ),
+        "DBProxyName": Prop(response_path="props.DBProxyName"),
+        "Tags": Prop(tag_list, response_path="tags", write=_TARGET_GROUP_TAGS),
+        "TargetGroupName": Prop(read=_get_target_group_name),
+    },
+    writes=(_TARGET_GROUP_TAGS,),
+)
+
+
+TYPES = (DB_PROXY, DB_PROXY_ENDPOINT, DB_PROXY_TARGET_GROUP)

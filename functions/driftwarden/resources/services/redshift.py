@@ -1,0 +1,41 @@
+"""Amazon Redshift."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+CLUSTER = ResourceType(
+    name="AWS::Redshift::Cluster",
+    properties={
+        "ClusterType": Prop(
+            unreadable_reason="derived from the number of nodes", evidence="Cluster reference: no such field"
+        ),
+        "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
+        "ResourceAction": Prop(
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
+        ),
+        "RevisionTarget": Prop(
+            unreadable_reason="a deploy-time option that AWS does not store",
+            evidence="Cluster reference: no such field",
+        ),
+        "RotateEncryptionKey": Prop(
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
+        ),
+        "SnapshotCopyManual": Prop(
+            unreadable_reason="a deploy-time option that AWS does not store", evidence=NOT_IN_RESPONSE
+        ),
+    },
+)
+
+
+CLUSTER_PARAMETER_GROUP = ResourceType(
+    name="AWS::Redshift::ClusterParameterGroup",
+    properties={
+        "Parameters": Prop(kind=ComparisonKind.AT_LEAST, evidence="DescribeClusterParameters reference")
+    },
+)
+
+
+TYPES = (CLUSTER, CLUSTER_PARAMETER_GROUP)

@@ -1,0 +1,396 @@
+"""S3 buckets: one read per configuration, each with its own code for "not configured"."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.s3 import bucket_writes as writes
+from driftwarden.resources.services.s3 import metadata, rules
+from driftwarden.resources.services.s3.notifications import (
+    build_custom_notification_finder,
+    convert_notifications,
+    find_custom_event_bridge_config,
+)
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import (
+    ConvertFunction,
+    map_items,
+    pick,
+    pick_with_defaults,
+    tag_list,
+    wrap_in,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.sources import (
+    BUG_REPORT,
+    CDKD_READER,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TERRAFORM,
+)
+from driftwarden.resources.spec.tagging_api import build_tag_batch
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_UNSUPPORTED_CODES: Final = (
+    "MethodNotAllowed",
+    "NotImplemented",
+    "UnsupportedArgument",
+    "UnsupportedOperation",
+)
+"""Error codes from regions and partitions that do not support a feature."""
+
+_TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
+
+_NOTHING_BLOCKED: Final = {
+    "BlockPublicAcls": False,
+    "BlockPublicPolicy": False,
+    "IgnorePublicAcls": False,
+    "RestrictPublicBuckets": False,
+}
+
+
+def _build_get_call(
+    operation: str,
+    result_key: str,
+    result_path: str = "",
+    not_configured_codes: tuple[str, ...] = (),
+    unless: Callable[[ResourceRead], bool] | None = None,
+) -> Call:
+    return Call(
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=result_key,
+        not_configured_codes=not_configured_codes,
+        detects_deletion=False,
+        skip_if=unless,
+    )
+
+
+def _build_list_call(operation: str, result_key: str, result_path: str) -> Call:
+    return Call(
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=result_key,
+        paginate=_TOKENS,
+        not_configured_codes=_UNSUPPORTED_CODES,
+        detects_deletion=False,
+    )
+
+
+def _is_unversioned(context: ResourceRead) -> bool:
+    """Check whether versioning is off, which rules out Object Lock and replication.
+
+    See the PutObjectLockConfiguration and PutBucketReplication references.
+    """
+    return bool(context.get("versioning.Status") != "Enabled")
+
+
+def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
+    return lambda values: {field: [convert(value) for value in values]}
+
+
+def _convert_lifecycle(response: Any) -> dict[str, Any]:
+    found = pick("TransitionDefaultMinimumObjectSize")(response)
+    return {**found, "Rules": [rules.lifecycle_rule(rule) for rule in response.get("Rules", [])]}
+
+
+BUCKET = ResourceType(
+    name="AWS::S3::Bucket",
+    service="s3",
+    not_found_codes=("404", "NoSuchBucket"),
+    calls=(
+        Call("HeadBucket", {"Bucket": "{id}"}),
+        _build_get_call("GetBucketVersioning", "versioning"),
+        _build_get_call(
+            "GetBucketEncryption",
+            "encryption",
+            "ServerSideEncryptionConfiguration.Rules",
+            ("ServerSideEncryptionConfigurationNotFoundError",),
+        ),
+        _build_get_call(
+            "GetBucketOwnershipControls",
+            "ownership",
+            "OwnershipControls.Rules",
+            ("OwnershipControlsNotFoundError",),
+        ),
+        _build_get_call(
+            "GetPublicAccessBlock",
+            "access",
+            "PublicAccessBlockConfiguration",
+            ("NoSuchPublicAccessBlockConfiguration",),
+        ),
+        _build_get_call("GetBucketTagging", "tags", "TagSet", ("NoSuchTagSet",)),
+        _build_get_call(
+            "GetBucketLifecycleConfiguration",
+            "lifecycle",
+            not_configured_codes=("NoSuchLifecycleConfiguration",),
+        ),
+        _build_get_call("GetBucketCors", "cors", "CORSRules", ("NoSuchCORSConfiguration",)),
+        _build_get_call(
+            "GetBucketWebsite",
+            "website",
+            not_configured_codes=("NoSuchWebsiteConfiguration", *_UNSUPPORTED_CODES),
+        ),
+        _build_get_call("GetBucketLogging", "logging", "LoggingEnabled"),
+        _build_get_call("GetBucketNotificationConfiguration", "notifications"),
+        _build_get_call(
+            "GetBucketReplication",
+            "replication",
+            "ReplicationConfiguration",
+            ("ReplicationConfigurationNotFoundError", *_UNSUPPORTED_CODES),
+            _is_unversioned,
+        ),
+        _build_get_call(
+            "GetObjectLockConfiguration",
+            "lock",
+            "ObjectLockConfiguration",
+            ("ObjectLockConfigurationNotFoundError", *_UNSUPPORTED_CODES),
+            _is_unversioned,
+        ),
+        _build_get_call(
+            "GetBucketAccelerateConfiguration", "acceleration", not_configured_codes=_UNSUPPORTED_CODES
+        ),
+        _build_list_call("ListBucketMetricsConfigurations", "metrics", "MetricsConfigurationList"),
+        _build_list_call("ListBucketAnalyticsConfigurations", "analytics", "AnalyticsConfigurationList"),
+        _build_list_call(
+            "ListBucketIntelligentTieringConfigurations", "tiering", "IntelligentTieringConfigurationList"
+        ),
+        _build_list_call("ListBucketInventoryConfigurations", "inventory", "InventoryConfigurationList"),
+        *metadata.build_calls(_UNSUPPORTED_CODES),
+    ),
+    batches=(
+        BatchRead(
+            "ListBuckets",
+            {},
+            "Buckets",
+            "Name",
+            response_builders={"HeadBucket": lambda *_: {}},
+            paginate=True,
+            action="s3:ListAllMyBuckets",
+        ),
+        build_tag_batch("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
+    ),
+    properties={
+        "AbacStatus": metadata.PROPERTIES["AbacStatus"],
+        "AccelerateConfiguration": Prop(
+            wrap_in("AccelerationStatus"),
+            response_path="acceleration.Status",
+            default={"AccelerationStatus": "Suspended"},
+            empty={"AccelerationStatus": "Suspended"},
+            evidence="GetBucketAccelerateConfiguration reference",
+        ),
+        "AccelerateConfiguration.AccelerationStatus": Prop(
+            write=writes.ACCELERATION, request_path="AccelerateConfiguration.Status", unset="Suspended"
+        ),
+        "AnalyticsConfigurations": Prop(
+            map_items(rules.analytics),
+            response_path="analytics",
+            empty=[],
+            kind=KeyedList(("Id",)),
+            write=writes.BY_ID,
+            evidence="PutBucketAnalyticsConfiguration reference",
+        ),
+        "BucketEncryption": Prop(
+            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            response_path="encryption",
+            empty={"ServerSideEncryptionConfiguration": []},
+            initial_value={
+                "ServerSideEncryptionConfiguration": [
+                    {"ServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}
+                ]
+            },
+            warn="the default encryption of new objects changes",
+            evidence=RECORDED,
+        ),
+        "BucketEncryption.ServerSideEncryptionConfiguration": Prop(
+            write=writes.ENCRYPTION,
+            request_path="ServerSideEncryptionConfiguration.Rules",
+            serialize=map_items(rules.encryption_rule),
+            remove=writes.DELETE_ENCRYPTION,
+        ),
+        "BucketName": Prop(read=lambda context: context.id),
+        "CorsConfiguration": Prop(
+            _wrap_rules("CorsRules", rules.cors_rule),
+            response_path="cors",
+            empty={"CorsRules": []},
+            never_defaulted=True,
+            evidence=RECORDED,
+        ),
+        "CorsConfiguration.CorsRules": Prop(
+            write=writes.CORS,
+            request_path="CORSConfiguration.CORSRules",
+            serialize=map_items(rules.cors_rule),
+            remove=writes.DELETE_CORS,
+        ),
+        "IntelligentTieringConfigurations": Prop(
+            map_items(rules.intelligent_tiering),
+            response_path="tiering",
+            empty=[],
+            kind=KeyedList(("Id",)),
+            write=writes.BY_ID,
+            evidence="PutBucketIntelligentTieringConfiguration reference",
+        ),
+        "IntelligentTieringConfigurations.*.Tierings": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "InventoryConfigurations": Prop(
+            map_items(rules.inventory),
+            response_path="inventory",
+            empty=[],
+            kind=KeyedList(("Id",)),
+            write=writes.BY_ID,
+            evidence="PutBucketInventoryConfiguration reference",
+        ),
+        "InventoryConfigurations.*.OptionalFields": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LifecycleConfiguration": Prop(
+            _convert_lifecycle,
+            response_path="lifecycle",
+            convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_convert_lifecycle(response)),
+            empty={"Rules": []},
+            never_defaulted=True,
+            write=writes.LIFECYCLE,
+            warn=RevertWarning("the restored lifecycle rules delete objects", writes.adds_expiration),
+            evidence=RECORDED,
+        ),
+        "LifecycleConfiguration.Rules": Prop(
+            kind=ComparisonKind.SET,
+            write=writes.LIFECYCLE,
+            remove=writes.DELETE_LIFECYCLE,
+            evidence=BUG_REPORT,
+        ),
+        "LifecycleConfiguration.Rules.*.NoncurrentVersionExpirationInDays": Prop(
+            successor=lambda days: {"NoncurrentVersionExpiration": {"NoncurrentDays": days}},
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "LifecycleConfiguration.Rules.*.NoncurrentVersionTransition": Prop(
+            successor=lambda transition: {"NoncurrentVersionTransitions": [transition]},
+            evidence=SCHEMA_DESCRIPTION,
+        ),
+        "LifecycleConfiguration.Rules.*.NoncurrentVersionTransitions": Prop(
+            kind=ComparisonKind.SET, evidence=TERRAFORM
+        ),
+        "LifecycleConfiguration.Rules.*.Transition": Prop(
+            successor=lambda transition: {"Transitions": [transition]}, evidence=SCHEMA_DESCRIPTION
+        ),
+        "LifecycleConfiguration.Rules.*.Transitions": Prop(kind=ComparisonKind.SET, evidence=TERRAFORM),
+        "LoggingConfiguration": Prop(
+            rules.logging,
+            response_path="logging",
+            empty={},
+            never_defaulted=True,
+            write=writes.LOGGING,
+            evidence=RECORDED,
+        ),
+        **{name: prop for name, prop in metadata.PROPERTIES.items() if name.startswith("Metadata")},
+        "MetricsConfigurations": Prop(
+            map_items(rules.metrics),
+            response_path="metrics",
+            empty=[],
+            kind=KeyedList(("Id",)),
+            write=writes.BY_ID,
+            evidence="PutBucketMetricsConfiguration reference",
+        ),
+        "NotificationConfiguration": Prop(
+            convert_notifications,
+            response_path="notifications",
+            write=writes.NOTIFICATIONS,
+            warn=RevertWarning(
+                "notifications that are not in the baseline are removed", writes.removes_notifications
+            ),
+        ),
+        "NotificationConfiguration.EventBridgeConfiguration": Prop(owned_by=find_custom_event_bridge_config),
+        **{
+            f"NotificationConfiguration.{kind}Configurations": Prop(
+                owned_by=build_custom_notification_finder(field, arn),
+                kind=ComparisonKind.SET,
+                evidence="FilterRule reference: filters cannot overlap",
+            )
+            for kind, field, arn in (
+                ("Lambda", "Function", "LambdaFunctionArn"),
+                ("Queue", "Queue", "QueueArn"),
+                ("Topic", "Topic", "TopicArn"),
+            )
+        },
+        "ObjectLockConfiguration": Prop(
+            rules.object_lock,
+            response_path="lock",
+            empty={},
+            write=writes.OBJECT_LOCK,
+            unset=ABSENT,
+            refuse=RevertWarning("Object Lock cannot be disabled", writes.disables_object_lock),
+            warn="the default retention of new objects changes",
+        ),
+        "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
+        "ObjectLockEnabled": Prop(lambda state: state == "Enabled", response_path="lock.ObjectLockEnabled"),
+        "OwnershipControls": Prop(
+            _wrap_rules("Rules", pick("ObjectOwnership")),
+            response_path="ownership",
+            empty={"Rules": []},
+            initial_value={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
+            warn=RevertWarning("ACLs are enabled and can grant access", writes.allows_acls),
+            evidence=RECORDED,
+        ),
+        "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.DELETE_OWNERSHIP),
+        "PublicAccessBlockConfiguration": Prop(
+            pick_with_defaults(_NOTHING_BLOCKED),
+            response_path="access",
+            empty=_NOTHING_BLOCKED,
+            initial_value=dict.fromkeys(_NOTHING_BLOCKED, True),
+            write=writes.PUBLIC_ACCESS,
+            unset=ABSENT,
+            refuse=RevertWarning(
+                "the baseline has no Block Public Access settings, and removing the current ones could "
+                "make the bucket public",
+                writes.removes_public_access_block,
+            ),
+            warn=RevertWarning(
+                "public access that is currently blocked becomes possible", writes.weakens_public_access_block
+            ),
+            evidence=RECORDED,
+        ),
+        "ReplicationConfiguration": Prop(
+            rules.replication,
+            response_path="replication",
+            empty={},
+            never_defaulted=True,
+            write=writes.REPLICATION,
+            warn="the set of replicated objects changes",
+            evidence=RECORDED,
+        ),
+        "ReplicationConfiguration.Rules": Prop(
+            kind=ComparisonKind.SET,
+            write=writes.REPLICATION,
+            remove=writes.DELETE_REPLICATION,
+            evidence=TERRAFORM,
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=writes.TAGS),
+        "VersioningConfiguration": Prop(
+            wrap_in("Status"),
+            response_path="versioning.Status",
+            default={"Status": "Suspended"},
+            empty={"Status": "Suspended"},
+            write=(writes.VERSIONING_ON, writes.VERSIONING_OFF),
+            serialize=as_is,
+            evidence=CDKD_READER,
+        ),
+        "VersioningConfiguration.Status": Prop(
+            warn=RevertWarning(
+                "overwritten and deleted objects can no longer be restored", becomes("Suspended")
+            )
+        ),
+        "WebsiteConfiguration": Prop(
+            rules.website,
+            response_path="website",
+            empty={},
+            never_defaulted=True,
+            write=writes.WEBSITE,
+            remove=writes.DELETE_WEBSITE,
+            evidence=RECORDED,
+        ),
+    },
+    writes=writes.WRITES,
+)

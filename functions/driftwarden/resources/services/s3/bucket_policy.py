@@ -1,0 +1,103 @@
+"""S3 bucket policies, including the canonical user principals that S3 rewrites."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import json_document
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+
+_ORIGIN_ACCESS_IDENTITY: Final = re.compile(
+    r"arn:aws[a-z-]*:iam::cloudfront:user/CloudFront Origin Access Identity (\w+)"
+)
+_UNIQUE_ID: Final = re.compile(r"A[A-Z0-9]{15,}")
+
+
+def _read_document(context: ResourceRead) -> Any:
+    document = json_document(context.get("main"))
+    statements = document.get("Statement") if isinstance(document, dict) else None
+    if isinstance(statements, dict):
+        return {**document, "Statement": _restore_canonical_user(statements, context)}
+    if isinstance(statements, list):
+        return {**document, "Statement": [_restore_canonical_user(s, context) for s in statements]}
+    return document
+
+
+def _restore_canonical_user(statement: Mapping[str, Any], context: ResourceRead) -> Mapping[str, Any]:
+    """Undo S3's rewrite of a canonical user to an ARN, or to a unique id after deletion."""
+    principal = get_path(statement, "Principal.AWS")
+    if not isinstance(principal, str):
+        return statement
+    identity = _ORIGIN_ACCESS_IDENTITY.fullmatch(principal)
+    user: Any = ABSENT
+    if identity:
+        user = _resolve_canonical_user(identity.group(1), context)
+    elif _UNIQUE_ID.fullmatch(principal):
+        user = _find_canonical_user_in_template(statement, context)
+    if user is ABSENT:
+        return statement
+    others = {kind: value for kind, value in statement["Principal"].items() if kind != "AWS"}
+    return {**statement, "Principal": {**others, "CanonicalUser": user}}
+
+
+_CANONICAL_USERS: Final[dict[str, str]] = {}
+"""Cache by origin access identity. Canonical users never change, and CloudFront's rate limit is low."""
+
+
+def _resolve_canonical_user(identity: str, context: ResourceRead) -> Any:
+    for sibling in context.siblings.values():
+        if (
+            sibling.resource_type == "AWS::CloudFront::CloudFrontOriginAccessIdentity"
+            and sibling.physical_id == identity
+            and sibling.attributes.get("S3CanonicalUserId")
+        ):
+            return sibling.attributes["S3CanonicalUserId"]
+    if identity in _CANONICAL_USERS:
+        return _CANONICAL_USERS[identity]
+    response = context.call(
+        "GetCloudFrontOriginAccessIdentity",
+        {"Id": identity},
+        not_configured_codes=("NoSuchCloudFrontOriginAccessIdentity",),
+    )
+    user = get_path(response, "CloudFrontOriginAccessIdentity.S3CanonicalUserId")
+    if user is not ABSENT:
+        _CANONICAL_USERS[identity] = user
+    return user
+
+
+def _find_canonical_user_in_template(statement: Mapping[str, Any], context: ResourceRead) -> Any:
+    declared = context.get("props.PolicyDocument.Statement", [])
+    users = [
+        get_path(candidate, "Principal.CanonicalUser")
+        for candidate in ([declared] if isinstance(declared, dict) else declared)
+        if all(candidate.get(part) == statement.get(part) for part in ("Effect", "Action", "Resource"))
+    ]
+    known = [user for user in users if user is not ABSENT]
+    return known[0] if len(known) == 1 else ABSENT
+
+
+_BUCKET_POLICY = Write("PutBucketPolicy", {"Bucket": "{id}"})
+
+BUCKET_POLICY = ResourceType(
+    name="AWS::S3::BucketPolicy",
+    service="s3",
+    not_found_codes=("NoSuchBucket", "NoSuchBucketPolicy"),
+    calls=(Call("GetBucketPolicy", {"Bucket": "{id}"}, result_path="Policy"),),
+    extra_read_calls=(Call("GetCloudFrontOriginAccessIdentity", service="cloudfront"),),
+    properties={
+        "Bucket": Prop(read=lambda context: context.id),
+        "PolicyDocument": Prop(
+            read=_read_document,
+            write=_BUCKET_POLICY,
+            request_path="Policy",
+            serialize=json_document,
+            warn="access to the bucket changes",
+        ),
+    },
+    writes=(_BUCKET_POLICY,),
+)

@@ -1,0 +1,251 @@
+"""Two-way converters for bucket configurations between the S3 API and CloudFormation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.resources.spec.converters import (
+    Converter,
+    ConvertFunction,
+    drop_empty_result,
+    iso_time,
+    map_items,
+    non_empty,
+    pick,
+    to_request_value,
+)
+from driftwarden.resources.spec.responses import get_path
+
+_SELECTORS: Final = ("Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "AccessPointArn")
+
+
+def unwrap_field(field: str) -> ConvertFunction:
+    """Build a converter that unwraps one field: `{"Suffix": "index.html"}` becomes `"index.html"`."""
+    return Converter(read=lambda value: get_path(value, field), write=lambda value: {field: value})
+
+
+_CONDITIONS: Final = pick(*_SELECTORS, TagFilters="Tags")
+
+
+def _flatten_filter(rule_filter: Mapping[str, Any]) -> Any:
+    if "And" in rule_filter:
+        return _CONDITIONS(rule_filter["And"])
+    if "Tag" in rule_filter:
+        return {"TagFilters": [rule_filter["Tag"]]}
+    return pick(*_SELECTORS)(rule_filter)
+
+
+def _build_filter(conditions: Mapping[str, Any]) -> dict[str, Any]:
+    fields = to_request_value(_CONDITIONS, conditions)
+    tags = fields.pop("Tags", [])
+    if len(fields) + len(tags) > 1:
+        return {"And": {**fields, "Tags": tags} if tags else fields}
+    return {"Tag": tags[0]} if tags else fields
+
+
+filter_converter: Final = Converter(read=_flatten_filter, write=_build_filter)
+"""Converts between S3's filter (one condition, or several under `And`) and flat CloudFormation fields."""
+
+_LIFECYCLE_RULE: Final = pick(
+    "Status",
+    "Prefix",
+    "NoncurrentVersionExpiration",
+    Id="ID",
+    Filter=("Filter", drop_empty_result(filter_converter)),
+    AbortIncompleteMultipartUpload=("AbortIncompleteMultipartUpload", pick("DaysAfterInitiation")),
+    Transitions=(
+        "Transitions",
+        non_empty(
+            map_items(pick("StorageClass", TransitionInDays="Days", TransitionDate=("Date", iso_time)))
+        ),
+    ),
+    NoncurrentVersionTransitions=(
+        "NoncurrentVersionTransitions",
+        non_empty(
+            map_items(pick("StorageClass", "NewerNoncurrentVersions", TransitionInDays="NoncurrentDays"))
+        ),
+    ),
+)
+_EXPIRATION: Final = pick(
+    "ExpiredObjectDeleteMarker", ExpirationInDays="Days", ExpirationDate=("Date", iso_time)
+)
+
+
+_FLAT_CONDITIONS: Final = ("TagFilters", "ObjectSizeGreaterThan", "ObjectSizeLessThan")
+
+
+def _read_lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
+    return {**_LIFECYCLE_RULE(rule), **_EXPIRATION(rule.get("Expiration", {}))}
+
+
+def _serialize_lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert a rule to the API format, which allows a top-level Prefix only as the sole condition."""
+    flat = {name: rule[name] for name in ("Prefix", *_FLAT_CONDITIONS) if name in rule}
+    result: dict[str, Any] = to_request_value(_LIFECYCLE_RULE, rule)
+    expiration = to_request_value(_EXPIRATION, rule)
+    if "Days" in expiration or "Date" in expiration:
+        expiration.pop("ExpiredObjectDeleteMarker", None)
+    if expiration:
+        result["Expiration"] = expiration
+    if any(name in flat for name in _FLAT_CONDITIONS):
+        result["Filter"] = filter_converter.write(flat)
+    elif "Prefix" not in result:
+        result.setdefault("Filter", {})
+    return drop_legacy_prefix(result)
+
+
+def drop_legacy_prefix(rule: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop the top-level Prefix from a rule that has a Filter. S3 rejects both together."""
+    return {name: value for name, value in rule.items() if name != "Prefix" or "Filter" not in rule}
+
+
+lifecycle_rule: Final = Converter(read=_read_lifecycle_rule, write=_serialize_lifecycle_rule)
+"""CloudFormation flattens the fields of `Expiration` into the rule."""
+
+
+def flatten_lifecycle_filters(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    """Move each lifecycle rule's Filter conditions into the rule itself, as in templates."""
+
+    def flatten(rule: Mapping[str, Any]) -> dict[str, Any]:
+        return {name: value for name, value in rule.items() if name != "Filter"} | (rule.get("Filter") or {})
+
+    return {**configuration, "Rules": [flatten(rule) for rule in configuration.get("Rules", ())]}
+
+
+encryption_rule: Final = pick(
+    "BucketKeyEnabled",
+    ServerSideEncryptionByDefault="ApplyServerSideEncryptionByDefault",
+    BlockedEncryptionTypes=("BlockedEncryptionTypes", drop_empty_result(pick("EncryptionType"))),
+)
+
+cors_rule: Final = pick(
+    "AllowedHeaders",
+    "AllowedMethods",
+    "AllowedOrigins",
+    Id="ID",
+    ExposedHeaders="ExposeHeaders",
+    MaxAge="MaxAgeSeconds",
+)
+
+logging: Final = pick(
+    "TargetObjectKeyFormat", DestinationBucketName="TargetBucket", LogFilePrefix="TargetPrefix"
+)
+
+website: Final = pick(
+    "RedirectAllRequestsTo",
+    IndexDocument=("IndexDocument", unwrap_field("Suffix")),
+    ErrorDocument=("ErrorDocument", unwrap_field("Key")),
+    RoutingRules=(
+        "RoutingRules",
+        non_empty(map_items(pick(RoutingRuleCondition="Condition", RedirectRule="Redirect"))),
+    ),
+)
+
+
+_SINGLE_CONDITION: Final = pick("Prefix", TagFilter="Tag")
+
+
+def _read_replication_filter(rule_filter: Mapping[str, Any]) -> Any:
+    if "And" in rule_filter:
+        return {"And": filter_converter(rule_filter)}
+    return _SINGLE_CONDITION(rule_filter)
+
+
+def _serialize_replication_filter(conditions: Mapping[str, Any]) -> Any:
+    if "And" in conditions:
+        return {"And": to_request_value(_CONDITIONS, conditions["And"])}
+    return to_request_value(_SINGLE_CONDITION, conditions)
+
+
+_REPLICA: Final = pick(
+    "Bucket",
+    "Account",
+    "StorageClass",
+    "AccessControlTranslation",
+    ReplicationTime=("ReplicationTime", pick("Status", Time=("Time", non_empty()))),
+    Metrics=("Metrics", pick("Status", EventThreshold=("EventThreshold", non_empty()))),
+    EncryptionConfiguration=("EncryptionConfiguration", drop_empty_result(pick("ReplicaKmsKeyID"))),
+)
+
+_REPLICATION_RULE: Final = pick(
+    "Status",
+    "Priority",
+    "Prefix",
+    Id="ID",
+    DeleteMarkerReplication=("DeleteMarkerReplication", non_empty()),
+    Filter=(
+        "Filter",
+        drop_empty_result(Converter(read=_read_replication_filter, write=_serialize_replication_filter)),
+    ),
+    SourceSelectionCriteria=("SourceSelectionCriteria", non_empty()),
+    Destination=("Destination", _REPLICA),
+)
+
+replication_rule: Final = Converter(
+    read=_REPLICATION_RULE, write=lambda rule: drop_legacy_prefix(to_request_value(_REPLICATION_RULE, rule))
+)
+replication: Final = pick("Role", Rules=("Rules", map_items(replication_rule)))
+
+object_lock: Final = pick(
+    "ObjectLockEnabled",
+    Rule=(
+        "Rule",
+        pick(DefaultRetention=("DefaultRetention", pick("Mode", "Days", "Years", "DefaultEventHold"))),
+    ),
+)
+
+_EXPORT: Final = pick("Format", "Prefix", "BucketAccountId", BucketArn="Bucket")
+
+
+def _unwrap_bucket_destination(destination: ConvertFunction) -> ConvertFunction:
+    return Converter(
+        read=lambda value: destination(value.get("S3BucketDestination", {})),
+        write=lambda value: {"S3BucketDestination": to_request_value(destination, value)},
+    )
+
+
+def add_filter_fields(convert: ConvertFunction) -> Converter:
+    """Extend a converter to map the API's Filter to top-level fields and back."""
+
+    def write(value: Mapping[str, Any]) -> dict[str, Any]:
+        rule_filter = filter_converter.write(value)
+        return {**to_request_value(convert, value), **({"Filter": rule_filter} if rule_filter else {})}
+
+    return Converter(
+        read=lambda value: {**convert(value), **filter_converter(value.get("Filter", {}))}, write=write
+    )
+
+
+_ANALYSIS: Final = pick(
+    DataExport=(
+        "DataExport",
+        pick("OutputSchemaVersion", Destination=("Destination", _unwrap_bucket_destination(_EXPORT))),
+    )
+)
+_ANALYTICS: Final = pick("Id", StorageClassAnalysis=("StorageClassAnalysis", non_empty(_ANALYSIS)))
+
+metrics: Final = add_filter_fields(pick("Id"))
+analytics: Final = add_filter_fields(
+    Converter(
+        read=_ANALYTICS,
+        write=lambda value: {"StorageClassAnalysis": {}, **to_request_value(_ANALYTICS, value)},
+    )
+)
+"""The API requires StorageClassAnalysis even when it is empty."""
+
+intelligent_tiering: Final = add_filter_fields(pick("Id", "Status", "Tierings"))
+
+_INVENTORY_DESTINATION: Final = pick("Format", "Prefix", BucketArn="Bucket", BucketAccountId="AccountId")
+
+
+inventory: Final = add_filter_fields(
+    pick(
+        "Id",
+        "IncludedObjectVersions",
+        "OptionalFields",
+        Enabled="IsEnabled",
+        ScheduleFrequency=("Schedule", unwrap_field("Frequency")),
+        Destination=("Destination", _unwrap_bucket_destination(_INVENTORY_DESTINATION)),
+    )
+)

@@ -1,0 +1,134 @@
+"""Amazon S3 Express One Zone."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.services.s3 import rules
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import ConvertFunction, map_items, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+
+def _build_bucket_arn(context: ResourceRead) -> Any:
+    caller = context.get("caller.Arn")
+    if caller is ABSENT:
+        return ABSENT
+    partition = caller.split(":")[1]
+    return f"arn:{partition}:s3express:{context.region}:{context.get('caller.Account')}:bucket/{context.id}"
+
+
+def _parse_location(context: ResourceRead) -> Any:
+    """Extract the zone id from a bucket name such as `name--use1-az4--x-s3`."""
+    parts = context.id.split("--")
+    return parts[-2] if len(parts) == _NAME_PARTS and parts[-1] == "x-s3" else ABSENT
+
+
+_NAME_PARTS: Final = 3
+_TOKENS: Final = ("ContinuationToken", "NextContinuationToken")
+
+
+def _build_call_if_declared(
+    operation: str, name: str, result_path: str, action: str, *not_configured_codes: str
+) -> Call:
+    return Call(
+        operation,
+        {"Bucket": "{id}"},
+        result_path=result_path,
+        result_key=name,
+        paginate=_TOKENS if operation.startswith("List") else False,
+        not_configured_codes=not_configured_codes,
+        detects_deletion=False,
+        when=template_declares(name),
+        action=action,
+    )
+
+
+def _wrap_rules(field: str, convert: ConvertFunction) -> ConvertFunction:
+    return lambda values: {field: [convert(value) for value in values]}
+
+
+_lifecycle: Final = _wrap_rules("Rules", rules.lifecycle_rule)
+
+DIRECTORY_BUCKET = ResourceType(
+    name="AWS::S3Express::DirectoryBucket",
+    service="s3",
+    not_found_codes=("404", "NoSuchBucket"),
+    calls=(
+        Call("HeadBucket", {"Bucket": "{id}"}, action="s3express:CreateSession"),
+        Call("GetCallerIdentity", service="sts", result_key="caller"),
+        Call(
+            "ListTagsForResource",
+            {"AccountId": "{caller.Account}", "ResourceArn": _build_bucket_arn},
+            result_path="Tags",
+            result_key="tags",
+            detects_deletion=False,
+            service="s3control",
+            action="s3express:ListTagsForResource",
+        ),
+        _build_call_if_declared(
+            "GetBucketEncryption",
+            "BucketEncryption",
+            "ServerSideEncryptionConfiguration.Rules",
+            "s3express:GetEncryptionConfiguration",
+            "ServerSideEncryptionConfigurationNotFoundError",
+        ),
+        _build_call_if_declared(
+            "GetBucketLifecycleConfiguration",
+            "LifecycleConfiguration",
+            "Rules",
+            "s3express:GetLifecycleConfiguration",
+            "NoSuchLifecycleConfiguration",
+        ),
+        _build_call_if_declared(
+            "ListBucketInventoryConfigurations",
+            "InventoryConfigurations",
+            "InventoryConfigurationList",
+            "s3express:GetInventoryConfiguration",
+        ),
+        _build_call_if_declared(
+            "ListBucketMetricsConfigurations",
+            "MetricsConfigurations",
+            "MetricsConfigurationList",
+            "s3express:GetMetricsConfiguration",
+        ),
+    ),
+    properties={
+        "BucketEncryption": Prop(
+            _wrap_rules("ServerSideEncryptionConfiguration", rules.encryption_rule),
+            response_path="BucketEncryption",
+        ),
+        "BucketName": Prop(read=lambda context: context.id),
+        "DataRedundancy": Prop(
+            read=lambda context: "SingleAvailabilityZone" if context.id.endswith("--x-s3") else ABSENT
+        ),
+        "InventoryConfigurations": Prop(
+            map_items(rules.inventory),
+            response_path="InventoryConfigurations",
+            kind=KeyedList(("Id",)),
+            evidence="PutBucketInventoryConfiguration reference",
+        ),
+        "LifecycleConfiguration": Prop(
+            _lifecycle,
+            response_path="LifecycleConfiguration",
+            convert_uncaptured=lambda response: rules.flatten_lifecycle_filters(_lifecycle(response)),
+        ),
+        "LifecycleConfiguration.Rules": Prop(kind=ComparisonKind.SET, evidence=UNDOCUMENTED),
+        "LocationName": Prop(read=_parse_location),
+        "MetricsConfigurations": Prop(
+            map_items(rules.metrics),
+            response_path="MetricsConfigurations",
+            kind=KeyedList(("Id",)),
+            evidence="PutBucketMetricsConfiguration reference",
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[]),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (DIRECTORY_BUCKET,)

@@ -1,0 +1,217 @@
+"""Amazon S3 Tables."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.converters import map_items, pick, wrap_in
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
+from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_NOT_FOUND: Final = ("NotFoundException",)
+_NAMESPACE_PARTS: Final = 2
+_TABLE_PARTS: Final = 3
+_TABLE_IN_ARN: Final = "/table/"
+
+
+def _validate_bucket_arn(text: str) -> Any:
+    """Return the ARN, or ABSENT for a malformed one, which the service would report as not found."""
+    return text if text.startswith("arn:") and ":bucket/" in text else ABSENT
+
+
+def _convert_tags(tags: dict[str, str]) -> list[dict[str, str]]:
+    """Convert tags as cdkd records them: in response order, including AWS system tags."""
+    return [{"Key": key, "Value": value} for key, value in tags.items()]
+
+
+_REMOVAL: Final = "icebergUnreferencedFileRemoval"
+_COMPACTION: Final = "icebergCompaction"
+_SNAPSHOTS: Final = "icebergSnapshotManagement"
+
+
+def _build_bucket_setting_call(setting: str, name: str, result_path: str = "") -> Call:
+    return Call(
+        f"GetTableBucket{setting}",
+        {"tableBucketARN": "{id}"},
+        result_path=result_path,
+        result_key=name,
+        not_configured_codes=_NOT_FOUND,
+        when=template_declares(name),
+    )
+
+
+def _build_maintenance_converter(job: str, **settings: str) -> Callable[[Any], dict[str, Any]]:
+
+    def read(value: dict[str, Any]) -> dict[str, Any]:
+        status = {"Status": value["status"].capitalize()} if value.get("status") else {}
+        return {**status, **pick(**settings)((value.get("settings") or {}).get(job) or {})}
+
+    return read
+
+
+_replication = pick(
+    Role="role",
+    Rules=(
+        "rules",
+        map_items(
+            pick(
+                Destinations=(
+                    "destinations",
+                    map_items(pick(DestinationTableBucketARN="destinationTableBucketARN")),
+                )
+            )
+        ),
+    ),
+)
+
+
+TABLE_BUCKET = ResourceType(
+    name="AWS::S3Tables::TableBucket",
+    service="s3tables",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetTableBucket", {"tableBucketARN": lambda context: _validate_bucket_arn(context.id)}),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{id}"},
+            result_path="tags",
+            result_key="tagged",
+            not_configured_codes=_NOT_FOUND,
+        ),
+        _build_bucket_setting_call("Encryption", "EncryptionConfiguration", "encryptionConfiguration"),
+        _build_bucket_setting_call(
+            "MaintenanceConfiguration", "UnreferencedFileRemoval", f"configuration.{_REMOVAL}"
+        ),
+        _build_bucket_setting_call("MetricsConfiguration", "MetricsConfiguration"),
+        _build_bucket_setting_call("Replication", "ReplicationConfiguration", "configuration"),
+        _build_bucket_setting_call(
+            "StorageClass", "StorageClassConfiguration", "storageClassConfiguration.storageClass"
+        ),
+    ),
+    properties={
+        "EncryptionConfiguration": Prop(
+            pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"), response_path="EncryptionConfiguration"
+        ),
+        "MetricsConfiguration": Prop(
+            lambda found: {"Status": "Enabled" if found.get("id") else "Disabled"},
+            response_path="MetricsConfiguration",
+        ),
+        "ReplicationConfiguration": Prop(_replication, response_path="ReplicationConfiguration"),
+        "StorageClassConfiguration": Prop(wrap_in("StorageClass"), response_path="StorageClassConfiguration"),
+        "TableBucketName": Prop(response_path="name"),
+        "Tags": Prop(_convert_tags, response_path="tagged", empty=[]),
+        "UnreferencedFileRemoval": Prop(
+            _build_maintenance_converter(
+                _REMOVAL, NoncurrentDays="nonCurrentDays", UnreferencedDays="unreferencedDays"
+            ),
+            response_path="UnreferencedFileRemoval",
+        ),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+
+def _build_namespace_request(context: ResourceRead) -> Any:
+    if len(context.parts) != _NAMESPACE_PARTS or not all(context.parts):
+        return ABSENT
+    arn = _validate_bucket_arn(context.parts[0])
+    return arn if arn is ABSENT else {"tableBucketARN": arn, "namespace": context.parts[1]}
+
+
+NAMESPACE = ResourceType(
+    name="AWS::S3Tables::Namespace",
+    service="s3tables",
+    not_found_codes=_NOT_FOUND,
+    # A namespace has only identifying properties, so this call just checks that it exists.
+    calls=(Call("GetNamespace", _build_namespace_request),),
+    properties={"Namespace": Prop(response_path="id.1"), "TableBucketARN": Prop(response_path="id.0")},
+)
+
+
+def _is_arn(context: ResourceRead) -> bool:
+    return context.id.startswith("arn:") and _TABLE_IN_ARN in context.id and len(context.parts) == 1
+
+
+def _build_table_request(context: ResourceRead) -> Any:
+    if _is_arn(context):
+        return {"tableArn": context.id}
+    if len(context.parts) < _TABLE_PARTS:
+        return ABSENT
+    bucket, namespace, name = context.parts[:_TABLE_PARTS]
+    arn = _validate_bucket_arn(bucket)
+    return arn if arn is ABSENT else {"tableBucketARN": arn, "namespace": namespace, "name": name}
+
+
+def _add_table_identity(response: Any, context: ResourceRead) -> Any:
+    """Add the bucket, namespace and name, taken from the physical id where it contains them."""
+    if not _is_arn(context):
+        bucket, namespace, name = context.parts[:_TABLE_PARTS]
+        return {"name": name, **response, "bucket": bucket, "in": namespace}
+    if not response.get("name") or not response.get("namespace"):
+        raise EmptyResponseError("s3tables:GetTable", "the table's name and namespace")
+    return {**response, "bucket": context.id.rsplit(_TABLE_IN_ARN, 1)[0], "in": response["namespace"][0]}
+
+
+def _build_table_setting_call(setting: str, result_key: str, result_path: str, *names: str) -> Call:
+    return Call(
+        f"GetTable{setting}",
+        {"tableBucketARN": "{main.bucket}", "namespace": "{main.in}", "name": "{main.name}"},
+        result_path=result_path,
+        result_key=result_key,
+        not_configured_codes=_NOT_FOUND,
+        when=template_declares(*names),
+    )
+
+
+TABLE = ResourceType(
+    name="AWS::S3Tables::Table",
+    service="s3tables",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetTable", _build_table_request, result_path=_add_table_identity),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{main.tableARN}"},
+            result_path="tags",
+            result_key="tagged",
+            not_configured_codes=_NOT_FOUND,
+        ),
+        _build_table_setting_call(
+            "MaintenanceConfiguration", "maintenance", "configuration", "Compaction", "SnapshotManagement"
+        ),
+        _build_table_setting_call(
+            "StorageClass", "class", "storageClassConfiguration.storageClass", "StorageClassConfiguration"
+        ),
+    ),
+    properties={
+        "Compaction": Prop(
+            _build_maintenance_converter(_COMPACTION, TargetFileSizeMB="targetFileSizeMB"),
+            response_path=f"maintenance.{_COMPACTION}",
+        ),
+        "Format": Prop(response_path="format"),
+        "Name": Prop(response_path="name"),
+        "Namespace": Prop(response_path="in"),
+        "OpenTableFormat": Prop(response_path="format"),
+        "SnapshotManagement": Prop(
+            _build_maintenance_converter(
+                _SNAPSHOTS,
+                MaxSnapshotAgeHours="maxSnapshotAgeHours",
+                MinSnapshotsToKeep="minSnapshotsToKeep",
+            ),
+            response_path=f"maintenance.{_SNAPSHOTS}",
+        ),
+        "StorageClassConfiguration": Prop(wrap_in("StorageClass"), response_path="class"),
+        "TableBucketARN": Prop(response_path="bucket"),
+        "TableName": Prop(response_path="name"),
+        "Tags": Prop(_convert_tags, response_path="tagged", empty=[]),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (NAMESPACE, TABLE, TABLE_BUCKET)

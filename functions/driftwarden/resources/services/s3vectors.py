@@ -1,0 +1,56 @@
+"""Amazon S3 Vectors."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_NOT_FOUND: Final = ("NotFoundException", "ResourceNotFoundException", "NoSuchVectorBucket", "NoSuchBucket")
+
+
+def _convert_encryption(config: Any) -> Any:
+    kind, key = config.get("sseType"), config.get("kmsKeyArn")
+    if not kind:
+        return ABSENT
+    return {"SseType": kind, "KmsKeyArn": key} if kind == "aws:kms" and key else {"SseType": kind}
+
+
+def _read_tags(context: ResourceRead) -> Any:
+    if context.get("main.vectorBucket.vectorBucketArn") is ABSENT:
+        return ABSENT
+    return tag_list(context.get("tagged", []))
+
+
+VECTOR_BUCKET = ResourceType(
+    name="AWS::S3Vectors::VectorBucket",
+    service="s3vectors",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetVectorBucket", {"vectorBucketName": "{id}"}),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{main.vectorBucket.vectorBucketArn}"},
+            result_path="tags",
+            result_key="tagged",
+            not_configured_codes=_NOT_FOUND,
+        ),
+    ),
+    properties={
+        "EncryptionConfiguration": Prop(
+            _convert_encryption, response_path="vectorBucket.encryptionConfiguration"
+        ),
+        "Tags": Prop(read=_read_tags),
+        "VectorBucketName": Prop(
+            read=lambda context: context.get("main.vectorBucket.vectorBucketName", context.id)
+        ),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (VECTOR_BUCKET,)

@@ -1,0 +1,35 @@
+"""Amazon SageMaker AI."""
+
+from __future__ import annotations
+
+from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+MODEL = ResourceType(
+    name="AWS::SageMaker::Model",
+    properties={
+        "Containers": Prop(
+            kind=ComparisonKind.ORDERED, evidence="CreateModel reference: they run one after another"
+        ),
+    },
+)
+
+
+INFERENCE_COMPONENT = ResourceType(
+    name="AWS::SageMaker::InferenceComponent",
+    properties={
+        "RuntimeConfig.CopyCount": Prop(
+            autoscaled_by=scaled_by(
+                "sagemaker:inference-component:DesiredCopyCount",
+                match_resource_id("inference-component", "InferenceComponentName"),
+            )
+        ),
+    },
+)
+
+
+TYPES = (
+    MODEL,
+    INFERENCE_COMPONENT,
+)

@@ -1,0 +1,87 @@
+"""Amazon EventBridge Scheduler."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import capitalize_keys, convert_fields, iso_time, rename_fields
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+_DEFAULT_GROUP = "default"
+
+_target = convert_fields(
+    EcsParameters=convert_fields(
+        NetworkConfiguration=rename_fields({"awsvpcConfiguration": "AwsvpcConfiguration"}),
+        PlacementStrategy=capitalize_keys(),
+        PlacementConstraints=capitalize_keys(),
+        CapacityProviderStrategy=capitalize_keys(),
+    )
+)
+
+
+def _get_declared_group(context: ResourceRead) -> Any:
+    return context.get("props.GroupName", _DEFAULT_GROUP)
+
+
+def _read_group(context: ResourceRead) -> Any:
+    """Return the group name, omitting the default group unless the template declares it."""
+    group = context.get("main.GroupName")
+    return ABSENT if group == _DEFAULT_GROUP and "GroupName" not in context.properties else group
+
+
+def _build_update_params(context: ResourceRead) -> Any:
+    """Identify the schedule and resend ActionAfterCompletion, which UpdateSchedule would reset."""
+    schedule = {"Name": context.id, "GroupName": context.get("main.GroupName", _DEFAULT_GROUP)}
+    after = context.get("main.ActionAfterCompletion")
+    return schedule if after is ABSENT else {**schedule, "ActionAfterCompletion": after}
+
+
+def _is_emptied(desired: Any, live: Any) -> bool:
+    return desired is ABSENT or not desired
+
+
+_SCHEDULE = Write("UpdateSchedule", _build_update_params, style="whole")
+
+SCHEDULE = ResourceType(
+    name="AWS::Scheduler::Schedule",
+    service="scheduler",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(Call("GetSchedule", {"Name": "{id}", "GroupName": _get_declared_group}),),
+    properties={
+        "Description": Prop(write=_SCHEDULE),
+        "EndDate": Prop(iso_time, write=_SCHEDULE),
+        "FlexibleTimeWindow": Prop(
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", _is_emptied)
+        ),
+        "GroupName": Prop(read=_read_group),
+        "KmsKeyArn": Prop(write=_SCHEDULE),
+        "Name": Prop(),
+        "ScheduleExpression": Prop(
+            write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", _is_emptied)
+        ),
+        "ScheduleExpressionTimezone": Prop(write=_SCHEDULE),
+        "StartDate": Prop(iso_time, write=_SCHEDULE),
+        "State": Prop(
+            default="ENABLED",
+            write=_SCHEDULE,
+            unset=ABSENT,
+            warn=RevertWarning(
+                "a schedule that was paused runs again", lambda desired, _: desired != "DISABLED"
+            ),
+            evidence="Terraform's aws_scheduler_schedule: state",
+        ),
+        "Target": Prop(
+            _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", _is_emptied)
+        ),
+        "Target.EcsParameters.PlatformVersion": Prop(
+            kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST where none is given"
+        ),
+    },
+    writes=(_SCHEDULE,),
+)
+
+TYPES = (SCHEDULE,)

@@ -1,0 +1,86 @@
+"""AWS Secrets Manager. Only metadata is read, never a secret's value."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
+from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+
+def _check_replica_keys_unchanged(update: ResourceUpdate) -> None:
+    live, desired = (
+        _get_keys_by_region(properties.get("ReplicaRegions")) for properties in (update.live, update.desired)
+    )
+    if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
+        raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")
+
+
+def _get_keys_by_region(replicas: Iterable[Mapping[str, Any]] | None) -> dict[str, Any]:
+    return {replica["Region"]: replica.get("KmsKeyId") for replica in replicas or ()}
+
+
+def _removes_replicas(desired: Any, live: Any) -> bool:
+    regions = ({r.get("Region") for r in side} if side is not ABSENT else set() for side in (live, desired))
+    live_regions, desired_regions = regions
+    return bool(live_regions - desired_regions)
+
+
+_SECRET = Write("UpdateSecret", {"SecretId": "{id}"})
+_REPLICAS = ListWrite(
+    "ReplicateSecretToRegions",
+    "RemoveRegionsFromReplication",
+    {"SecretId": "{id}"},
+    key="Region",
+    add_path="AddReplicaRegions",
+    remove_path="RemoveReplicaRegions",
+    batched=True,
+    check=_check_replica_keys_unchanged,
+)
+_TAGS = TagWrite("TagResource", "UntagResource", {"SecretId": "{id}"})
+
+SECRET = ResourceType(
+    name="AWS::SecretsManager::Secret",
+    service="secretsmanager",
+    not_found_codes=("ResourceNotFoundException",),
+    calls=(Call("DescribeSecret", {"SecretId": "{id}"}),),
+    properties={
+        "Description": Prop(empty="", never_defaulted=True, write=_SECRET, evidence=RECORDED),
+        "KmsKeyId": Prop(
+            empty="",
+            default="alias/aws/secretsmanager",
+            unset="",
+            write=_SECRET,
+            warn="readers need the new key; versions that cannot be re-encrypted keep the current key",
+            evidence="DescribeSecret omits the AWS managed key",
+        ),
+        "Name": Prop(),
+        "ReplicaRegions": Prop(
+            map_items(pick("Region", KmsKeyId=("KmsKeyId", non_empty()))),
+            response_path="ReplicationStatus",
+            empty=[],
+            kind=KeyedList(("Region",)),
+            never_defaulted=True,
+            write=_REPLICAS,
+            serialize=map_items(pick("Region", "KmsKeyId")),
+            warn=RevertWarning(
+                "replicas that are not in the baseline are deleted, even if they are in use",
+                _removes_replicas,
+                loses_data=True,
+            ),
+            evidence=TERRAFORM,
+        ),
+        "Tags": Prop(tag_list, empty=[], write=_TAGS),
+        "Type": Prop(write=_SECRET),
+    },
+    writes=(_SECRET, _REPLICAS, _TAGS),
+)
+
+TYPES = (SECRET,)

@@ -1,0 +1,97 @@
+"""AWS Cloud Map."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.sources import DOMAIN_NAMES
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_NAMESPACE_NOT_FOUND = ("NamespaceNotFound",)
+_SERVICE_NOT_FOUND = ("ServiceNotFound",)
+
+
+def _build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
+    return Call(
+        "ListTagsForResource",
+        {"ResourceARN": "{Arn}"},
+        result_path="Tags",
+        result_key="tags",
+        default=[],
+        not_configured_codes=("ResourceNotFoundException", *not_found_codes),
+    )
+
+
+def _wrap_soa_ttl(seconds: int) -> dict[str, Any]:
+    return {"DnsProperties": {"SOA": {"TTL": seconds}}}
+
+
+def _build_namespace_type(name: str, **extra_props: Prop) -> ResourceType:
+    return ResourceType(
+        name=name,
+        service="servicediscovery",
+        not_found_codes=_NAMESPACE_NOT_FOUND,
+        calls=(
+            Call("GetNamespace", {"Id": "{id}"}, result_path="Namespace"),
+            _build_tags_call(_NAMESPACE_NOT_FOUND),
+        ),
+        properties={
+            "Description": Prop(empty=""),
+            "Name": Prop(),
+            "Tags": Prop(tag_list, response_path="tags"),
+            **extra_props,
+        },
+        update_read_calls=CLOUD_CONTROL_READS,
+        writes=(CLOUD_CONTROL_WRITE,),
+    )
+
+
+_DNS: Final = {
+    "Name": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
+    "Properties": Prop(_wrap_soa_ttl, response_path="Properties.DnsProperties.SOA.TTL", empty={}),
+}
+
+SERVICE = ResourceType(
+    name="AWS::ServiceDiscovery::Service",
+    service="servicediscovery",
+    not_found_codes=_SERVICE_NOT_FOUND,
+    calls=(
+        Call("GetService", {"Id": "{id}"}, result_path="Service"),
+        Call(
+            "GetServiceAttributes",
+            {"ServiceId": "{id}"},
+            result_path="ServiceAttributes.Attributes",
+            result_key="attributes",
+            default={},
+            not_configured_codes=_SERVICE_NOT_FOUND,
+        ),
+        _build_tags_call(_SERVICE_NOT_FOUND),
+    ),
+    properties={
+        "Description": Prop(empty=""),
+        "DnsConfig": Prop(),
+        "DnsConfig.NamespaceId": Prop(
+            unreadable_reason="deprecated; returned as the top-level NamespaceId",
+            evidence="DnsConfig reference: deprecated",
+        ),
+        "HealthCheckConfig": Prop(),
+        "HealthCheckCustomConfig": Prop(),
+        "Name": Prop(),
+        "NamespaceId": Prop(),
+        "ServiceAttributes": Prop(response_path="attributes"),
+        "Tags": Prop(tag_list, response_path="tags"),
+        "Type": Prop(),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+TYPES = (
+    _build_namespace_type("AWS::ServiceDiscovery::HttpNamespace"),
+    _build_namespace_type("AWS::ServiceDiscovery::PrivateDnsNamespace", **_DNS),
+    _build_namespace_type("AWS::ServiceDiscovery::PublicDnsNamespace", **_DNS),
+    SERVICE,
+)

@@ -1,0 +1,243 @@
+"""Amazon SNS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.converters import (
+    flag,
+    json_document,
+    non_empty,
+    number,
+    pick,
+    sort_by,
+    tag_list,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.tagging_api import build_tag_batch
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.warnings import RevertWarning, decreases
+
+_NOT_FOUND: Final = ("NotFound", "NotFoundException")
+
+_LOGGED_PROTOCOLS: Final = ("Application", "Firehose", "HTTP", "Lambda", "SQS")
+_LOGGING_ATTRIBUTES: Final = ("SuccessFeedbackRoleArn", "SuccessFeedbackSampleRate", "FailureFeedbackRoleArn")
+
+
+def _read_delivery_status_logging(context: ResourceRead) -> list[dict[str, str]]:
+    """Group flat attributes such as `SQSSuccessFeedbackRoleArn` into one entry per protocol."""
+    spellings = _get_template_spellings(context)
+    entries = []
+    for protocol in _LOGGED_PROTOCOLS:
+        settings = {a: context.get(f"main.{protocol}{a}") for a in _LOGGING_ATTRIBUTES}
+        kept = {name: value for name, value in settings.items() if value is not ABSENT}
+        if kept:
+            entries.append({"Protocol": spellings.get(protocol.lower(), protocol), **kept})
+    return entries
+
+
+def _get_template_spellings(context: ResourceRead) -> dict[str, str]:
+    """Map each protocol to its template spelling: any case, and `http/s` or `https` for HTTP."""
+    spellings: dict[str, str] = {}
+    for entry in context.get("props.DeliveryStatusLogging", []):
+        protocol = entry.get("Protocol", "")
+        folded = protocol.lower()
+        spellings.setdefault("http" if folded in {"http/s", "https"} else folded, protocol)
+    return spellings
+
+
+def _read_fifo_throughput_scope(context: ResourceRead) -> object:
+    return context.get("main.FifoThroughputScope", "") if context.get("main.FifoTopic") == "true" else ABSENT
+
+
+def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
+    pairs = [
+        pick("Protocol", "Endpoint")(s) for s in subscriptions if s.get("Protocol") and s.get("Endpoint")
+    ]
+    return list(sort_by("Protocol", "Endpoint")(pairs))
+
+
+def _set_delivery_logging(update: ResourceUpdate) -> None:
+    """Set the changed logging attributes. SNS rejects an empty sample rate, so 0 clears it."""
+    live, desired = (
+        _index_by_protocol(properties.get("DeliveryStatusLogging"))
+        for properties in (update.live, update.desired)
+    )
+    for protocol in sorted({*live, *desired}):
+        for attribute in _LOGGING_ATTRIBUTES:
+            unset_value = "0" if attribute.endswith("Rate") else ""
+            old, new = (side.get(protocol, {}).get(attribute, unset_value) for side in (live, desired))
+            if old != new:
+                update.call(
+                    "SetTopicAttributes",
+                    {"TopicArn": update.id, "AttributeName": f"{protocol}{attribute}", "AttributeValue": new},
+                )
+
+
+def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, str]]:
+    names = {p.lower(): p for p in _LOGGED_PROTOCOLS} | {"http/s": "HTTP", "https": "HTTP"}
+    return {
+        names.get(entry["Protocol"].lower(), entry["Protocol"]): {
+            k: v for k, v in entry.items() if k != "Protocol"
+        }
+        for entry in entries or []
+    }
+
+
+def _set_policy(update: ResourceUpdate) -> None:
+    """Set the policy on each topic in the comma-separated physical id."""
+    for topic in update.id.split(","):
+        update.call(
+            "SetTopicAttributes",
+            {
+                "TopicArn": topic,
+                "AttributeName": "Policy",
+                "AttributeValue": json_document.write(update.desired["PolicyDocument"]),
+            },
+        )
+
+
+_TOPIC_ATTRIBUTES = Write(
+    "SetTopicAttributes",
+    {"TopicArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
+    style="each",
+)
+_DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"ResourceArn": "{id}"})
+_DELIVERY_LOGGING = CustomWrite(_set_delivery_logging, ("SetTopicAttributes",))
+_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{id}"})
+
+
+def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    for other in stack.of_type("AWS::SNS::Subscription"):
+        if other.properties.get("TopicArn") == record.physical_id:
+            yield {key: other.properties.get(key) for key in ("Protocol", "Endpoint")}
+
+
+TOPIC = ResourceType(
+    name="AWS::SNS::Topic",
+    service="sns",
+    evidence="SetTopicAttributes reference",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes"),
+        Call("ListTagsForResource", {"ResourceArn": "{id}"}, result_path="Tags", result_key="tags"),
+        Call(
+            "ListSubscriptionsByTopic",
+            {"TopicArn": "{id}"},
+            result_path="Subscriptions",
+            result_key="subscriptions",
+            paginate=True,
+            when=lambda context: isinstance(context.properties.get("Subscription"), list),
+        ),
+    ),
+    batches=(build_tag_batch("ListTagsForResource", "{id}"),),
+    properties={
+        "ArchivePolicy": Prop(non_empty(json_document), write=_TOPIC_ATTRIBUTES, unset={}),
+        "ContentBasedDeduplication": Prop(flag, write=_TOPIC_ATTRIBUTES, unset=False),
+        "DataProtectionPolicy": Prop(
+            non_empty(json_document),
+            never_defaulted=True,
+            write=_DATA_PROTECTION_POLICY,
+            unset="",
+            warn="masking and blocking of sensitive data changes",
+            evidence="PutDataProtectionPolicy reference",
+        ),
+        "DeliveryStatusLogging": Prop(read=_read_delivery_status_logging, write=_DELIVERY_LOGGING),
+        "DisplayName": Prop(empty="", never_defaulted=True, write=_TOPIC_ATTRIBUTES, evidence=RECORDED),
+        "FifoThroughputScope": Prop(
+            read=_read_fifo_throughput_scope, write=_TOPIC_ATTRIBUTES, serialize=as_is, unset="Topic"
+        ),
+        "FifoTopic": Prop(flag),
+        "KmsMasterKeyId": Prop(
+            empty="", write=_TOPIC_ATTRIBUTES, warn="publishers without access to that key fail"
+        ),
+        "MaximumMessageSize": Prop(
+            number,
+            write=_TOPIC_ATTRIBUTES,
+            default=262_144,
+            warn=RevertWarning("larger messages are rejected", decreases),
+            evidence="CreateTopic reference",
+        ),
+        "SignatureVersion": Prop(empty="", write=_TOPIC_ATTRIBUTES, unset="1"),
+        "Subscription": Prop(
+            _convert_subscriptions,
+            response_path="subscriptions",
+            refuse="a recreated subscription gets a new ARN and must be confirmed again",
+            owned_by=_find_sibling_subscriptions,
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+        "TopicName": Prop(read=lambda context: context.id.rsplit(":", 1)[-1]),
+        "TracingConfig": Prop(empty="", write=_TOPIC_ATTRIBUTES, unset="PassThrough"),
+    },
+    writes=(_TOPIC_ATTRIBUTES, _DATA_PROTECTION_POLICY, _DELIVERY_LOGGING, _TAGS),
+)
+
+_POLICY = CustomWrite(_set_policy, ("SetTopicAttributes",), can_unset=False)
+
+TOPIC_POLICY = ResourceType(
+    name="AWS::SNS::TopicPolicy",
+    service="sns",
+    not_found_codes=_NOT_FOUND,
+    calls=(Call("GetTopicAttributes", {"TopicArn": lambda context: context.id.split(",")[0]}),),
+    properties={
+        "PolicyDocument": Prop(non_empty(json_document), response_path="Attributes.Policy", write=_POLICY),
+        "Topics": Prop(
+            read=lambda context: context.id.split(","),
+            refuse="deploy the stack to change which topics have the policy",
+        ),
+    },
+    writes=(_POLICY,),
+)
+
+_PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
+
+
+def _get_confirmed_arn(context: ResourceRead) -> object:
+    """Return the subscription ARN, or ABSENT while confirmation is pending."""
+    return ABSENT if context.id in _PENDING else context.id
+
+
+_SUBSCRIPTION_ATTRIBUTES = Write(
+    "SetSubscriptionAttributes",
+    {"SubscriptionArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
+    style="each",
+)
+
+SUBSCRIPTION = ResourceType(
+    name="AWS::SNS::Subscription",
+    service="sns",
+    evidence="SetSubscriptionAttributes reference",
+    not_found_codes=_NOT_FOUND,
+    calls=(
+        Call("GetSubscriptionAttributes", {"SubscriptionArn": _get_confirmed_arn}, result_path="Attributes"),
+    ),
+    properties={
+        "DeliveryPolicy": Prop(non_empty(json_document), write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
+        "Endpoint": Prop(),
+        "FilterPolicy": Prop(
+            non_empty(json_document),
+            write=_SUBSCRIPTION_ATTRIBUTES,
+            unset={},
+            warn="the set of delivered messages changes",
+        ),
+        "FilterPolicyScope": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset="MessageAttributes"),
+        "Protocol": Prop(),
+        "RawMessageDelivery": Prop(flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False),
+        "RedrivePolicy": Prop(non_empty(json_document), write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
+        "ReplayPolicy": Prop(
+            non_empty(json_document),
+            write=_SUBSCRIPTION_ATTRIBUTES,
+            unset="",
+            warn="archived messages are delivered again",
+        ),
+        "SubscriptionRoleArn": Prop(write=_SUBSCRIPTION_ATTRIBUTES, unset=""),
+        "TopicArn": Prop(),
+    },
+    writes=(_SUBSCRIPTION_ATTRIBUTES,),
+)
+
+TYPES = (SUBSCRIPTION, TOPIC, TOPIC_POLICY)

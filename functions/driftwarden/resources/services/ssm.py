@@ -1,0 +1,147 @@
+"""AWS Systems Manager."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import json_document, tag_map
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.sources import BUG_REPORT
+from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.warnings import RevertWarning, becomes
+
+_ENCRYPTED: Final = "SecureString"
+_PARAMETER = {"ResourceType": "Parameter", "ResourceId": "{id}"}
+
+
+def _build_arn(context: ResourceRead) -> Any:
+    return context.fill(build_arn_template("ssm", f"parameter/{context.id.lstrip('/')}"))
+
+
+def _parse_policies(policies: list[dict[str, Any]]) -> list[Any]:
+    return [json_document(policy["PolicyText"]) for policy in policies if policy.get("PolicyText")]
+
+
+def _check_value_known(update: ResourceUpdate) -> None:
+    """Fail unless the plaintext value is known, since PutParameter always overwrites it.
+
+    A SecureString is read encrypted, and writing that back would destroy the secret.
+    """
+    if _ENCRYPTED in (update.get("main.Type"), update.desired.get("Type")):
+        raise UpdateFailed("the value of a SecureString is not read, and any update would overwrite it")
+    if not update.desired.get("Value"):
+        raise UpdateFailed("the baseline has no value for the parameter")
+
+
+def _clear_removed_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Send removed fields as empty, since omitted ones are kept. Send Type only if it drifted."""
+    if "Type" not in update.drifted:
+        request.pop("Type", None)
+    empty = {"Description": "", "AllowedPattern": "", "Policies": _serialize_policies([])}
+    return {name: value for name, value in empty.items() if name in update.drifted} | request
+
+
+def _serialize_policies(value: Any) -> str:
+    """Serialize policies as JSON. `[{}]` removes all policies."""
+    policies = json_document(value) or [{}]
+    return json.dumps([json_document(policy) for policy in policies])
+
+
+_TAGS = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _PARAMETER)
+_PUT = Write(
+    "PutParameter",
+    {"Name": "{id}", "Overwrite": True},
+    style="put",
+    check=_check_value_known,
+    finalize_request=_clear_removed_fields,
+)
+
+PARAMETER = ResourceType(
+    name="AWS::SSM::Parameter",
+    service="ssm",
+    not_found_codes=("ParameterNotFound",),
+    calls=(
+        Call("GetParameter", {"Name": "{id}", "WithDecryption": False}, result_path="Parameter"),
+        # A filtered DescribeParameters may return empty pages before the matching one.
+        Call(
+            "DescribeParameters",
+            {"ParameterFilters": [{"Key": "Name", "Values": ["{id}"]}]},
+            result_path="Parameters",
+            result_key="described",
+            paginate=True,
+        ),
+        Call(
+            "ListTagsForResource",
+            {"ResourceType": "Parameter", "ResourceId": "{id}"},
+            result_path="TagList",
+            result_key="tags",
+            not_configured_codes=("InvalidResourceId", "ParameterNotFound"),
+        ),
+    ),
+    batches=(
+        BatchRead(
+            "GetParameters",
+            {"Names": RESOURCE_NAMES, "WithDecryption": False},
+            "Parameters",
+            "Name",
+            max_names=10,
+            response_builders={"GetParameter": lambda item, _: {"Parameter": item}},
+        ),
+        BatchRead(
+            "DescribeParameters",
+            {"ParameterFilters": [{"Key": "Name", "Values": RESOURCE_NAMES}], "MaxResults": 50},
+            "Parameters",
+            "Name",
+            max_names=50,
+            paginate=True,
+        ),
+        build_tag_batch("ListTagsForResource", _build_arn, "TagList"),
+    ),
+    properties={
+        "AllowedPattern": Prop(response_path="described.0.AllowedPattern", empty="", write=_PUT),
+        "DataType": Prop(write=_PUT),
+        "Description": Prop(response_path="described.0.Description", empty="", write=_PUT),
+        "Name": Prop(response_path="id"),
+        "Policies": Prop(
+            _parse_policies,
+            response_path="described.0.Policies",
+            empty=[],
+            write=_PUT,
+            serialize=_serialize_policies,
+        ),
+        "Tags": Prop(tag_map, response_path="tags", write=_TAGS),
+        "Tier": Prop(
+            kind=ComparisonKind.CHOSEN,
+            response_path="described.0.Tier",
+            write=_PUT,
+            warn=RevertWarning("advanced parameters incur charges", becomes("Advanced")),
+            refuse=RevertWarning("an advanced parameter cannot become a standard one", becomes("Standard")),
+            evidence=BUG_REPORT,
+        ),
+        "Type": Prop(
+            write=_PUT,
+            refuse=RevertWarning("the value of a SecureString is not read", lambda *both: _ENCRYPTED in both),
+        ),
+        "Value": Prop(write=_PUT, serialize=str),
+    },
+    writes=(_TAGS, _PUT),
+)
+
+
+DOCUMENT = ResourceType(
+    name="AWS::SSM::Document",
+    properties={
+        "DocumentFormat": Prop(
+            normalize=lambda _: "JSON",
+            evidence="GetDocument reference: returns the requested format, JSON by default",
+        ),
+    },
+)
+
+
+TYPES = (PARAMETER, DOCUMENT)

@@ -1,0 +1,121 @@
+"""AWS Step Functions."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+
+_ALL_STREAMS: Final = ":*"
+
+
+def _convert_destination(value: dict[str, Any]) -> dict[str, Any]:
+    arn = get_path(value, "cloudWatchLogsLogGroup.logGroupArn")
+    return {} if arn in (ABSENT, "") else {"CloudWatchLogsLogGroup": {"LogGroupArn": arn}}
+
+
+def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
+    """Convert a log destination, adding the `:*` ARN suffix that Step Functions requires."""
+    arn = get_path(value, "CloudWatchLogsLogGroup.LogGroupArn")
+    if arn in (ABSENT, ""):
+        return {}
+    return {"cloudWatchLogsLogGroup": {"logGroupArn": f"{str(arn).removesuffix(_ALL_STREAMS)}{_ALL_STREAMS}"}}
+
+
+def _convert_tracing(enabled: Any) -> dict[str, Any]:
+    return {"Enabled": enabled}
+
+
+# UpdateStateMachine requires a definition or a role.
+_STATE_MACHINE = Write("UpdateStateMachine", {"stateMachineArn": "{id}", "roleArn": "{main.roleArn}"})
+_TAGS = TagWrite(
+    "TagResource",
+    "UntagResource",
+    {"resourceArn": "{id}"},
+    tags_path="tags",
+    keys_path="tagKeys",
+    serialize_tags=lambda tags: [{"key": tag["Key"], "value": tag["Value"]} for tag in tag_list(tags)],
+)
+
+STATE_MACHINE = ResourceType(
+    name="AWS::StepFunctions::StateMachine",
+    service="stepfunctions",
+    camel_case_api=True,
+    not_found_codes=("StateMachineDoesNotExist",),
+    calls=(
+        Call("DescribeStateMachine", {"stateMachineArn": "{id}"}),
+        Call(
+            "ListTagsForResource",
+            {"resourceArn": "{id}"},
+            result_path="tags",
+            result_key="tags",
+            not_configured_codes=("ResourceNotFound", "StateMachineDoesNotExist"),
+        ),
+    ),
+    properties={
+        "Definition": Prop(
+            json_document,
+            alternate="DefinitionString",
+            substitutions="DefinitionSubstitutions",
+            write=_STATE_MACHINE,
+            request_path="definition",
+            serialize=json_document.write,
+            warn="the current definition is overwritten; running executions keep using it",
+            evidence="DescribeStateMachine reference",
+        ),
+        "DefinitionString": Prop(
+            response_path=None,
+            alternate="Definition",
+            substitutions="DefinitionSubstitutions",
+            write=_STATE_MACHINE,
+            request_path="definition",
+            serialize=json_document.write,
+            warn="the current definition is overwritten; running executions keep using it",
+            evidence="DescribeStateMachine reference",
+        ),
+        "EncryptionConfiguration": Prop(
+            pick(
+                Type="type", KmsKeyId="kmsKeyId", KmsDataKeyReusePeriodSeconds="kmsDataKeyReusePeriodSeconds"
+            ),
+            empty={},
+            write=_STATE_MACHINE,
+            unset={"Type": "AWS_OWNED_KEY"},
+            warn="executions and their readers need access to the new key",
+        ),
+        "LoggingConfiguration": Prop(
+            pick(
+                Level="level",
+                IncludeExecutionData="includeExecutionData",
+                Destinations=(
+                    "destinations",
+                    map_items(Converter(read=_convert_destination, write=_serialize_destination)),
+                ),
+            ),
+            empty={},
+            write=_STATE_MACHINE,
+            unset={"Level": "OFF", "IncludeExecutionData": False, "Destinations": []},
+        ),
+        "LoggingConfiguration.IncludeExecutionData": Prop(default=False, evidence=UNDOCUMENTED),
+        "RoleArn": Prop(write=_STATE_MACHINE),
+        "StateMachineName": Prop(response_path="name"),
+        "StateMachineType": Prop(
+            response_path="type", default="STANDARD", evidence="CreateStateMachine reference"
+        ),
+        "Tags": Prop(tag_list, response_path="tags", empty=[], write=_TAGS),
+        "TracingConfiguration": Prop(
+            _convert_tracing,
+            response_path="tracingConfiguration.enabled",
+            empty={"Enabled": False},
+            write=_STATE_MACHINE,
+            request_path="tracingConfiguration.enabled",
+            serialize=lambda value: value["Enabled"],
+        ),
+    },
+    writes=(_STATE_MACHINE, _TAGS),
+)
+
+TYPES = (STATE_MACHINE,)

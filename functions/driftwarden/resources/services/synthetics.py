@@ -1,0 +1,14 @@
+"""Amazon CloudWatch Synthetics."""
+
+from __future__ import annotations
+
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.sources import UNDOCUMENTED
+from driftwarden.resources.spec.types import Prop, ResourceType
+
+CANARY = ResourceType(
+    name="AWS::Synthetics::Canary",
+    properties={"ArtifactS3Location": Prop(kind=ComparisonKind.BUCKET_PATH, evidence=UNDOCUMENTED)},
+)
+
+TYPES = (CANARY,)

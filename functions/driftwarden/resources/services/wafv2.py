@@ -1,0 +1,193 @@
+"""AWS WAF."""
+
+from __future__ import annotations
+
+import binascii
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.converters import rename_fields, tag_list
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+
+_StatementConverter = Callable[[Mapping[str, Any], Any], Any]
+
+_NESTED_STATEMENT_FIELDS: Final = ("Statement", "ScopeDownStatement")
+_ARN: Final = rename_fields({"ARN": "Arn"})
+
+
+def _parse_web_acl_arn(context: ResourceRead) -> Any:
+    """Build GetWebACL parameters from `arn:aws:wafv2:REGION:ACCOUNT:regional/webacl/NAME/ID`."""
+    scope, _, path = context.id.rpartition(":")[2].partition("/webacl/")
+    name, _, identifier = path.partition("/")
+    if not (scope and name and identifier):
+        return ABSENT
+    return {"Name": name, "Scope": _get_scope(context), "Id": identifier}
+
+
+def _get_scope(context: ResourceRead) -> str:
+    return "CLOUDFRONT" if ":global/webacl/" in context.id else "REGIONAL"
+
+
+def _read_rules(context: ResourceRead) -> list[dict[str, Any]]:
+    declared = context.get("props.Rules", [])
+    rules = context.get("main.Rules", [])
+    return [
+        {
+            **rule,
+            "Statement": _convert_statement(
+                rule["Statement"], _get_field(_get_item(declared, index), "Statement")
+            ),
+        }
+        if "Statement" in rule
+        else rule
+        for index, rule in enumerate(rules)
+    ]
+
+
+def _convert_statement(statement: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    """Convert a statement to CloudFormation's format. `declared` is its template counterpart."""
+    result = {}
+    for kind, body in statement.items():
+        convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
+        result[kind] = convert(body, _get_field(declared, kind)) if isinstance(body, Mapping) else body
+    return result
+
+
+def _convert_nested(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    result = dict(body)
+    for name in _NESTED_STATEMENT_FIELDS:
+        if name in result:
+            result[name] = _convert_statement(result[name], _get_field(declared, name))
+    if "Statements" in result:
+        declared_statements = _get_field(declared, "Statements")
+        result["Statements"] = [
+            _convert_statement(s, _get_item(declared_statements, i))
+            for i, s in enumerate(result["Statements"])
+        ]
+    return result
+
+
+def _convert_reference(body: Mapping[str, Any], _: Any) -> Any:
+    return _ARN(body)
+
+
+def _convert_byte_match(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
+    """Convert the search bytes to text or base64, whichever the template uses."""
+    result = {name: value for name, value in body.items() if name != "SearchString"}
+    data = body.get("SearchString")
+    return result if data is None else result | _convert_search_string(data, declared)
+
+
+def _convert_search_string(data: bytes, declared: Any) -> dict[str, str]:
+    encoded, plain = _get_field(declared, "SearchStringBase64"), _get_field(declared, "SearchString")
+    if isinstance(encoded, str):
+        return {"SearchStringBase64": encoded if _decode_base64(encoded) == data else _encode_base64(data)}
+    if isinstance(plain, str) and plain.encode() == data:
+        return {"SearchString": plain}
+    try:
+        return {"SearchString": data.decode()}
+    except UnicodeDecodeError:
+        return {"SearchStringBase64": _encode_base64(data)}
+
+
+def _encode_base64(data: bytes) -> str:
+    return b64encode(data).decode("ascii")
+
+
+def _decode_base64(text: str) -> bytes | None:
+    try:
+        return b64decode(text)
+    except (binascii.Error, ValueError):
+        return None
+
+
+def _get_field(value: Any, name: str) -> Any:
+    return value.get(name) if isinstance(value, Mapping) else None
+
+
+def _get_item(values: Any, index: int) -> Any:
+    return values[index] if isinstance(values, list) and index < len(values) else None
+
+
+_CONVERTERS: Final[Mapping[str, _StatementConverter]] = {
+    "ByteMatchStatement": _convert_byte_match,
+    "IPSetReferenceStatement": _convert_reference,
+    "RegexPatternSetReferenceStatement": _convert_reference,
+    "RuleGroupReferenceStatement": _convert_reference,
+}
+
+
+def _convert_to_count_overrides(rules: list[Mapping[str, Any]]) -> dict[str, Any]:
+    return {"RuleActionOverrides": [{**rule, "ActionToUse": {"Count": {}}} for rule in rules]}
+
+
+_EXCLUDED = Prop(successor=_convert_to_count_overrides, evidence="ManagedRuleGroupStatement reference")
+
+
+def _match_shield_rule(_: ResourceState, __: SiblingLookup) -> Iterator[MatchByField]:
+    """Match the mitigation rule that Shield Advanced adds to protected web ACLs at a fixed priority."""
+    yield MatchByField("Priority", 10_000_000)
+
+
+WEB_ACL = ResourceType(
+    name="AWS::WAFv2::WebACL",
+    service="wafv2",
+    not_found_codes=("WAFNonexistentItemException",),
+    calls=(
+        Call("GetWebACL", _parse_web_acl_arn, result_path="WebACL"),
+        Call(
+            "ListTagsForResource",
+            {"ResourceARN": "{id}"},
+            result_path="TagInfoForResource.TagList",
+            result_key="tags",
+            default=[],
+            not_configured_codes=("WAFNonexistentItemException",),
+        ),
+    ),
+    properties={
+        "ApplicationConfig": Prop(),
+        "AssociationConfig": Prop(),
+        "CaptchaConfig": Prop(),
+        "ChallengeConfig": Prop(),
+        "CustomResponseBodies": Prop(empty={}),
+        "DataProtectionConfig": Prop(),
+        "DefaultAction": Prop(),
+        "Description": Prop(empty=""),
+        "MonetizationConfig": Prop(),
+        "Name": Prop(),
+        "OnSourceDDoSProtectionConfig": Prop(),
+        "Rules": Prop(
+            read=_read_rules,
+            kind=KeyedList(("Priority",)),
+            owned_by=_match_shield_rule,
+            evidence="Rule reference; AWS Shield Advanced, automatic application layer DDoS mitigation",
+        ),
+        "Rules.*.Statement.ManagedRuleGroupStatement.ExcludedRules": _EXCLUDED,
+        "Rules.*.Statement.RuleGroupReferenceStatement.ExcludedRules": _EXCLUDED,
+        "Scope": Prop(read=_get_scope),
+        "Tags": Prop(tag_list, response_path="tags"),
+        "TokenDomains": Prop(empty=[]),
+        "VisibilityConfig": Prop(),
+    },
+    update_read_calls=CLOUD_CONTROL_READS,
+    writes=(CLOUD_CONTROL_WRITE,),
+)
+
+RULE_GROUP = ResourceType(
+    name="AWS::WAFv2::RuleGroup",
+    properties={
+        "Rules": Prop(kind=KeyedList(("Priority",)), evidence="Rule reference"),
+    },
+)
+
+
+TYPES = (
+    WEB_ACL,
+    RULE_GROUP,
+)

@@ -1,0 +1,134 @@
+"""Protocols for the contexts passed to a declaration's read and update functions.
+
+`ReadContext` and `UpdateContext` implement them in higher layers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Protocol
+
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+
+
+class ResourceRead(Protocol):
+    """Context for reading one resource: its state entry, the responses so far, and API access."""
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def parts(self) -> list[str]:
+        """The parts of a composite physical id, or a list of just the id."""
+
+    @property
+    def region(self) -> str: ...
+
+    @property
+    def account(self) -> str: ...
+
+    @property
+    def record(self) -> ResourceState: ...
+
+    @property
+    def properties(self) -> Properties:
+        """The template properties."""
+
+    @property
+    def siblings(self) -> Mapping[str, ResourceState]: ...
+
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path such as `main.Arn` or `props.Name`, or `default`."""
+
+    def fill(self, template: Any) -> Any:
+        """Replace the placeholders in a request template. Return ABSENT if one has no value."""
+
+    def call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        not_configured_codes: tuple[str, ...] = (),
+        paginate_path: str = "",
+        region: str = "",
+    ) -> Any:
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
+
+
+class ResourceUpdate(Protocol):
+    """Context for reverting one resource. `desired` has plaintext secrets: use it only in requests."""
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def parts(self) -> list[str]: ...
+
+    @property
+    def region(self) -> str: ...
+
+    @property
+    def account(self) -> str: ...
+
+    @property
+    def record(self) -> ResourceState: ...
+
+    @property
+    def reading(self) -> ResourceRead: ...
+
+    @property
+    def desired(self) -> Properties: ...
+
+    @property
+    def live(self) -> Properties: ...
+
+    @property
+    def drifted(self) -> frozenset[str]:
+        """The names of the drifted top-level properties."""
+
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
+
+    def get_desired(self, path: str) -> Any:
+        """Return the desired value at a dotted path, or ABSENT."""
+
+    def is_unset(self, path: str) -> bool:
+        """Return whether the baseline leaves a dotted path unconfigured."""
+
+    def differs(self, path: str) -> bool:
+        """Return whether the property or nested field at a dotted path drifted."""
+
+    def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
+        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
+
+    def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
+        """Return the tags to set and the keys to remove."""
+
+    def fill(self, template: Any) -> Any:
+        """Replace the placeholders in a request template."""
+
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
+
+    def call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        already_applied_codes: tuple[str, ...] = (),
+        region: str = "",
+    ) -> Any:
+        """Call a declared write operation, raising UpdateFailed if it fails."""
+
+    def wait(self, condition: Callable[[ResourceUpdate], bool]) -> None:
+        """Poll the type's main call until the condition is true, raising UpdateFailed on timeout."""
+
+    def poll(self, condition: Callable[[], bool]) -> None:
+        """Call a function until it returns true, raising UpdateFailed on timeout."""
+
+
+def template_declares(*names: str) -> Callable[[ResourceRead], bool]:
+    """Build a `Call.when` condition that is true if the template declares any of these properties."""
+    return lambda reading: any(reading.get(f"props.{name}") is not ABSENT for name in names)

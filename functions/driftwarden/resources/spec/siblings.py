@@ -1,0 +1,72 @@
+"""Declarations for list elements and capacities that other resources in the stack manage."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Protocol, TypeAlias
+
+from driftwarden.core.model import ResourceState
+
+
+class SiblingLookup(Protocol):
+    """Access to the resources of a stack."""
+
+    def of_type(self, *type_names: str) -> Iterator[ResourceState]:
+        """Yield the resources of the given CloudFormation types."""
+
+
+@dataclass(frozen=True, slots=True)
+class MatchByField:
+    """Matches list elements whose `field` equals `value`.
+
+    Other fields are ignored, because the sibling that owns the element is compared separately.
+    """
+
+    field: str
+    value: Any
+
+
+ALL_ELEMENTS: Final = object()
+"""Marks the whole list as owned by a sibling, unless the template declares it."""
+
+OwnedElementsFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[Any]]
+"""Yields the sibling-owned elements of a list: template values, MatchByField or ALL_ELEMENTS.
+
+For a property that is not a list, it yields the value that the sibling sets.
+"""
+
+ScalingRangesFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[tuple[Any, Any]]]
+"""Yields the (minimum, maximum) ranges within which auto scaling may change a number."""
+
+
+def scaled_between(block: str, low: str, high: str) -> ScalingRangesFinder:
+    """Declare that the service scales a number between the `low` and `high` fields of property `block`."""
+
+    def find_ranges(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+        settings = record.baseline.get(block)
+        if isinstance(settings, Mapping):
+            yield settings.get(low, 0), settings.get(high)
+
+    return find_ranges
+
+
+def collect_identifiers(record: ResourceState, *properties: str) -> frozenset[str]:
+    """Return a resource's physical id, ARN and given property values, and the last path segment of each."""
+    identifiers = {record.physical_id, *(str(record.properties.get(name, "")) for name in properties)}
+    arn = record.attributes.get("Arn")
+    if isinstance(arn, str):
+        identifiers.add(arn)
+    identifiers |= {text.rsplit("/", 1)[-1] for text in identifiers}
+    return frozenset(identifiers - {""})
+
+
+def refers_to(value: Any, record: ResourceState, *properties: str) -> bool:
+    """Return whether `value` names the resource by physical id, ARN or one of `properties`."""
+    identifiers = collect_identifiers(record, *properties)
+    return isinstance(value, str) and (value in identifiers or value.rsplit("/", 1)[-1] in identifiers)
+
+
+def list_or_empty(value: Any) -> list[Any]:
+    """Return the value if it is a list, otherwise an empty list."""
+    return value if isinstance(value, list) else []

@@ -1,0 +1,35 @@
+"""Batch tag reads through the Resource Groups Tagging API."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+
+
+def build_tag_batch(operation: str, arn: Any, field: str = "Tags") -> BatchRead:
+    """Declare a `tag:GetResources` batch that prefetches a service's list-tags call.
+
+    The API omits resources that were never tagged.
+
+    Args:
+        operation: The per-resource operation to prefetch.
+        arn: Template for the resource's ARN, as in `Call.params`.
+        field: The field in which `operation` returns tags.
+    """
+    return BatchRead(
+        "GetResources",
+        {"ResourceARNList": RESOURCE_NAMES},
+        "ResourceTagMappingList",
+        "ResourceARN",
+        name=arn,
+        max_names=100,
+        response_builders={operation: lambda item, _: {field: item["Tags"]}},
+        service="resourcegroupstaggingapi",
+        action="tag:GetResources",
+    )
+
+
+def build_arn_template(service: str, resource: str) -> str:
+    """Return an ARN with placeholders for the stack's partition, region and account."""
+    return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"

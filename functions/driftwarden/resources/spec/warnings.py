@@ -1,0 +1,89 @@
+"""Revert warnings and the predicates that trigger them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from driftwarden.core.model import ABSENT
+
+
+def always(desired: Any, live: Any) -> bool:
+    """Match every change."""
+    return True
+
+
+def decreases(desired: Any, live: Any) -> bool:
+    """Return whether the desired number is below the live one, or either is not a number."""
+    try:
+        return float(desired) < float(live)
+    except (TypeError, ValueError):
+        return True
+
+
+def becomes_empty(desired: Any, live: Any) -> bool:
+    """Return whether the desired value is missing or empty."""
+    return desired is ABSENT or desired in (None, "", [], {})
+
+
+def removes_elements(desired: Any, live: Any) -> bool:
+    """Return whether the live list has an element that the desired list lacks."""
+    kept = desired if isinstance(desired, list) else []
+    return isinstance(live, list) and any(element not in kept for element in live)
+
+
+def downgrades(desired: Any, live: Any) -> bool:
+    """Return whether the desired version is older than the live one, or either cannot be parsed."""
+    try:
+        desired_parts, live_parts = ([int(part) for part in str(side).split(".")] for side in (desired, live))
+    except ValueError:
+        return True
+    return desired_parts < live_parts[: len(desired_parts)]
+
+
+def becomes(*values: Any) -> Callable[[Any, Any], bool]:
+    """Build a predicate that matches if the desired value is one of `values`.
+
+    A change from a missing value to False does not match, because a missing flag is already off.
+    """
+    return lambda desired, live: desired in values and not (desired is False and live in (ABSENT, None))
+
+
+def differs_outside(*names: str) -> Callable[[Any, Any], bool]:
+    """Build a predicate that matches any difference except in the named fields, at any depth.
+
+    A named field that the desired value lacks still counts as a difference.
+    """
+
+    def differs(desired: Any, live: Any) -> bool:
+        if isinstance(desired, list) and isinstance(live, list) and len(desired) == len(live):
+            return any(map(differs, desired, live))
+        if not (isinstance(desired, Mapping) and isinstance(live, Mapping)):
+            return bool(desired != live)
+        return any(
+            differs(desired.get(name, ABSENT), live.get(name, ABSENT))
+            for name in desired.keys() | live.keys()
+            if name not in names or name not in desired
+        )
+
+    return differs
+
+
+@dataclass(frozen=True, slots=True)
+class RevertWarning:
+    """A consequence of a revert, or a reason to refuse it.
+
+    Attributes:
+        text: A lower-case clause, such as "messages are deleted".
+        when: Predicate of (desired, live). Missing values are ABSENT.
+        loses_data: Whether the revert destroys data. If so, an undeclared value is never removed.
+    """
+
+    text: str
+    when: Callable[[Any, Any], bool] = always
+    loses_data: bool = False
+
+    def is_triggered_by(self, desired: Any, live: Any) -> bool:
+        """Return whether the change causes the consequence, and the live value does not have it already."""
+        return self.when is always or (self.when(desired, live) and not self.when(live, live))

@@ -1,0 +1,1 @@
+"""Read live resources and compare them with the recorded state."""

@@ -1,0 +1,239 @@
+"""Parses CloudTrail records and selects the one that best explains a change.
+
+Request parameters can contain secrets, so they are compared but never stored.
+
+Sources: CloudTrail User Guide, "CloudTrail userIdentity element" and "CloudTrail record contents".
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Literal, TypeAlias
+
+from driftwarden.core.model import Change
+
+Certainty: TypeAlias = Literal["exact", "operation", "resource only"]
+
+CERTAINTIES: Final[tuple[Certainty, ...]] = ("exact", "operation", "resource only")
+_MAX_DEPTH: Final = 20
+_USER_AGENT_TOOLS: Final = (
+    ("console.", "console"),
+    ("AWS Internal", "console"),
+    ("signin.amazonaws.com", "console"),
+    ("cloudformation.amazonaws.com", "CloudFormation"),
+    ("aws-cli/", "AWS CLI"),
+    ("Terraform", "Terraform"),
+    ("OpenTofu", "OpenTofu"),
+    ("Pulumi", "Pulumi"),
+    ("aws-cdk", "AWS CDK"),
+    ("Boto3", "SDK for Python"),
+    ("Botocore", "SDK for Python"),
+    ("aws-sdk-", "an AWS SDK"),
+)
+# Event sources that are not the service's name in lower case.
+_EVENT_SOURCES: Final = {
+    "CertificateManager": "acm",
+    "CloudWatch": "monitoring",
+    "Cognito": "cognito-idp",
+    "ApiGatewayV2": "apigateway",
+    "DocDB": "rds",
+    "Neptune": "rds",
+    "EFS": "elasticfilesystem",
+    "ElasticLoadBalancingV2": "elasticloadbalancing",
+    "KinesisFirehose": "firehose",
+    "StepFunctions": "states",
+    "ApplicationAutoScaling": "application-autoscaling",
+}
+_GLOBAL_SERVICES: Final = frozenset({"IAM", "CloudFront", "Route53", "Budgets"})
+_IDENTITY_LABELS: Final = {
+    "Root": ("the account's root user", ""),
+    "AWSService": ("AWS service", "invokedBy"),
+    "AWSAccount": ("account", "accountId"),
+}
+_DELETE_VERBS: Final = ("Delete", "Terminate", "Remove", "Schedule")
+GLOBAL_REGION: Final = "us-east-1"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WriteEvent:
+    """The reportable fields of a CloudTrail write event. `person` is the most specific identity in it."""
+
+    event_id: str
+    time: str
+    name: str
+    source: str
+    region: str
+    person: str
+    role: str
+    tool: str
+
+    @property
+    def url(self) -> str:
+        """The event's URL in the CloudTrail console."""
+        return (
+            f"https://console.aws.amazon.com/cloudtrailv2/home?region={self.region}#/events/{self.event_id}"
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Attribution:
+    """The CloudTrail event that most likely caused a change.
+
+    `certainty` is `exact` if the event sets the property to its live value, `operation` if it sets the
+    property to any value, and `resource only` for any other write to the resource.
+    """
+
+    event: WriteEvent
+    certainty: Certainty
+
+
+def get_event_source(resource_type: str) -> str:
+    """Return the CloudTrail `eventSource` of a resource type, such as `sqs.amazonaws.com`."""
+    service = _get_service(resource_type)
+    return f"{_EVENT_SOURCES.get(service, service.lower())}.amazonaws.com"
+
+
+def get_event_region(resource_type: str, region: str) -> str:
+    """Return the region in which CloudTrail logs a resource type's events."""
+    return GLOBAL_REGION if _get_service(resource_type) in _GLOBAL_SERVICES else region
+
+
+def _get_service(resource_type: str) -> str:
+    return resource_type.removeprefix("AWS::").partition("::")[0]
+
+
+def get_resource_names(physical_id: str) -> tuple[str, ...]:
+    """Return the names that events may use: the physical id and, for an ARN or URL, its last segment."""
+    if physical_id.startswith(("arn:", "https://")):
+        return (physical_id, re.split(r"[:/]", physical_id)[-1])
+    return (physical_id,)
+
+
+def find_attribution(
+    records: list[Mapping[str, Any]], changes: tuple[Change, ...], physical_id: str, resource_type: str
+) -> Attribution | None:
+    """Select the most certain event that explains the changes, preferring the newest.
+
+    Args:
+        records: Full CloudTrail records in any order. Only successful writes that name the resource count.
+        changes: The changes to explain; empty for a deleted resource.
+        physical_id: Physical id of the resource.
+        resource_type: CloudFormation type name.
+
+    Returns:
+        The attribution, or None if no record matches.
+    """
+    source, ids = get_event_source(resource_type), frozenset(get_resource_names(physical_id))
+    candidates = [
+        Attribution(event=parse_write_event(record), certainty=_rate_certainty(record, changes))
+        for record in records
+        if _is_write_to_service(record, source) and ids & set(walk_strings(get_resource_references(record)))
+    ]
+    newest_first = sorted(candidates, key=lambda candidate: candidate.event.time, reverse=True)
+    return min(newest_first, key=lambda candidate: CERTAINTIES.index(candidate.certainty), default=None)
+
+
+def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
+    """Extract the reportable fields from a CloudTrail record."""
+    identity = _as_mapping(record.get("userIdentity"))
+    return WriteEvent(
+        event_id=_as_string(record.get("eventID")),
+        time=_as_string(record.get("eventTime")),
+        name=_as_string(record.get("eventName")),
+        source=_as_string(record.get("eventSource")),
+        region=_as_string(record.get("awsRegion")),
+        person=_describe_principal(identity),
+        role=_as_string(
+            _as_mapping(_as_mapping(identity.get("sessionContext")).get("sessionIssuer")).get("userName")
+        ),
+        tool=_detect_tool(record),
+    )
+
+
+def is_successful_write(record: Mapping[str, Any]) -> bool:
+    """Return whether the record is a successful write. `readOnly` can be a boolean or a string."""
+    return str(record.get("readOnly")).lower() != "true" and not record.get("errorCode")
+
+
+def _is_write_to_service(record: Mapping[str, Any], source: str) -> bool:
+    return is_successful_write(record) and record.get("eventSource") == source
+
+
+def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
+    """Return the fields of a CloudTrail record that can name resources."""
+    return [record.get("requestParameters"), record.get("resources")]
+
+
+def _rate_certainty(record: Mapping[str, Any], changes: tuple[Change, ...]) -> Certainty:
+    if not changes:
+        return (
+            "operation" if _as_string(record.get("eventName")).startswith(_DELETE_VERBS) else "resource only"
+        )
+    fields = dict(_walk_fields(record.get("requestParameters")))
+    best = len(CERTAINTIES) - 1
+    for change in changes:
+        words = [step.lower() for step in change.path if isinstance(step, str)]
+        for word in {*words[:1], *words[-1:]}:
+            if word in fields:
+                same = str(fields[word]).lower() == str(change.aws).lower()
+                best = min(best, 0 if same else 1)
+    return CERTAINTIES[best]
+
+
+def _walk_fields(value: Any, depth: int = 0) -> Iterator[tuple[str, Any]]:
+    """Yield `(lowercase name, value)` pairs, children first so that their parent wins in a dict."""
+    if depth > _MAX_DEPTH:
+        return
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from _walk_fields(item, depth + 1)
+            yield str(key).lower(), item
+    elif isinstance(value, list):
+        for item in value:
+            yield from _walk_fields(item, depth + 1)
+
+
+def walk_strings(value: Any, depth: int = 0) -> Iterator[str]:
+    """Yield every string in a JSON value, excluding object keys."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list) and depth <= _MAX_DEPTH:
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from walk_strings(item, depth + 1)
+
+
+def _describe_principal(identity: Mapping[str, Any]) -> str:
+    session = _as_mapping(identity.get("sessionContext"))
+    if source_identity := _as_string(session.get("sourceIdentity")):
+        return source_identity
+    if user := _as_string(_as_mapping(identity.get("onBehalfOf")).get("userId")):
+        return f"Identity Center user {user}"
+    kind, arn = _as_string(identity.get("type")), _as_string(identity.get("arn"))
+    if kind == "AssumedRole":
+        # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
+        return arn.rsplit("/", 1)[-1]
+    if kind in _IDENTITY_LABELS:
+        word, field_name = _IDENTITY_LABELS[kind]
+        return f"{word} {_as_string(identity.get(field_name))}".rstrip()
+    provider = _as_string(_as_mapping(session.get("webIdFederationData")).get("federatedProvider"))
+    name = _as_string(identity.get("userName")) or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
+    return f"{name} ({provider})" if provider else name
+
+
+def _detect_tool(record: Mapping[str, Any]) -> str:
+    if str(record.get("sessionCredentialFromConsole")).lower() == "true":
+        return "console"
+    agent = _as_string(record.get("userAgent"))
+    return next(
+        (tool for word, tool in _USER_AGENT_TOOLS if word in agent), "another tool" if agent else "unknown"
+    )
+
+
+def _as_mapping(value: Any) -> Mapping[str, Any]:
+    return value if isinstance(value, Mapping) else {}
+
+
+def _as_string(value: Any) -> str:
+    return value if isinstance(value, str) else ""

@@ -1,0 +1,85 @@
+"""Matches a CloudTrail event to the resources that it modified.
+
+Only the event time and whether a deployment principal made the call are retained.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from driftwarden.scan.attribution.events import get_resource_references, is_successful_write
+from driftwarden.scan.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, order=True)
+class ResourceWrite:
+    """A write to a resource at time `at` (ISO 8601). `deployer` is true for a deployment principal."""
+
+    logical_id: str
+    at: str
+    deployer: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KnownPrincipals:
+    """ARN patterns of deployment principals, and the ARNs of Driftwarden's revert roles."""
+
+    deployers: Sequence[str] = ()
+    revert_roles: frozenset[str] = frozenset()
+
+
+def match_writes(
+    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], principals: KnownPrincipals
+) -> list[tuple[ResourceIndex, ResourceWrite]]:
+    """Find the indexed resources that a CloudTrail record may have modified.
+
+    Matching is by name. A false match only causes an extra scan.
+
+    Returns:
+        An `(index, write)` pair per resource; none for reads, failed calls and Driftwarden's own reverts.
+    """
+    if not is_successful_write(record) or _get_issuer_arn(record) in principals.revert_roles:
+        return []
+    names, origin = (
+        hash_mentioned_identifiers(get_resource_references(record)),
+        (record.get("eventSource"), record.get("awsRegion")),
+    )
+    by_deployer = _matches_principal(record, principals.deployers)
+    at = _get_event_time(record)
+    return [
+        (stack, ResourceWrite(logical_id=resource.logical_id, at=at, deployer=by_deployer))
+        for stack in stacks
+        if at and record.get("recipientAccountId") == stack.account
+        for resource in stack.resources
+        if (resource.source, resource.region) == origin
+        and any(names.issuperset(name) for name in resource.names)
+    ]
+
+
+def _get_event_time(record: Mapping[str, Any]) -> str:
+    """Return `eventTime`, or an empty string unless it is a valid timestamp with a time zone."""
+    text = _get_string(record, "eventTime")
+    try:
+        return text if datetime.fromisoformat(text).tzinfo else ""
+    except ValueError:
+        return ""
+
+
+def _get_issuer_arn(record: Mapping[str, Any]) -> str:
+    return _get_string(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
+
+
+def _matches_principal(record: Mapping[str, Any], patterns: Sequence[str]) -> bool:
+    arns = (_get_string(record, "userIdentity", "arn"), _get_issuer_arn(record))
+    return any(arn and fnmatch.fnmatchcase(arn, pattern) for arn in arns for pattern in patterns)
+
+
+def _get_string(record: Mapping[str, Any], *steps: str) -> str:
+    value: Any = record
+    for step in steps:
+        value = value.get(step) if isinstance(value, Mapping) else None
+    return value if isinstance(value, str) else ""

@@ -1,0 +1,44 @@
+"""Postpones scan requests through the change event queue."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any, Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import PublishError
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+
+POSTPONE_DELAY: Final = timedelta(minutes=5)
+"""Must not exceed the maximum SQS delay of 15 minutes."""
+POSTPONED_KEY: Final = "postponed"
+"""The message field that contains the postponed scan request."""
+
+
+def postpone_scan(clients: Clients, queue: str, request: Mapping[str, Any]) -> None:
+    """Enqueue a scan request to run after `POSTPONE_DELAY`.
+
+    Args:
+        clients: Clients for the queue's account and region.
+        queue: Name of the SQS queue.
+        request: A serialized `ScanEvent`.
+
+    Raises:
+        PublishError: sqs:GetQueueUrl or sqs:SendMessage failed.
+    """
+    sqs = clients.retrying_client("sqs")
+    try:
+        sqs.send_message(
+            QueueUrl=sqs.get_queue_url(QueueName=queue)["QueueUrl"],
+            MessageBody=json.dumps({POSTPONED_KEY: dict(request)}),
+            DelaySeconds=int(POSTPONE_DELAY.total_seconds()),
+        )
+    except AWS_ERRORS as error:
+        raise PublishError(
+            f"SendMessage to the queue {queue} failed ({format_aws_error(error)}), "
+            f"so the change waits for the "
+            "next scheduled scan. Check that the queue exists, and that the role may use it and its KMS key."
+        ) from error

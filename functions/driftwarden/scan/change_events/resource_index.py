@@ -1,0 +1,157 @@
+"""An index of the identifiers that CloudTrail events may use for a stack's resources.
+
+Identifiers are hashed so that physical ids never leave the scanner.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final, Literal
+
+from pydantic import Field
+
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.json_model import LenientModel
+from driftwarden.core.model import ResourceState, StackId, StackState
+from driftwarden.resources.skipped import should_read
+from driftwarden.scan.attribution.events import (
+    get_event_region,
+    get_event_source,
+    get_resource_names,
+    walk_strings,
+)
+
+_HASH_LENGTH: Final = 16
+_MAX_NAME_LENGTH: Final = 2048
+"""Maximum length of an ARN. Longer strings cannot be identifiers."""
+_SEPARATORS: Final = re.compile(r"[:/]")
+
+HashedName = frozenset[str]
+"""Hashes that must all occur in an event for it to match."""
+
+
+class IndexedResource(LenientModel):
+    """A resource's event source, event region and alternative names, each a list of hashed parts."""
+
+    logical_id: str
+    source: str
+    region: str
+    names: list[list[str]]
+
+
+class ResourceIndex(LenientModel):
+    """The hashed resource identifiers of a stack, and the ARN of its scanner function."""
+
+    schema_version: Literal[1] = 1
+    stack: str
+    region: str
+    account: str
+    scanner: str
+    resources: list[IndexedResource] = Field(default=[])
+
+    @property
+    def stack_id(self) -> StackId:
+        """The account, region and name of the indexed stack."""
+        return StackId(account=self.account, region=self.region, name=self.stack)
+
+    def to_json_bytes(self) -> bytes:
+        """Serialize to compact UTF-8 JSON."""
+        return dumps(self.model_dump(by_alias=True, mode="json"))
+
+
+def build_resource_index(state: StackState, *, account: str, scanner: str) -> ResourceIndex:
+    """Index the scannable resources of a stack.
+
+    Args:
+        state: The stack's recorded state.
+        account: Id of the stack's AWS account.
+        scanner: ARN of the Lambda function to invoke when an event matches.
+    """
+    records = [record for record in state.records.values() if _is_scannable(record)]
+    own_names = {record.logical_id: frozenset(_hash_own_names(record)) for record in records}
+    by_identifier = _index_by_identifier(records)
+    return ResourceIndex(
+        stack=state.ref.name,
+        region=state.ref.region,
+        account=account,
+        scanner=scanner,
+        resources=[
+            IndexedResource(
+                logical_id=record.logical_id,
+                source=get_event_source(record.resource_type),
+                region=get_event_region(record.resource_type, state.ref.region),
+                names=sorted(
+                    map(
+                        sorted,
+                        own_names[record.logical_id].union(
+                            *_iter_parent_names(record, by_identifier, own_names)
+                        ),
+                    )
+                ),
+            )
+            for record in records
+        ],
+    )
+
+
+def hash_identifier(text: str) -> str:
+    """Return the truncated SHA-256 hash that represents an identifier in the index."""
+    return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:_HASH_LENGTH]
+
+
+def hash_mentioned_identifiers(value: object) -> frozenset[str]:
+    """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
+    short = [text for text in walk_strings(value) if len(text) <= _MAX_NAME_LENGTH]
+    return frozenset(
+        hash_identifier(part) for text in short for part in (text, *_SEPARATORS.split(text)) if part
+    )
+
+
+def _is_scannable(record: ResourceState) -> bool:
+    return bool(record.physical_id) and should_read(record.resource_type)
+
+
+def _hash_own_names(record: ResourceState) -> Iterator[HashedName]:
+    """Hash the physical id, its composite parts and the ARNs. Other attributes may be secret."""
+    parts = record.physical_id.split("|")
+    if len(parts) > 1:
+        yield frozenset(hash_identifier(part) for part in parts if part)
+    for text in _iter_identifiers(record):
+        yield frozenset({hash_identifier(text)})
+
+
+def _iter_identifiers(record: ResourceState) -> Iterator[str]:
+    yield from get_resource_names(record.physical_id)
+    for value in record.attributes.values():
+        if isinstance(value, str) and value.startswith("arn:"):
+            yield value
+
+
+def _index_by_identifier(records: list[ResourceState]) -> Mapping[tuple[str, str], str]:
+    """Map each `(event source, identifier)` to a logical id."""
+    return {
+        (get_event_source(record.resource_type), text): record.logical_id
+        for record in records
+        for text in _iter_identifiers(record)
+    }
+
+
+def _iter_parent_names(
+    record: ResourceState,
+    by_identifier: Mapping[tuple[str, str], str],
+    own_names: Mapping[str, frozenset[HashedName]],
+) -> Iterator[frozenset[HashedName]]:
+    """Yield the names of parent resources; for example, a write to a queue can change its policy.
+
+    A parent is a resource of the same service that the properties refer to. A composite id already includes
+    its parent.
+    """
+    if "|" in record.physical_id:
+        return
+    source = get_event_source(record.resource_type)
+    parent_ids = {by_identifier.get((source, text)) for text in walk_strings(record.properties)}
+    for logical_id in parent_ids - {None, record.logical_id}:
+        if logical_id is not None:
+            yield own_names[logical_id]

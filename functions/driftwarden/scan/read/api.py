@@ -1,0 +1,155 @@
+"""Entry points for reading one resource, with its native reader or Cloud Control."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import ReadError, log_internal_error
+from driftwarden.core.model import (
+    UNKNOWN,
+    DeletedResource,
+    LiveResource,
+    Properties,
+    ReadFailure,
+    ReadResult,
+    ResourceState,
+    UnsupportedResource,
+)
+from driftwarden.resources.cloud_control import SERVICE
+from driftwarden.resources.registry import select_reader
+from driftwarden.scan.read.cloud_control import read_with_cloud_control
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.engine import read_declared_type
+from driftwarden.scan.read.quotas import RateLimiter
+
+log = logging.getLogger(__name__)
+
+
+def read_resource(
+    record: ResourceState,
+    access: ReadAccess,
+    siblings: Mapping[str, ResourceState],
+    resolved_properties: Properties | None = None,
+) -> ReadResult:
+    """Read a resource from AWS. Shorthand for `run_read(create_read_context(...))`."""
+    return run_read(create_read_context(record, access, siblings, resolved_properties))
+
+
+def create_read_context(
+    record: ResourceState,
+    access: ReadAccess,
+    siblings: Mapping[str, ResourceState],
+    resolved_properties: Properties | None = None,
+) -> ReadContext:
+    """Prepare to read a resource, without calling AWS.
+
+    Args:
+        record: The resource's state.
+        access: Clients and rate limiter for the stack's region.
+        siblings: The stack's resources by logical id.
+        resolved_properties: Template properties with dynamic references resolved, used to build requests.
+            Defaults to the recorded properties.
+    """
+    return ReadContext(select_reader(record), record, access, siblings, resolved_properties)
+
+
+def run_read(context: ReadContext) -> ReadResult:
+    """Read the resource and store the responses in `context`.
+
+    Returns:
+        The live properties, or why there are none. AWS errors are returned as ReadFailure, not raised.
+    """
+    record = context.record
+    if not record.physical_id:
+        return ReadFailure(
+            reason=f"the state records no physical id for {record.logical_id}; deploy the stack again"
+        )
+    try:
+        return (
+            read_with_cloud_control(context)
+            if context.spec.service == SERVICE
+            else read_declared_type(context)
+        )
+    except (AttributeError, LookupError, TypeError, ValueError) as error:
+        detail = log_internal_error(
+            log, f"reading {record.logical_id} ({record.resource_type}) failed", error
+        )
+        return ReadFailure(
+            reason=f"the reader of {record.resource_type} could not process a response "
+            f"({detail}; "
+            f"it called {', '.join(dict.fromkeys(context.called_operations)) or 'nothing'}). "
+            "Run the scan again, and report a bug if this persists.",
+            operation=context.called_operations[-1] if context.called_operations else "",
+            code="UnexpectedAnswer",
+        )
+
+
+def read_back(
+    resource_type: str,
+    physical_id: str,
+    properties: Mapping[str, Any],
+    *,
+    logical_id: str,
+    region: str,
+    siblings: Mapping[str, Mapping[str, Any]],
+) -> dict[str, Any] | None:
+    """Read the live CloudFormation properties of one resource.
+
+    Args:
+        resource_type: CloudFormation type, such as `AWS::SQS::Queue`.
+        physical_id: Physical id recorded by cdkd.
+        properties: Template properties.
+        logical_id: Logical id in the stack.
+        region: Region of the resource.
+        siblings: The stack's other resources by logical id, each with `resourceType`, `physicalId`,
+            `properties` and `attributes`.
+
+    Returns:
+        Properties in the shape of `observedProperties`, or None if AWS returns no such resource or it is
+        unsupported.
+
+    Raises:
+        ReadError: The read failed.
+    """
+    record = ResourceState(
+        logical_id=logical_id,
+        resource_type=resource_type,
+        physical_id=physical_id,
+        properties=properties,
+        observed={},
+    )
+    result = read_resource(
+        record, _get_default_access(region), {k: _parse_sibling(k, v) for k, v in siblings.items()}
+    )
+    match result:
+        case LiveResource(live):
+            return {name: _drop_unknown(value) for name, value in live.items() if value is not UNKNOWN}
+        case DeletedResource() | UnsupportedResource() | ReadFailure(empty_response=True):
+            return None
+        case ReadFailure():
+            raise ReadError(result.reason, operation=result.operation, code=result.code, action=result.action)
+
+
+def _drop_unknown(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {name: _drop_unknown(inner) for name, inner in value.items() if inner is not UNKNOWN}
+    return [_drop_unknown(inner) for inner in value] if isinstance(value, list) else value
+
+
+def _parse_sibling(logical_id: str, row: Mapping[str, Any]) -> ResourceState:
+    return ResourceState(
+        logical_id=logical_id,
+        resource_type=row.get("resourceType", ""),
+        physical_id=row.get("physicalId", ""),
+        properties=row.get("properties") or {},
+        attributes=row.get("attributes") or {},
+    )
+
+
+@cache
+def _get_default_access(region: str) -> ReadAccess:
+    return ReadAccess(region=region, clients=Clients(region=region), rate_limiter=RateLimiter())

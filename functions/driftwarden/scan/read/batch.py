@@ -1,0 +1,157 @@
+"""Prefetch responses for many resources with the batch calls that their types declare.
+
+A denied or malformed batch falls back to individual reads, as does any difference (see PrefetchCache).
+"""
+
+from __future__ import annotations
+
+import logging
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final, TypeAlias
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
+
+log = logging.getLogger(__name__)
+
+_MIN_BATCH_SIZE: Final = 2
+"""A batch for one resource saves no calls."""
+
+_CALLS_PER_PAGE: Final = 4
+"""An unfiltered listing can be long, so read one page per this many calls that it could save."""
+
+BatchTargets: TypeAlias = dict[str, list[tuple[BatchRead, PrefetchedResponses]]]
+"""The caches to fill, keyed by the resource name used in the batch response."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class BatchRequest:
+    """A batch request and the caches it fills. `params` still contains the NAMES placeholder."""
+
+    service: str
+    batch: BatchRead
+    params: Mapping[str, Any]
+    access: ReadAccess
+    targets: BatchTargets
+
+    @property
+    def caches(self) -> Iterator[PrefetchedResponses]:
+        """The per-resource caches that this request fills."""
+        return (prefetched for targets in self.targets.values() for _, prefetched in targets)
+
+    def run(self) -> None:
+        """Send the request and fill the caches. Errors are logged and leave the rest unfilled."""
+        remaining = dict(self.targets)
+        try:
+            for number, page in enumerate(self._fetch_pages(), 1):
+                for name, item in self._iter_items(page):
+                    for batch, prefetched in remaining.pop(name, ()):
+                        prefetched.update(_build_responders(batch, item, prefetched))
+                if not remaining or number == self._max_pages:
+                    break
+        except (BotoCoreError, ClientError, AttributeError, LookupError, TypeError, ValueError) as error:
+            log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
+
+    def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
+        operation, region = self.batch.operation, self.access.region
+        params = _insert_names(list(self.targets), self.params)
+        if self.batch.paginate:
+            return self.access.paginate(self.service, operation, params, region)
+        return iter([self.access.request(self.service, operation, params, region)])
+
+    def _iter_items(self, page: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+        if not self.batch.items_path:
+            yield from ((name, page) for name in self.targets)
+            return
+        name_source = self.batch.item_name
+        for item in get_path(page, self.batch.items_path):
+            yield (name_source(item) if callable(name_source) else get_path(item, name_source)), item
+
+    @property
+    def _max_pages(self) -> int:
+        """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
+        saved = sum(len(prefetched) for prefetched in self.targets.values())
+        return 0 if self.batch.max_names else max(1, saved // _CALLS_PER_PAGE)
+
+
+def plan_batch_requests(
+    contexts: Iterable[tuple[ReadContext, PrefetchedResponses]],
+) -> Iterator[BatchRequest]:
+    """Group reads, each paired with its cache, into batch requests."""
+    requests: dict[str, BatchRequest] = {}
+    for context, prefetched in contexts:
+        for batch in context.spec.batches:
+            params, name = context.fill(batch.params), context.fill(batch.name)
+            if ABSENT in (params, name):
+                continue
+            service = batch.service or context.spec.service
+            request = repr((service, batch.operation, params, batch.items_path, context.region))
+            batch_request = requests.get(request)
+            if batch_request is None:
+                batch_request = requests[request] = BatchRequest(
+                    service=service,
+                    batch=batch,
+                    params=params,
+                    access=context.access,
+                    targets=defaultdict(list),
+                )
+            batch_request.targets[str(name)].append((batch, prefetched))
+    for batch_request in requests.values():
+        if sum(map(len, batch_request.targets.values())) >= _MIN_BATCH_SIZE:
+            yield from _split(batch_request)
+
+
+def _split(request: BatchRequest) -> Iterator[BatchRequest]:
+    """Split a request to fit the operation's limit on names."""
+    names = list(request.targets)
+    size = request.batch.max_names or len(names)
+    for start in range(0, len(names), size):
+        yield BatchRequest(
+            service=request.service,
+            batch=request.batch,
+            params=request.params,
+            access=request.access,
+            targets={name: request.targets[name] for name in names[start : start + size]},
+        )
+
+
+def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> PrefetchedResponses:
+    if not batch.response_builders:
+        return {batch.operation: lambda _: {batch.items_path: [item]} if batch.items_path else item}
+
+    def respond(build_response: Callable[[Any, Mapping[str, Any]], Any], request: Mapping[str, Any]) -> Any:
+        joined = _join_item(batch, item, prefetched)
+        return joined if joined is ABSENT else build_response(joined, request)
+
+    # Keep the raw item for batches that join with this one.
+    responders = {
+        operation: partial(respond, build_response)
+        for operation, build_response in batch.response_builders.items()
+    }
+    return {batch.operation: lambda _: item, **responders}
+
+
+def _join_item(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> Any:
+    """Merge in fields from joined batches; return ABSENT if one of them lacks the item."""
+    for operation, fields in batch.joined_fields.items():
+        if operation not in prefetched:
+            return ABSENT
+        other = prefetched[operation]({})
+        item = {**item, **{name: other[name] for name in fields if name in other}}
+    return item
+
+
+def _insert_names(names: list[str], template: Any) -> Any:
+    if template is RESOURCE_NAMES:
+        return names
+    if isinstance(template, Mapping):
+        return {key: _insert_names(names, value) for key, value in template.items()}
+    return [_insert_names(names, value) for value in template] if isinstance(template, list) else template

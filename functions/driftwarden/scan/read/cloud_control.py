@@ -1,0 +1,41 @@
+"""Read resources with the Cloud Control API."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.resources.skipped import RUNTIME_STATE_TYPES
+from driftwarden.scan.read.context import ReadContext
+from driftwarden.scan.read.engine import read_declared_type
+
+_NO_READ_HANDLER_CODES: Final = frozenset(
+    {"TypeNotFoundException", "UnsupportedActionException", "UnsupportedOperation"}
+)
+
+_INVALID_IDENTIFIER_CODE: Final = "ValidationException"
+
+
+def read_with_cloud_control(context: ReadContext) -> ReadResult:
+    """Read a resource with Cloud Control GetResource.
+
+    "Not found" means deleted only if Cloud Control also provisioned the resource. Otherwise the physical id
+    may not be a Cloud Control identifier.
+    """
+    resource_type, is_cc_api = context.record.resource_type, context.record.provisioned_by == "cc-api"
+    if resource_type in RUNTIME_STATE_TYPES:
+        return UnsupportedResource(
+            f"Cloud Control returns {resource_type} in a different shape than the template"
+        )
+    result = read_declared_type(context)
+    if not is_cc_api and (result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)):
+        return UnsupportedResource(
+            f"Cloud Control found no {resource_type}; the recorded id may not be a Cloud Control identifier"
+        )
+    if _failed_with(result, *_NO_READ_HANDLER_CODES):
+        return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")
+    return result
+
+
+def _failed_with(result: ReadResult, *codes: str) -> bool:
+    return isinstance(result, ReadFailure) and result.code in codes

@@ -1,0 +1,318 @@
+"""The state of one resource read, and rate-limited access to AWS."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from botocore import xform_name
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+from botocore.paginate import Paginator
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import (
+    ACCESS_DENIED_CODES,
+    THROTTLING_CODES,
+    UNKNOWN_OPERATION_CODES,
+    get_error_code,
+    get_error_message,
+)
+from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.partition import get_partition
+from driftwarden.resources.spec.responses import (
+    InconsistentNotFoundError,
+    PhysicalId,
+    ResourceDeletedError,
+    get_path,
+)
+from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.scan.read.prefetch_cache import PrefetchCache
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.read.scheduler import ReadScheduler
+
+_PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
+
+
+_THROTTLE_RETRIES: Final = 6
+"""Retries at a reduced rate after botocore gives up on a throttled call."""
+
+ALL_LISTS: Final = "*"
+"""Value of `pages_of` that merges every top-level list across pages."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReadAccess:
+    """Sends rate-limited read requests for one stack.
+
+    `unsupported_operations` caches each (service, operation, region) that the endpoint rejected as unknown.
+    """
+
+    region: str
+    clients: Clients
+    rate_limiter: RateLimiter
+    scheduler: ReadScheduler = field(default_factory=ReadScheduler)
+    unsupported_operations: set[tuple[str, str, str]] = field(default_factory=set)
+
+    def wait_for_quota(self, service: str, operation: str, region: str) -> None:
+        """Block until the quota allows another request."""
+        throttled = self.clients.get_throttle_count(service, operation, region)
+        self.rate_limiter.wait(service, operation, region, throttled, sleep=self.scheduler.sleep)
+
+    def request(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
+        """Send one request and return the parsed response. botocore errors propagate."""
+        self.wait_for_quota(service, operation, region)
+        return getattr(self.clients.retrying_client(service, region), xform_name(operation))(**params)
+
+    def paginate(
+        self,
+        service: str,
+        operation: str,
+        params: Mapping[str, Any],
+        region: str,
+        tokens: tuple[str, str] | None = None,
+    ) -> Iterator[Mapping[str, Any]]:
+        """Yield response pages lazily. botocore errors propagate.
+
+        `tokens` names the request and response token fields of an operation that has no botocore paginator.
+        """
+        if tokens:
+            paginator = _create_paginator(self.clients.retrying_client(service, region), operation, *tokens)
+        else:
+            paginator = self.clients.get_paginator(service, xform_name(operation), region)
+        self.wait_for_quota(service, operation, region)
+        for number, page in enumerate(paginator.paginate(**params)):
+            if number:
+                # Whether another page exists is only known after fetching it, so charge the quota afterwards.
+                self.wait_for_quota(service, operation, region)
+            yield page
+
+
+class ReadContext:
+    """The state of one resource read.
+
+    Attributes:
+        responses: The main call's result under `main`, and each sub-call's under its `result_key`.
+        called_operations: Every operation called so far, as `service:Operation`.
+        prefetch_cache: Responses from batch calls, if any.
+    """
+
+    def __init__(
+        self,
+        spec: ResourceType,
+        record: ResourceState,
+        access: ReadAccess,
+        siblings: Mapping[str, ResourceState],
+        resolved_properties: Properties | None = None,
+    ) -> None:
+        self.spec = spec
+        self.record = record
+        self.siblings = siblings
+        self.region = access.region
+        self.id = record.physical_id
+        self.parts = record.physical_id.split("|")
+        self.properties = record.properties if resolved_properties is None else resolved_properties
+        self.responses: dict[str, Any] = {}
+        self.called_operations: list[str] = []
+        self.prefetch_cache: PrefetchCache | None = None
+        self.access = access
+        self._main_operation = next((c.operation for c in (*spec.calls, *spec.extra_read_calls)), "")
+        self._declared_calls = {
+            c.operation: c for c in (*spec.calls, *spec.extra_read_calls, *spec.update_read_calls)
+        }
+
+    @property
+    def account(self) -> str:
+        """The caller's account id."""
+        return self.access.clients.account_id
+
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path, or `default`.
+
+        A path starts with `id`, `props`, `region`, `partition`, `account` or a result key. Any other path is
+        relative to the main response.
+        """
+        head, _, rest = path.partition(".")
+        value = self._resolve_root(head)
+        if value is ABSENT and head not in self.responses:
+            value, rest = self.responses.get("main", ABSENT), path
+        found = get_path(value, rest)
+        return default if found is ABSENT else found
+
+    def _resolve_root(self, head: str) -> Any:
+        if head == "id":
+            return PhysicalId(self.id, self.parts)
+        if head == "props":
+            return self.properties
+        if head == "region":
+            return self.region
+        if head == "partition":
+            return get_partition(self.region)
+        if head == "account":
+            return self.account
+        return self.responses.get(head, ABSENT)
+
+    def fill(self, template: Any) -> Any:
+        """Expand `{path}` placeholders and callables in a request; return ABSENT if any has no value."""
+        if callable(template):
+            return template(self)
+        if isinstance(template, Mapping):
+            return _propagate_absent({k: self.fill(v) for k, v in template.items()})
+        if isinstance(template, list | tuple):
+            return _propagate_absent([self.fill(v) for v in template])
+        return self._fill_text(template) if isinstance(template, str) else template
+
+    def _fill_text(self, template: str) -> Any:
+        full_match = _PLACEHOLDER.fullmatch(template)
+        if full_match:
+            return _unwrap_id(self.get(full_match.group(1)))
+        values = [_unwrap_id(self.get(m.group(1))) for m in _PLACEHOLDER.finditer(template)]
+        if ABSENT in values:
+            return ABSENT
+        return _PLACEHOLDER.sub(lambda _: str(values.pop(0)), template)
+
+    def call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        not_configured_codes: tuple[str, ...] = (),
+        paginate_path: str = "",
+        region: str = "",
+    ) -> Any:
+        """Call an operation that the resource type declares.
+
+        A not-found error from the main call ends the read and marks the resource as deleted.
+
+        Args:
+            operation: API name, such as `GetQueueAttributes`.
+            params: Request parameters.
+            absent: Error codes that mean "not configured".
+            pages_of: Path of the list to merge across all pages, or ALL_LISTS.
+            region: Overrides the stack's region.
+
+        Returns:
+            The parsed response, the merged list (a dict of lists for ALL_LISTS), or ABSENT for a code in
+            `absent`.
+
+        Raises:
+            ReadError: The call failed for any other reason.
+        """
+        if self.prefetch_cache is None:
+            return self._call(operation, params, not_configured_codes, paginate_path, region)
+        prefetched = None if region else self.prefetch_cache.get_prefetched(operation, params)
+        if prefetched is not None:
+            return _merge_pages(iter([prefetched]), paginate_path) if paginate_path else prefetched
+        request = (operation, params, region)
+        cached = self.prefetch_cache.get_direct(request)
+        if cached:
+            return cached[0]
+        response = self._call(operation, params, not_configured_codes, paginate_path, region)
+        self.prefetch_cache.put_direct(request, response)
+        return response
+
+    def _call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        absent: tuple[str, ...],
+        pages_of: str,
+        region: str,
+    ) -> Any:
+        declared = self._declared_calls[operation]
+        service = declared.service or self.spec.service
+        call_region = region or self.region
+        if absent and (service, operation, call_region) in self.access.unsupported_operations:
+            return ABSENT
+        self.called_operations.append(f"{service}:{operation}")
+        for retries_left in range(_THROTTLE_RETRIES, -1, -1):
+            try:
+                return self._send(service, declared, params, pages_of, call_region)
+            except ClientError as error:
+                code = get_error_code(error)
+                if _matches_code(error, code, absent):
+                    if _matches_code(error, code, UNKNOWN_OPERATION_CODES):
+                        self.access.unsupported_operations.add((service, operation, call_region))
+                    return ABSENT
+                if declared.detects_deletion and _matches_code(error, code, self.spec.not_found_codes):
+                    if operation != self._main_operation:
+                        raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
+                    raise ResourceDeletedError from error
+                if code not in THROTTLING_CODES or not retries_left:
+                    raise _wrap_client_error(error, service, declared, code) from error
+            except BotoCoreError as error:
+                raise _wrap_botocore_error(error, f"{service}:{operation}", self.record) from error
+        raise AssertionError("unreachable: the last attempt returns or raises")
+
+    def _send(
+        self, service: str, declared: Call, params: Mapping[str, Any], pages_of: str, region: str
+    ) -> Any:
+        if not pages_of:
+            return self.access.request(service, declared.operation, params, region)
+        tokens = declared.paginate if isinstance(declared.paginate, tuple) else None
+        joined = _merge_pages(
+            self.access.paginate(service, declared.operation, params, region, tokens), pages_of
+        )
+        return declared.default if joined is ABSENT else joined
+
+
+def _create_paginator(client: Any, operation: str, request_token: str, response_token: str) -> Paginator:
+    model = client.meta.service_model.operation_model(operation)
+    config = {"input_token": request_token, "output_token": response_token, "result_key": response_token}
+    return Paginator(getattr(client, xform_name(operation)), config, model)
+
+
+def _merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
+    if list_path != ALL_LISTS:
+        found = [part for page in pages if (part := get_path(page, list_path)) is not ABSENT]
+        return [item for part in found for item in part] if found else ABSENT
+    lists: dict[str, list[Any]] = {}
+    for page in pages:
+        for name, value in page.items():
+            if isinstance(value, list):
+                lists.setdefault(name, []).extend(value)
+    return lists
+
+
+def _unwrap_id(value: Any) -> Any:
+    return str(value) if isinstance(value, PhysicalId) else value
+
+
+def _propagate_absent(filled: Any) -> Any:
+    values = filled.values() if isinstance(filled, dict) else filled
+    return ABSENT if any(v is ABSENT for v in values) else filled
+
+
+def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
+    message = f"{code}: {get_error_message(error)}"
+    return any(code == pattern or (": " in pattern and message.startswith(pattern)) for pattern in codes)
+
+
+def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
+    if isinstance(error, ParamValidationError):
+        detail = (
+            "was not sent because the state has an invalid physical id, type or name for "
+            f"{record.logical_id}. Deploy the stack again"
+        )
+    elif isinstance(error, MalformedResponseError):
+        detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"
+    else:
+        detail = (
+            f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
+            "check the network and the endpoint"
+        )
+    return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
+
+
+def _wrap_client_error(error: ClientError, service: str, declared: Call, code: str) -> ReadError:
+    operation = f"{service}:{declared.operation}"
+    message = get_error_message(error)
+    summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    if code not in ACCESS_DENIED_CODES:
+        return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
+    action = declared.action or get_iam_action(service, declared.operation)
+    return ReadError(f"{summary}. Grant {action}.", operation=operation, code=code, action=action)

@@ -1,0 +1,214 @@
+"""Run a resource type's declared calls and map the responses to CloudFormation properties."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from typing import Any
+
+from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import (
+    ABSENT,
+    UNKNOWN,
+    DeletedResource,
+    LiveResource,
+    ReadFailure,
+    ReadResult,
+    UnsupportedResource,
+)
+from driftwarden.resources.spec.responses import (
+    EmptyResponseError,
+    NotAddressableError,
+    ResourceDeletedError,
+    get_path,
+)
+from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.scan.read.context import ALL_LISTS, ReadContext
+
+
+def read_declared_type(context: ReadContext) -> ReadResult:
+    """Read a resource as its type declares, storing the responses in `context`.
+
+    AWS errors are returned as ReadFailure, not raised.
+    """
+    spec = context.spec
+    try:
+        return LiveResource(
+            dict(spec.custom_reader(context)) if spec.custom_reader else _read_properties(spec, context)
+        )
+    except ResourceDeletedError:
+        return DeletedResource()
+    except NotAddressableError as missing:
+        return UnsupportedResource(str(missing))
+    except EmptyResponseError as empty:
+        return ReadFailure(reason=str(empty), operation=empty.operation, code=empty.code, empty_response=True)
+    except ReadError as error:
+        return ReadFailure(reason=str(error), operation=error.operation, code=error.code, action=error.action)
+
+
+def refresh_main_response(context: ReadContext) -> None:
+    """Send the main call again and update the `main` response. Does nothing for custom readers.
+
+    Raises the same errors as `ReadContext.call`.
+    """
+    if context.spec.calls:
+        context.responses["main"] = _run_main_call(context.spec, context)
+
+
+def _read_properties(spec: ResourceType, context: ReadContext) -> dict[str, Any]:
+    if spec.calls:
+        context.responses["main"] = _run_main_call(spec, context)
+    calls = {call.result_key: call for call in spec.calls[1:]}
+    independent = [call for call in calls.values() if _needs_only_main(call, calls)]
+    work = [partial(_run_sub_call, call, context) for call in independent]
+    futures = context.access.scheduler.run_concurrently(spec.service, context.region, work)
+    futures_by_key = dict(zip((call.result_key for call in independent), futures, strict=True))
+    for name, call in calls.items():
+        context.responses[name] = (
+            futures_by_key[name].result() if name in futures_by_key else _run_sub_call(call, context)
+        )
+    properties = {
+        name: _read_property(name, prop, context) for name, prop in spec.readable_properties.items()
+    }
+    for path, prop in spec.properties.items():
+        if prop.if_declared:
+            declared = context.get(f"props.{path}") is not ABSENT
+            properties = _keep_if_declared(declared, properties, *path.split("."))
+    return {name: value for name, value in properties.items() if value is not ABSENT}
+
+
+def _keep_if_declared(declared: bool, fields: Any, name: str, *inner: str) -> Any:
+    """Remove the field at a path unless the template declares it.
+
+    A declared field that AWS omits becomes None. Observed properties omit it too, so its removal would
+    otherwise go undetected.
+    """
+    if not isinstance(fields, Mapping):
+        return fields
+    if inner:
+        return (
+            {**fields, name: _keep_if_declared(declared, fields[name], *inner)} if name in fields else fields
+        )
+    if declared:
+        return {name: None, **fields}
+    return {key: value for key, value in fields.items() if key != name}
+
+
+def _needs_only_main(call: Call, names: Collection[str]) -> bool:
+    """Return whether a sub-call is independent of all other sub-calls."""
+    is_conditional = call.when or call.skip_if or callable(call.result_path)
+    return not is_conditional and _references_none(call.params, names)
+
+
+def _references_none(template: Any, names: Collection[str]) -> bool:
+    if isinstance(template, Mapping):
+        return all(_references_none(value, names) for value in template.values())
+    if isinstance(template, list | tuple):
+        return all(_references_none(value, names) for value in template)
+    return not callable(template) and not any(f"{{{name}" in str(template) for name in names)
+
+
+def _read_property(name: str, prop: Prop, context: ReadContext) -> Any:
+    if prop.read:
+        value = prop.read(context)
+    else:
+        raw_value = context.get(context.spec.get_response_path(name))
+        convert = (
+            prop.convert if context.record.observed is not None else prop.convert_uncaptured or prop.convert
+        )
+        value = ABSENT if raw_value is ABSENT else convert(raw_value)
+    return prop.empty if value is ABSENT else value
+
+
+def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
+    call = spec.calls[0]
+    params = context.fill(call.params)
+    if params is ABSENT or spec.id_parts not in (0, len(context.parts)):
+        raise NotAddressableError(
+            f"the state of {context.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"
+        )
+    response = _send_call(call, context, params)
+    if callable(call.result_path):
+        part = call.result_path(response, context)
+        if part is ABSENT:
+            raise ResourceDeletedError
+        return part
+    part = response if call.paginate else get_path(response, call.result_path)
+    if call.match:
+        part = _find_match(call, call.match, response, part, context)
+    if part is not ABSENT and (part or not call.result_path):
+        return part
+    if _has_empty_list(response, call.result_path):
+        raise ResourceDeletedError
+    operation = f"{call.service or spec.service}:{call.operation}"
+    raise EmptyResponseError(operation, call.result_path or "anything")
+
+
+def _find_match(
+    call: Call, matches: Callable[[Any, ReadContext], bool], response: Any, part: Any, context: ReadContext
+) -> Any:
+    parent_path = str(call.result_path).rpartition(".")[0]
+    if part is ABSENT and (not parent_path or get_path(response, parent_path) is ABSENT):
+        return ABSENT
+    found = (
+        next((element for element in part if matches(element, context)), ABSENT)
+        if part is not ABSENT
+        else part
+    )
+    if found is ABSENT:
+        raise ResourceDeletedError
+    return found
+
+
+def _has_empty_list(response: Any, path: str) -> bool:
+    segments = path.split(".")
+    return any(
+        s.isdigit() and get_path(response, ".".join(segments[:i])) == [] for i, s in enumerate(segments)
+    )
+
+
+def _run_sub_call(call: Call, context: ReadContext) -> Any:
+    if call.when and not call.when(context):
+        return ABSENT
+    if context.prefetch_cache and context.prefetch_cache.is_valid:
+        inferred = _infer_result(call, context)
+        if inferred is not UNKNOWN:
+            context.prefetch_cache.used = True
+            return inferred
+    params = context.fill(call.params)
+    # If the endpoint does not support the operation, the feature cannot be configured.
+    response = (
+        ABSENT
+        if params is ABSENT
+        else _send_call(call, context, params, call.not_configured_codes + UNKNOWN_OPERATION_CODES)
+    )
+    if response is ABSENT:
+        return ABSENT
+    if callable(call.result_path):
+        return call.result_path(response, context)
+    part = response if call.paginate else get_path(response, call.result_path)
+    return call.default if part is ABSENT else part
+
+
+def _infer_result(call: Call, context: ReadContext) -> Any:
+    """Infer a sub-call's result from earlier responses, or return UNKNOWN."""
+    if call.skip_if and call.skip_if(context):
+        return ABSENT
+    return context.get(call.cached_path, UNKNOWN) if call.cached_path else UNKNOWN
+
+
+def _send_call(
+    call: Call, context: ReadContext, params: Mapping[str, Any], absent: tuple[str, ...] = ()
+) -> Any:
+    part = call.result_path if call.result_path and isinstance(call.result_path, str) else ALL_LISTS
+    pages_of = part if call.paginate else ""
+    response = context.call(
+        call.operation,
+        params,
+        not_configured_codes=absent or call.not_configured_codes,
+        paginate_path=pages_of,
+    )
+    if isinstance(response, dict):
+        response.pop("ResponseMetadata", None)
+    return response

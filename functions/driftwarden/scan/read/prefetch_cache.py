@@ -1,0 +1,54 @@
+"""Cache of responses prefetched by batch calls.
+
+Prefetched or inferred data may only confirm that a resource is unchanged. On any difference, the resource is
+read again directly.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, TypeAlias
+
+from driftwarden.core.model import ABSENT
+
+PrefetchedResponses: TypeAlias = dict[str, Callable[[Mapping[str, Any]], Any]]
+"""Per operation, a function from request parameters to the response, or ABSENT on a miss."""
+
+
+class PrefetchCache:
+    """Prefetched and direct responses for one resource.
+
+    `used` is set once the read relies on prefetched or inferred data. Direct responses survive invalidation,
+    so they are not requested twice.
+    """
+
+    def __init__(self, prefetched: PrefetchedResponses) -> None:
+        self.used = False
+        self.is_valid = True
+        self._prefetched = prefetched
+        self._direct: list[tuple[object, Any]] = []
+
+    def invalidate(self) -> None:
+        """Stop serving prefetched responses."""
+        self.is_valid = False
+
+    def get_prefetched(self, operation: str, params: Mapping[str, Any]) -> Any:
+        """Return the prefetched response, or None on a miss or after invalidation."""
+        responder = self._prefetched.get(operation) if self.is_valid else None
+        response = ABSENT if responder is None else responder(params)
+        if response is ABSENT:
+            return None
+        self.used = True
+        return response
+
+    def get_direct(self, request: object) -> tuple[Any, ...]:
+        """Return `(response,)` for a request already sent; `()` on a miss or before invalidation."""
+        if self.is_valid:
+            return ()
+        return next(
+            ((response,) for cached_request, response in self._direct if cached_request == request), ()
+        )
+
+    def put_direct(self, request: object, response: Any) -> None:
+        """Store the response to a direct request."""
+        self._direct.append((request, response))

@@ -1,0 +1,124 @@
+"""Request rate and concurrency limits per service.
+
+Staying 10% below a quota is faster than being throttled and retrying. Rates are read requests per second per
+account, from the quota pages of Lambda, API Gateway, IAM, EC2, SSM, CloudWatch, Route 53, CloudFront, Step
+Functions and Cloud Control.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from driftwarden.scan.read.rate_limiter import TokenBucket
+
+DEFAULT_CONCURRENCY: Final = 8
+
+CONCURRENCY: Final = {
+    "s3": 16,
+    "dynamodb": 16,
+    "iam": 4,
+    "lambda": 4,
+    "apigateway": 4,
+    "apigatewayv2": 4,
+    "cloudcontrol": 4,
+}
+"""Maximum concurrent reads per service and region."""
+
+
+@dataclass(frozen=True, slots=True)
+class Quota:
+    """A quota shared by a group of operations: `rate` requests per second, with bursts of `burst`."""
+
+    group: str
+    rate: float
+    burst: float
+
+
+_BY_OPERATION: Final = {
+    ("lambda", "GetFunction"): Quota("GetFunction", 100, 100),
+    ("lambda", "GetPolicy"): Quota("GetPolicy", 15, 15),
+    ("cloudwatch", "DescribeAlarms"): Quota("DescribeAlarms", 9, 9),
+    ("ssm", "GetParameter"): Quota("GetParameter", 40, 40),
+    ("ssm", "GetParameters"): Quota("GetParameter", 40, 40),
+}
+
+_BY_SERVICE: Final = {
+    "lambda": Quota("other reads", 15, 15),
+    "apigateway": Quota("all", 10, 40),
+    "apigatewayv2": Quota("all", 10, 40),
+    "cloudcontrol": Quota("all", 25, 25),
+    "route53": Quota("all", 5, 5),
+    "cloudfront": Quota("all", 5, 10),
+}
+
+_PER_ACTION: Final = {
+    "iam": (15.0, 30.0),
+    "ec2": (20.0, 100.0),
+    "stepfunctions": (20.0, 100.0),
+}
+"""(rate, burst) for services with a separate quota per action."""
+
+_QUOTA_UTILIZATION: Final = 0.9
+
+
+def get_quota(service: str, operation: str) -> Quota | None:
+    """Return the operation's documented quota, or None if there is none."""
+    quota = _BY_OPERATION.get((service, operation)) or _BY_SERVICE.get(service)
+    if quota is None and service in _PER_ACTION:
+        quota = Quota(operation, *_PER_ACTION[service])
+    return quota
+
+
+_DEFAULT_QUOTA: Final = Quota("", 1000.0, 1000.0)
+"""Effectively unlimited until the service throttles."""
+
+
+class RateLimiter:
+    """One token bucket per service, quota group and region. `wait` is thread-safe."""
+
+    def __init__(self) -> None:
+        self._buckets: dict[tuple[str, str, str], TokenBucket] = {}
+        self._throttle_counts: dict[tuple[str, str, str], int] = {}
+        self._lock = threading.Lock()
+
+    def wait(
+        self,
+        service: str,
+        operation: str,
+        region: str,
+        throttle_count: int = 0,
+        *,
+        sleep: Callable[[float], None] | None = None,
+    ) -> None:
+        """Block until the quota allows another request.
+
+        Args:
+            service: botocore service name.
+            operation: API name, such as `GetFunction`.
+            region: Region of the request.
+            throttle_count: Total throttled responses for this operation. An increase lowers the group's rate.
+            sleep: Replacement for `time.sleep`.
+        """
+        with self._lock:
+            delay = self.reserve(service, operation, region, throttle_count, time.monotonic())
+        if delay > 0:
+            (sleep or time.sleep)(delay)
+
+    def reserve(self, service: str, operation: str, region: str, throttle_count: int, now: float) -> float:
+        """Reserve a request at monotonic time `now` and return the seconds to wait."""
+        quota = get_quota(service, operation) or _DEFAULT_QUOTA
+        key = service, quota.group or operation, region
+        bucket = self._buckets.get(key)
+        if bucket is None:
+            bucket = self._buckets[key] = TokenBucket(
+                quota.rate * _QUOTA_UTILIZATION, quota.burst * _QUOTA_UTILIZATION
+            )
+        operation_key = service, operation, region
+        if throttle_count > self._throttle_counts.get(operation_key, 0):
+            bucket.slow_down(now)
+        self._throttle_counts[operation_key] = throttle_count
+        return bucket.reserve(now)

@@ -1,0 +1,220 @@
+"""Scan one resource: resolve its baseline, read it, compare, and mask secrets."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal, TypeAlias
+
+from driftwarden.compare import ComparisonContext, ComparisonResult, compare
+from driftwarden.compare.unreturned import find_unreturned
+from driftwarden.core.errors import log_internal_error
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
+    UNKNOWN,
+    DeletedResource,
+    Finding,
+    LiveResource,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ReadFailure,
+    ResourceState,
+    StackState,
+    UnsupportedResource,
+)
+from driftwarden.scan.read.api import create_read_context, run_read
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
+from driftwarden.secrets import (
+    ReferenceResolver,
+    ResolvedBaseline,
+    mask_changes,
+    register_live_secrets,
+    resolve_baseline,
+)
+
+log = logging.getLogger(__name__)
+
+UndeclaredMode: TypeAlias = Literal["report", "drift", "ignore"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceScanResult:
+    """A finding with the data behind it, for remediation. Contains secrets: never store it.
+
+    `resolved_baseline`, `live` and `read_context` are None if nothing was compared.
+    """
+
+    record: ResourceState
+    finding: Finding
+    resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
+    live: Properties | None = field(default=None, repr=False)
+    read_context: ReadContext | None = field(default=None, repr=False)
+    used_prefetch: bool = False
+    """Whether the result relies on prefetched or inferred responses."""
+
+    @property
+    def is_unchanged(self) -> bool:
+        """Whether AWS returned every recorded value unchanged, and no undeclared ones."""
+        finding = self.finding
+        differences = finding.changes or finding.appeared or finding.unreturned
+        return (
+            self.resolved_baseline is not None
+            and finding.cause is self.resolved_baseline.cause
+            and not differences
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceScanner:
+    """Reads and compares the resources of one stack. Thread-safe.
+
+    `undeclared` sets how to treat values added outside the template.
+    """
+
+    state: StackState
+    access: ReadAccess
+    resolver: ReferenceResolver
+    context: ComparisonContext
+    undeclared: UndeclaredMode
+
+    def detect_drift(self, record: ResourceState, prefetched: PrefetchedResponses | None = None) -> Finding:
+        """Scan a resource like `scan_resource`, but return only the finding."""
+        return self.scan_resource(record, prefetched).finding
+
+    def scan_resource(
+        self, record: ResourceState, prefetched: PrefetchedResponses | None = None
+    ) -> ResourceScanResult:
+        """Read a resource and compare it with its baseline.
+
+        Args:
+            record: The resource's state.
+            prefetched: Batch responses, trusted only if they show no change. If None, every call is sent
+                directly.
+
+        Returns:
+            The finding and the data behind it. Any exception becomes a `notCompared` finding.
+        """
+        try:
+            result = self._scan(record, prefetched)
+        except Exception as error:
+            summary = log_internal_error(
+                log, f"comparing {record.logical_id} ({record.resource_type}) failed", error
+            )
+            finding = _build_not_compared_finding(
+                record,
+                NotComparedCause.READ_FAILED,
+                f"the comparison failed with an internal error ({summary}); report a bug if this persists",
+            )
+            result = ResourceScanResult(record=record, finding=finding)
+        outcome = result.finding.outcome
+        log.debug("%s/%s (%s): %s", self.state.ref.name, record.logical_id, record.resource_type, outcome)
+        return result
+
+    def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
+        if record.baseline_refused:
+            reason = "an import refused to capture a baseline; deploy the stack to record one"
+            return _build_uncompared_result(
+                _build_not_compared_finding(record, NotComparedCause.BASELINE_REFUSED, reason), record
+            )
+        resolved = resolve_baseline(record, self.state, self.resolver)
+        read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
+        if prefetched is None:
+            return self._read_and_compare(record, resolved, read_context)
+        read_context.prefetch_cache = PrefetchCache(prefetched)
+        result = self._read_and_compare(record, resolved, read_context)
+        used_prefetch = read_context.prefetch_cache.used
+        if used_prefetch and not result.is_unchanged:
+            read_context.prefetch_cache.invalidate()
+            result, used_prefetch = self._read_and_compare(record, resolved, read_context), False
+        read_context.prefetch_cache = None
+        return replace(result, used_prefetch=used_prefetch)
+
+    def _read_and_compare(
+        self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext
+    ) -> ResourceScanResult:
+        match run_read(read_context):
+            case LiveResource(properties):
+                return self._build_result(record, resolved, properties, read_context)
+            case DeletedResource():
+                return _build_uncompared_result(_build_finding(record, Outcome.DELETED), record)
+            case UnsupportedResource(reason):
+                return _build_uncompared_result(_build_finding(record, Outcome.NOT_SUPPORTED, reason), record)
+            case ReadFailure(reason=reason):
+                return _build_uncompared_result(
+                    _build_not_compared_finding(record, NotComparedCause.READ_FAILED, reason), record
+                )
+
+    def _build_result(
+        self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
+    ) -> ResourceScanResult:
+        register_live_secrets(live, record, resolved)
+        comparison = self.compare(record, resolved.values, live)
+        changes = mask_changes(comparison.changes, resolved, record)
+        cause, reason = _explain_incomplete(resolved, live)
+        no_drift_outcome = Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED
+        finding = Finding(
+            logical_id=record.logical_id,
+            resource_type=record.resource_type,
+            outcome=Outcome.DRIFTED if changes else no_drift_outcome,
+            changes=changes,
+            cause=cause,
+            reason=reason,
+            references_unresolved=resolved.cause is not None,
+            masked=resolved.masked,
+            unreturned=find_unreturned(record, live),
+            appeared=mask_changes(comparison.undeclared, resolved, record),
+        )
+        return ResourceScanResult(
+            record=record, finding=finding, resolved_baseline=resolved, live=live, read_context=read_context
+        )
+
+    def compare(self, record: ResourceState, baseline: Properties, live: Properties) -> ComparisonResult:
+        """Compare properties, treating undeclared values according to `undeclared`."""
+        comparison = compare(record, baseline, live, self.context)
+        if self.undeclared == "drift":
+            return ComparisonResult(changes=(*comparison.changes, *comparison.undeclared))
+        return comparison if self.undeclared == "report" else ComparisonResult(changes=comparison.changes)
+
+
+def _explain_incomplete(resolved: ResolvedBaseline, live: Properties) -> tuple[NotComparedCause | None, str]:
+    """Return the cause and reason of an incomplete comparison. A denial wins because it is fixable."""
+    unknown_paths = [format_path(path) for path in _find_unknown_paths(live, ())]
+    if not unknown_paths:
+        return resolved.cause, resolved.reason
+    message = (
+        f"AWS withheld {', '.join(unknown_paths)}; grant the permission needed to read it, "
+        "such as kms:Decrypt on the key that encrypts it"
+    )
+    return NotComparedCause.REFUSED, "; ".join(filter(None, (resolved.reason, message)))
+
+
+def _find_unknown_paths(value: Any, path: Path) -> Iterator[Path]:
+    if value is UNKNOWN:
+        yield path
+    elif isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from _find_unknown_paths(item, (*path, key))
+
+
+def _build_uncompared_result(finding: Finding, record: ResourceState) -> ResourceScanResult:
+    return ResourceScanResult(record=record, finding=finding)
+
+
+def _build_finding(record: ResourceState, outcome: Outcome, reason: str = "") -> Finding:
+    return Finding(
+        logical_id=record.logical_id, resource_type=record.resource_type, outcome=outcome, reason=reason
+    )
+
+
+def _build_not_compared_finding(record: ResourceState, cause: NotComparedCause, reason: str) -> Finding:
+    return Finding(
+        logical_id=record.logical_id,
+        resource_type=record.resource_type,
+        outcome=Outcome.NOT_COMPARED,
+        cause=cause,
+        reason=reason,
+    )

@@ -1,0 +1,175 @@
+"""Stores stack snapshots in the reports bucket. A missing snapshot is recreated without a finding."""
+
+from __future__ import annotations
+
+from base64 import b64decode, b64encode
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import Finding, StackId, StackReport
+from driftwarden.reports.storage.conditional import VersionedObject, get_versioned, put_if_unchanged
+from driftwarden.reports.storage.keys import build_snapshot_key
+from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.diff import diff_snapshot
+from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.hashing import SecretHasher, create_hasher
+
+_KEY_BYTES: Final = 32
+_MAX_ATTEMPTS: Final = 10
+"""Allows for this many shards of one stack writing concurrently."""
+
+
+class SnapshotStore:
+    """Loads, compares and saves the snapshot during one scan of a stack.
+
+    `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
+    """
+
+    def __init__(self, clients: Clients, bucket: ReportBucket, key: str | None) -> None:
+        self._clients = clients
+        self._bucket = bucket
+        self._kms_key = key
+        self._stored = VersionedObject()
+        self._before: StackSnapshot | None = None
+        self._after: StackSnapshot | None = None
+        self._scanned_ids: frozenset[str] = frozenset()
+        self._data_key = ""
+        self.problem = ""
+
+    def compare(self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]) -> Sequence[Finding]:
+        """Compare scan results with the stored snapshot.
+
+        Returns:
+            One finding per result, including changes since the snapshot. If S3 or KMS fails, the findings are
+            unchanged and `problem` is set.
+        """
+        findings = [result.finding for result in results]
+        self._scanned_ids = frozenset(finding.logical_id for finding in findings)
+        try:
+            self._load(scanner)
+            diff = diff_snapshot(
+                self._before,
+                scanner.state,
+                results,
+                context=scanner.context,
+                undeclared=scanner.undeclared,
+                hasher=self._hash_secret,
+                now=format_timestamp(datetime.now(UTC)),
+            )
+        except PublishError as error:
+            self.problem = f"unrecorded properties were not compared with the snapshot: {error}"
+            return findings
+        self._after = diff.snapshot.model_copy(update={"key": self._data_key or diff.snapshot.key})
+        return diff.findings
+
+    def add_warning(self, report: StackReport) -> StackReport:
+        """Return the report with a warning added if the snapshot could not be compared."""
+        if not self.problem:
+            return report
+        return replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
+
+    def save(self) -> None:
+        """Save the snapshot if it changed, merging with concurrent writers such as other shards.
+
+        If the stored snapshot has a different state ETag, tool version or key, the update is left to the next
+        scan.
+
+        Raises:
+            PublishError: An S3 request failed.
+        """
+        before, after, etag = self._before, self._after, self._stored.etag
+        for _ in range(_MAX_ATTEMPTS):
+            if after is None or after == before:
+                return
+            if put_if_unchanged(self._bucket, build_snapshot_key(self._stack), after.to_json_bytes(), etag):
+                return
+            stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
+            before, etag = _parse_snapshot(stored), stored.etag
+            after = self._merge_into(before) if before else self._after
+
+    def _merge_into(self, remote: StackSnapshot) -> StackSnapshot | None:
+        local = self._after
+        if local is None or (remote.state_etag, remote.tool) != (local.state_etag, local.tool):
+            return None
+        if remote.key and local.key and remote.key != local.key:
+            return None
+        scanned = {name: resource for name, resource in local.resources.items() if name in self._scanned_ids}
+        return remote.model_copy(
+            update={"key": remote.key or local.key, "resources": {**remote.resources, **scanned}}
+        )
+
+    def _load(self, scanner: ResourceScanner) -> None:
+        self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
+        self._stored = get_versioned(self._bucket, build_snapshot_key(self._stack))
+        self._before = _parse_snapshot(self._stored)
+
+    def _hash_secret(self, value: bytes) -> str | None:
+        return None if self._hasher is None else self._hasher(value)
+
+    @cached_property
+    def _hasher(self) -> SecretHasher | None:
+        """The secret hasher, created on first use because most stacks need no KMS call."""
+        encrypted_key = self._before.key if self._before else ""
+        if self._kms_key is None:
+            if encrypted_key:
+                raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
+            return None
+        try:
+            return create_hasher(
+                self._decrypt_data_key(encrypted_key) if encrypted_key else self._generate_data_key()
+            )
+        except AWS_ERRORS as error:
+            raise PublishError(
+                f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
+                f"Check that the role "
+                f"may use {self._kms_key}."
+            ) from error
+
+    def _generate_data_key(self) -> bytes:
+        response = self._kms.generate_data_key(
+            KeyId=self._kms_key, NumberOfBytes=_KEY_BYTES, EncryptionContext=self._encryption_context
+        )
+        self._data_key = b64encode(response["CiphertextBlob"]).decode()
+        return bytes(response["Plaintext"])
+
+    def _decrypt_data_key(self, encrypted_key: str) -> bytes:
+        response = self._kms.decrypt(
+            KeyId=self._kms_key,
+            CiphertextBlob=b64decode(encrypted_key),
+            EncryptionContext=self._encryption_context,
+        )
+        return bytes(response["Plaintext"])
+
+    @property
+    def _kms(self) -> Any:
+        return self._clients.retrying_client("kms")
+
+    @property
+    def _encryption_context(self) -> dict[str, str]:
+        """The context that limits KMS access to snapshot keys, excluding the bucket's objects."""
+        stack = self._stack
+        return {
+            "driftwarden": "memory",
+            "account": stack.account,
+            "region": stack.region,
+            "stack": stack.name,
+        }
+
+
+def _parse_snapshot(stored: VersionedObject) -> StackSnapshot | None:
+    if stored.body is None:
+        return None
+    try:
+        return StackSnapshot.model_validate_json(stored.body)
+    except ValidationError:
+        return None

@@ -1,0 +1,346 @@
+"""The scan pipeline: state -> read -> compare -> report."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final, TypeAlias, TypeVar
+
+from driftwarden.aws.clients import Clients
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.severity import classify_report
+from driftwarden.core.ignore_rules import FileRule, RuleUsage, apply_rules
+from driftwarden.core.model import (
+    Finding,
+    NotComparedCause,
+    Outcome,
+    ResourceState,
+    StackReport,
+    StackState,
+    UnreadableRow,
+)
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.resources.skipped import is_skipped, should_read
+from driftwarden.scan.read.api import create_read_context
+from driftwarden.scan.read.batch import plan_batch_requests
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.read.scheduler import ReadJob, ReadScheduler
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, UndeclaredMode
+from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
+
+T = TypeVar("T")
+
+PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
+
+ProgressCallback: TypeAlias = Callable[[int, int], None]
+"""Called with (finished, total) after each resource."""
+
+SnapshotComparer: TypeAlias = Callable[[ResourceScanner, Sequence[ResourceScanResult]], Sequence[Finding]]
+"""Returns a stack's findings, extended with changes since the previous snapshot."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanSettings:
+    """Options that select, filter and classify findings.
+
+    Attributes:
+        undeclared: How to treat values added outside the template.
+        ignore: Rules that suppress changes or override their severity.
+    """
+
+    undeclared: UndeclaredMode = "report"
+    ignore: tuple[FileRule, ...] = ()
+    only: ResourceSelector = field(default_factory=ResourceSelector)
+    """Resources to read. Changes outside the selected paths are reported as ignored."""
+    rule_use: RuleUsage | None = None
+    """Tracks which rules matched across several scans."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackScanDetails:
+    """A stack's report, with the scan result of every resource that was read."""
+
+    scanner: ResourceScanner
+    results: tuple[ResourceScanResult, ...]
+    report: StackReport
+
+
+def scan_stacks(
+    states: Sequence[StackState],
+    clients: Clients,
+    *,
+    settings: ScanSettings | None = None,
+    progress: ProgressCallback | None = None,
+    redactor: Redactor | None = None,
+    compare_snapshot: SnapshotComparer | None = None,
+    rate_limiter: RateLimiter | None = None,
+) -> list[StackReport]:
+    """Compare the resources of each stack with AWS.
+
+    Args:
+        states: The stacks to scan.
+        clients: Clients for the stacks' account.
+        settings: Selection and ignore rules.
+        progress: Called with (finished, total) after each resource.
+        redactor: Collects the secrets that the scan resolves.
+        compare_snapshot: Adds changes since the previous snapshot.
+        rate_limiter: Shared with other scans in the same account.
+
+    Returns:
+        One redacted report per state, in order. A failed read marks only that resource as `notCompared`.
+
+    Raises:
+        ConfigurationError: The credentials do not work.
+    """
+    settings = settings or ScanSettings()
+    resolver = LiveResolver(clients, redactor)
+    scanners = _create_scanners(states, clients, resolver, settings, rate_limiter)
+    if compare_snapshot is None:
+        found: Sequence[Sequence[Finding]] = _scan_resources(
+            scanners, ResourceScanner.detect_drift, progress, settings.only
+        )
+    else:
+        results = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+        _collect_secrets(states, resolver)
+        found = [_apply_snapshot(compare_snapshot, *pair) for pair in zip(scanners, results, strict=True)]
+    return _redact_reports(_build_reports(states, found, settings), states, resolver)
+
+
+def _apply_snapshot(
+    compare_snapshot: SnapshotComparer, scanner: ResourceScanner, stack: Sequence[ResourceScanResult]
+) -> Sequence[Finding]:
+    """Add changes since the snapshot, confirming any prefetched ones with a direct read."""
+    findings = compare_snapshot(scanner, stack)
+    needs_reread = [
+        bool(finding.snapshot_changes) and result.used_prefetch
+        for finding, result in zip(findings, stack, strict=True)
+    ]
+    if not any(needs_reread):
+        return findings
+    confirmed = [
+        scanner.scan_resource(result.record) if reread else result
+        for result, reread in zip(stack, needs_reread, strict=True)
+    ]
+    return compare_snapshot(scanner, confirmed)
+
+
+def scan_with_details(
+    states: Sequence[StackState],
+    clients: Clients,
+    *,
+    settings: ScanSettings | None = None,
+    progress: ProgressCallback | None = None,
+    redactor: Redactor | None = None,
+) -> list[StackScanDetails]:
+    """Scan like `scan_stacks`, and also return the data for remediation, which contains secrets."""
+    settings = settings or ScanSettings()
+    resolver = LiveResolver(clients, redactor)
+    scanners = _create_scanners(states, clients, resolver, settings)
+    found = _scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
+    classified = _build_reports(states, [[result.finding for result in stack] for stack in found], settings)
+    reports = _redact_reports(classified, states, resolver)
+    return [
+        StackScanDetails(
+            scanner=scanner, results=_attach_classified_findings(stack, classified_report), report=report
+        )
+        for scanner, stack, classified_report, report in zip(
+            scanners, found, classified, reports, strict=True
+        )
+    ]
+
+
+def scan_single_resource(
+    state: StackState, record: ResourceState, clients: Clients, *, settings: ScanSettings, redactor: Redactor
+) -> StackReport:
+    """Return a redacted report on one resource, classified as in a full scan."""
+    resolver = LiveResolver(clients, redactor)
+    finding = create_resource_scanner(state, clients, resolver, RateLimiter(), settings).detect_drift(record)
+    (report,) = _build_reports([replace(state, unreadable=())], [[finding]], settings)
+    selected = tuple(candidate for candidate in report.findings if candidate.logical_id == record.logical_id)
+    (redacted,) = _redact_reports([replace(report, findings=selected, warnings=())], [state], resolver)
+    return redacted
+
+
+def build_unscanned_report(state: StackState, settings: ScanSettings, reason: str) -> StackReport:
+    """Build a report that marks the selected resources as `notCompared` with `reason`."""
+    findings = [
+        Finding(
+            logical_id=record.logical_id,
+            resource_type=record.resource_type,
+            outcome=Outcome.NOT_COMPARED,
+            cause=NotComparedCause.READ_FAILED,
+            reason=reason,
+        )
+        for record in _select_resources(state, settings.only)
+    ]
+    (report,) = _build_reports([state], [findings], settings)
+    return report
+
+
+def _attach_classified_findings(
+    stack: Sequence[ResourceScanResult], classified: StackReport
+) -> tuple[ResourceScanResult, ...]:
+    findings = {finding.logical_id: finding for finding in classified.findings}
+    return tuple(replace(result, finding=findings[result.record.logical_id]) for result in stack)
+
+
+def _scan_resources(
+    scanners: Sequence[ResourceScanner],
+    scan_one: Callable[[ResourceScanner, ResourceState, PrefetchedResponses], T],
+    progress: ProgressCallback | None,
+    only: ResourceSelector,
+) -> list[list[T]]:
+    """Run `scan_one` concurrently on the selected resources; group the results by scanner."""
+    contexts: list[tuple[ReadContext, PrefetchedResponses]] = []
+    owners: list[int] = []
+    for number, scanner in enumerate(scanners):
+        for record in _select_resources(scanner.state, only):
+            contexts.append((create_read_context(record, scanner.access, scanner.state.records), {}))
+            owners.append(number)
+    batches = _create_batch_jobs(contexts)
+    jobs = [
+        ReadJob(
+            service=context.spec.service,
+            region=context.region,
+            calls=len(context.spec.calls) + len(context.spec.extra_read_calls),
+            run=partial(scan_one, scanners[number], context.record, prefetched),
+            depends_on=tuple(batches[id(prefetched)]),
+        )
+        for number, (context, prefetched) in zip(owners, contexts, strict=True)
+    ]
+    scheduler = scanners[0].access.scheduler if scanners else ReadScheduler()
+    found = scheduler.run_all(jobs, on_progress=(lambda n: progress(n, len(jobs))) if progress else None)
+    by_scanner: list[list[T]] = [[] for _ in scanners]
+    for number, result in zip(owners, found, strict=True):
+        by_scanner[number].append(result)
+    return by_scanner
+
+
+def _create_batch_jobs(
+    contexts: Iterable[tuple[ReadContext, PrefetchedResponses]],
+) -> Mapping[int, Sequence[ReadJob[None]]]:
+    """Create the batch jobs, keyed by the `id()` of each cache that they fill."""
+    found: dict[int, list[ReadJob[None]]] = defaultdict(list)
+    for request in plan_batch_requests(contexts):
+        job = ReadJob(service=request.service, region=request.access.region, calls=1, run=request.run)
+        for prefetched in request.caches:
+            found[id(prefetched)].append(job)
+    return found
+
+
+def _build_reports(
+    states: Sequence[StackState], found: Sequence[Sequence[Finding]], settings: ScanSettings
+) -> list[StackReport]:
+    """Build one report per state, apply ignore rules and classify severity."""
+    reports = [
+        _build_report(state, (*_build_static_findings(state), *findings), settings.only)
+        for state, findings in zip(states, found, strict=True)
+    ]
+    today = datetime.now(UTC).date()
+    filtered = [
+        replace(report, findings=tuple(map(settings.only.filter_finding, report.findings)))
+        for report in apply_rules(reports, settings.ignore, today, settings.rule_use)
+    ]
+    return [
+        classify_report(report, state.records, settings.ignore, today)
+        for report, state in zip(filtered, states, strict=True)
+    ]
+
+
+def _redact_reports(
+    reports: Iterable[StackReport], states: Iterable[StackState], resolver: LiveResolver
+) -> list[StackReport]:
+    _collect_secrets(states, resolver)
+    return [resolver.redactor.redact_report(report) for report in reports]
+
+
+def _collect_secrets(states: Iterable[StackState], resolver: LiveResolver) -> None:
+    for state in states:
+        resolver.register_stack_secrets(state)
+
+
+def _create_scanners(
+    states: Sequence[StackState],
+    clients: Clients,
+    resolver: ReferenceResolver,
+    settings: ScanSettings,
+    rate_limiter: RateLimiter | None = None,
+) -> list[ResourceScanner]:
+    rate_limiter, scheduler = rate_limiter or RateLimiter(), ReadScheduler()
+    return [
+        create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
+        for state in states
+    ]
+
+
+def create_resource_scanner(
+    state: StackState,
+    clients: Clients,
+    resolver: ReferenceResolver,
+    rate_limiter: RateLimiter,
+    settings: ScanSettings,
+    scheduler: ReadScheduler | None = None,
+) -> ResourceScanner:
+    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached."""
+    region = state.ref.region
+    return ResourceScanner(
+        state=state,
+        access=ReadAccess(
+            region=region, clients=clients, rate_limiter=rate_limiter, scheduler=scheduler or ReadScheduler()
+        ),
+        resolver=resolver,
+        context=ComparisonContext(
+            region=region,
+            account_id=clients.account_id,
+            stack=state.ref.name,
+            siblings=state.records,
+        ),
+        undeclared=settings.undeclared,
+    )
+
+
+def filter_finding(finding: Finding, state: StackState, settings: ScanSettings) -> Finding:
+    """Apply the ignore rules and the path selection to one finding."""
+    report = StackReport(ref=state.ref, findings=(finding,))
+    (classified,) = apply_rules([report], settings.ignore, datetime.now(UTC).date())
+    return settings.only.filter_finding(classified.findings[0])
+
+
+def _select_resources(state: StackState, only: ResourceSelector) -> Iterable[ResourceState]:
+    return (r for r in state.records.values() if should_read(r.resource_type) and only.includes(r.logical_id))
+
+
+def _build_static_findings(state: StackState) -> Iterable[Finding]:
+    """Yield the findings that need no read: invalid state entries and skipped types."""
+    yield from map(_build_unreadable_finding, state.unreadable)
+    for record in state.records.values():
+        if is_skipped(record.resource_type):
+            yield Finding(
+                logical_id=record.logical_id, resource_type=record.resource_type, outcome=Outcome.SKIPPED
+            )
+
+
+def _build_unreadable_finding(row: UnreadableRow) -> Finding:
+    return Finding(
+        logical_id=row.logical_id,
+        resource_type=row.resource_type,
+        outcome=Outcome.NOT_COMPARED,
+        cause=row.cause,
+        reason=row.reason,
+    )
+
+
+def _build_report(state: StackState, findings: Iterable[Finding], only: ResourceSelector) -> StackReport:
+    selected = [finding for finding in findings if only.includes(finding.logical_id)]
+    warnings = (PARTIAL_SCAN_WARNING,) if only else ()
+    return StackReport(
+        ref=state.ref,
+        findings=tuple(sorted(selected, key=lambda f: f.logical_id)),
+        origin=state.origin,
+        warnings=(*state.warnings, *warnings),
+    )

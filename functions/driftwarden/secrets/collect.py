@@ -1,0 +1,255 @@
+"""Collect secret values from recorded and live properties so that they can be redacted everywhere."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import Properties, ResourceState
+from driftwarden.secrets.credentials import (
+    CREDENTIAL_PROPERTIES,
+    find_secret_value_field,
+    is_named_like_secret,
+    is_reference_or_mask,
+    is_secret_argument,
+    mask_credentials,
+)
+from driftwarden.secrets.embedded import parse_embedded_json
+from driftwarden.secrets.encodings import generate_variants
+from driftwarden.secrets.entropy import MIN_SECRET_LENGTH, is_username_or_host
+from driftwarden.secrets.mask import (
+    FULL_MASK,
+    SecretMask,
+    build_list_mask,
+    get_nested_value,
+    index_by_identity,
+    merge_all_masks,
+)
+from driftwarden.secrets.names import NON_SECRET_PARENTS
+from driftwarden.secrets.parts import extract_interpolated_secrets
+from driftwarden.secrets.patterns import find_credential_spans
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
+from driftwarden.secrets.resolved_baseline import ResolvedBaseline
+
+_MAX_SECRET_LENGTH: Final = 4096
+"""Longer values are unlikely to be embedded in other text."""
+
+_NAME_SUFFIXES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
+_SEPARATORS: Final = re.compile(r"[/:|]")
+
+
+def collect_recorded_credentials(record: ResourceState) -> list[str]:
+    """Return the plaintext credentials in a resource's state.
+
+    Includes attributes, values observed where the template has a reference or mask, and physical ids derived
+    from a secret. Excludes property values that are short, ARNs, references or masks.
+    """
+    credentials: list[str] = []
+    for properties in (record.properties, record.observed, record.attributes):
+        if properties:
+            _collect(properties, credentials)
+            credentials += _iter_type_specific_credentials(properties, record)
+    if may_contain_secrets(record):
+        credentials += filter(_is_redactable, _iter_observed_secrets(record))
+        credentials += _get_secret_identifiers(record)
+    return credentials
+
+
+def register_live_secrets(live: Properties, record: ResourceState, baseline: ResolvedBaseline) -> None:
+    """Add the credentials and secret-path values in live properties to the baseline's redactor."""
+    credentials: list[str] = []
+    _collect(live, credentials)
+    credentials += _iter_type_specific_credentials(live, record)
+    if baseline.mask is not None:
+        credentials += filter(_is_redactable, _iter_masked_strings(live, baseline.mask))
+        credentials += filter(_is_redactable, extract_interpolated_secrets(record.properties, live))
+    for value in credentials:
+        baseline.redactor.add(value)
+
+
+def redact_request_values(
+    text: str, values: Properties, record: ResourceState, baseline: ResolvedBaseline
+) -> str:
+    """Redact a request's sensitive values from an AWS error message.
+
+    Unlike `Redactor`, this also masks low-entropy values, which may be ordinary words in other text.
+
+    Args:
+        text: The message from AWS.
+        values: The properties that were sent, in plaintext.
+        record: The resource's entry in the state file.
+        baseline: Identifies the secret paths.
+    """
+    sensitive_values = set(_iter_masked_strings(values, baseline.mask, include_uncertain=True))
+
+    def collect(value: Any) -> str:
+        sensitive_values.add(str(value))
+        return MASK
+
+    for key, value in values.items():
+        mask_credentials(value, (key,), record.resource_type, collect)
+    variants = {variant for value in sensitive_values - {MASK} for variant in generate_variants(value)}
+    for variant in sorted(variants, key=len, reverse=True):
+        text = text.replace(variant, MASK)
+    return text
+
+
+def _collect(properties: Mapping[str, Any], credentials: list[str]) -> None:
+    # Hot path: exact type checks are faster than isinstance.
+    secret_field = find_secret_value_field(properties, ())
+    for key, item in properties.items():
+        kind = type(item)
+        if kind is str:
+            if (key == secret_field or is_named_like_secret(key)) and _is_redactable(item):
+                credentials.append(item)
+            elif len(item) >= MIN_SECRET_LENGTH:
+                _collect_text(item, credentials)
+        elif kind is dict:
+            if key not in NON_SECRET_PARENTS:
+                _collect(item, credentials)
+        elif kind is list:
+            _collect_list(item, credentials, has_secret_name=is_named_like_secret(key))
+
+
+def _collect_list(items: list[Any], credentials: list[str], *, has_secret_name: bool) -> None:
+    previous: Any = None
+    for item in items:
+        if type(item) is str:
+            if (
+                has_secret_name or (type(previous) is str and is_secret_argument(previous, item))
+            ) and _is_redactable(item):
+                credentials.append(item)
+            else:
+                _collect_text(item, credentials)
+        else:
+            _collect_any(item, credentials)
+        previous = item
+
+
+def _collect_text(text: str, credentials: list[str]) -> None:
+    document = parse_embedded_json(text) if text[:1] in ("{", "[") else None
+    if document is not None:
+        _collect_any(document, credentials)
+        return
+    credentials += filter(_is_redactable, (text[start:end] for start, end in find_credential_spans(text)))
+
+
+def _collect_any(value: Any, credentials: list[str]) -> None:
+    if type(value) is dict:
+        _collect(value, credentials)
+    elif type(value) is list:
+        _collect_list(value, credentials, has_secret_name=False)
+
+
+def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
+    """Yield plaintext values observed at paths where the template has a reference or mask."""
+    mask = _build_mask(record.properties)
+    for properties in filter(None, (record.observed, record.attributes)):
+        yield from _iter_masked_strings(properties, mask)
+        yield from extract_interpolated_secrets(record.properties, properties)
+        yield from (
+            value
+            for leaf in record.no_echo_leaves
+            if isinstance(value := get_nested_value(properties, leaf), str)
+        )
+
+
+def _build_mask(value: Any) -> SecretMask | None:
+    """Build a mask from the references and `***` values in recorded properties."""
+    if isinstance(value, str):
+        return FULL_MASK if _has_placeholder(value) else None
+    if isinstance(value, Mapping):
+        masks = {key: mask for key, item in value.items() if (mask := _build_mask(item)) is not None}
+        return SecretMask(fields=masks) if masks else None
+    if isinstance(value, list | tuple):
+        return build_list_mask([(item, _build_mask(item)) for item in value])
+    return None
+
+
+def _iter_type_specific_credentials(properties: Properties, record: ResourceState) -> Iterator[str]:
+    for resource_type, name in CREDENTIAL_PROPERTIES:
+        if record.resource_type == resource_type and _is_redactable(properties.get(name)):
+            yield properties[name]
+
+
+def _is_redactable(value: Any) -> bool:
+    return (
+        isinstance(value, str)
+        and MIN_SECRET_LENGTH <= len(value) <= _MAX_SECRET_LENGTH
+        and not is_reference_or_mask(value)
+    )
+
+
+def _get_secret_identifiers(record: ResourceState) -> Iterable[str]:
+    """Return the physical id and its last segment if the resource's name comes from a secret."""
+    secret_properties = {leaf[0] for leaf in record.no_echo_leaves if len(leaf) == 1}
+    secret_properties |= {
+        key for key, value in record.properties.items() if isinstance(value, str) and _has_placeholder(value)
+    }
+    if not any(str(name).endswith(_NAME_SUFFIXES) for name in secret_properties):
+        return ()
+    return record.physical_id, _SEPARATORS.split(record.physical_id)[-1]
+
+
+def _has_placeholder(value: str) -> bool:
+    return value == MASK or ("{{resolve:" in value and bool(REFERENCE_PATTERN.search(value)))
+
+
+def _iter_masked_strings(
+    value: Any, mask: SecretMask | None, *, include_uncertain: bool = False
+) -> Iterator[str]:
+    """Yield the strings at the mask's secret paths.
+
+    List elements that cannot be paired with recorded ones are included only if the whole recorded list is
+    secret. With `include_uncertain`, they are included unless they equal a recorded non-secret element.
+    """
+    if mask is None:
+        return
+    if mask.secret:
+        yield from _iter_strings(value)
+    elif isinstance(value, Mapping):
+        for key, item in value.items():
+            if include_uncertain or not (isinstance(item, str) and is_username_or_host(key, item)):
+                yield from _iter_masked_strings(
+                    item, mask.get_child(key), include_uncertain=include_uncertain
+                )
+    elif isinstance(value, list) and mask.elements:
+        for item in value:
+            yield from _iter_masked_strings(
+                item, _get_element_mask(item, mask, include_uncertain), include_uncertain=include_uncertain
+            )
+    elif include_uncertain:
+        yield from _iter_strings(value)
+
+
+def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> SecretMask | None:
+    indexed = index_by_identity(mask.elements)
+    if indexed is not None and isinstance(item, Mapping):
+        name, masks = indexed
+        identity = item.get(name)
+        if not include_uncertain or identity in masks:
+            return masks.get(identity) if isinstance(identity, str) else None
+    if include_uncertain:
+        return (
+            None
+            if item in mask.safe_elements
+            else merge_all_masks(element_mask for _, element_mask in mask.elements)
+        )
+    element_masks = [element_mask for _, element_mask in mask.elements]
+    return (
+        FULL_MASK
+        if all(element_mask is not None and element_mask.secret for element_mask in element_masks)
+        else None
+    )
+
+
+def _iter_strings(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping):
+        for item in value.values():
+            yield from _iter_strings(item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _iter_strings(item)

@@ -1,0 +1,187 @@
+"""Track which paths of a recorded value are secret, and mask those paths in live values.
+
+The structures can differ: lists are reordered, maps become lists, and JSON strings become objects. When they
+do not align, the enclosing value is masked.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from functools import reduce
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.secrets.references import MASK
+
+_IDENTITY_FIELDS: Final = (
+    "Name", "Key", "Id", "ID", "Sid", "Arn", "OptionName", "ParameterName", "ParameterKey", "HeaderName",
+    "name", "key", "id",
+)  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SecretMask:
+    """A tree that marks the secret paths of a value.
+
+    Attributes:
+        secret: Whether the whole value is secret.
+        fields: Masks of the map entries that contain secrets.
+        elements: Each recorded list element with its mask, or None if it contains no secret.
+        safe_elements: Elements that may be displayed at any position in the list.
+    """
+
+    secret: bool = False
+    fields: Mapping[str, SecretMask] = field(default_factory=dict)
+    elements: tuple[tuple[Any, SecretMask | None], ...] = field(default=(), repr=False)
+    safe_elements: tuple[Any, ...] = field(default=(), repr=False)
+
+    def get_child(self, name: Any) -> SecretMask | None:
+        """Return a field's mask, falling back to a case-insensitive match because AWS may change case."""
+        child = self.fields.get(name)
+        if child is not None or not isinstance(name, str):
+            return child
+        casefolded = name.casefold()
+        return next((mask for other, mask in self.fields.items() if other.casefold() == casefolded), None)
+
+
+FULL_MASK: Final = SecretMask(secret=True)
+
+
+def build_list_mask(elements: list[tuple[Any, SecretMask | None]]) -> SecretMask | None:
+    """Build a list's mask from (element, mask) pairs. Return None if no element contains a secret."""
+    if not any(mask for _, mask in elements):
+        return None
+    return SecretMask(
+        elements=tuple(elements), safe_elements=tuple(raw for raw, mask in elements if mask is None)
+    )
+
+
+def parse_json_document(text: str) -> Any:
+    """Parse a JSON object or array. Return ABSENT for any other string."""
+    if text.lstrip()[:1] in ("{", "["):
+        try:
+            document = json.loads(text)
+        except ValueError:
+            return ABSENT
+        if isinstance(document, dict | list):
+            return document
+    return ABSENT
+
+
+def merge_masks(first: SecretMask | None, second: SecretMask | None) -> SecretMask | None:
+    """Return a mask that covers the secret paths of both masks."""
+    if first is None or second is None:
+        return first or second
+    names = {**first.fields, **second.fields}
+    fields = {name: merge_masks(first.fields.get(name), second.fields.get(name)) for name in names}
+    return SecretMask(
+        secret=first.secret or second.secret,
+        fields={name: mask for name, mask in fields.items() if mask},
+        elements=first.elements + second.elements,
+        safe_elements=_intersect_safe_elements(first, second),
+    )
+
+
+def get_mask_at(mask: SecretMask | None, path: Path) -> SecretMask | None:
+    """Return the mask at `path`. A list index selects all elements, because lists may be reordered."""
+    for part in path:
+        if mask is None or mask.secret:
+            return mask
+        mask = _descend(mask, part)
+    return mask
+
+
+def apply_mask(value: Any, mask: SecretMask | None, allowed_texts: frozenset[str] = frozenset()) -> Any:
+    """Return a copy with `***` at every secret path, except for the references in `allowed_texts`."""
+    if mask is None or value is ABSENT:
+        return value
+    if mask.secret:
+        return value if isinstance(value, str) and value in allowed_texts else MASK
+    if value in (None, "", {}, []):
+        return value
+    if isinstance(value, Mapping) and mask.fields:
+        return {key: apply_mask(item, mask.get_child(key), allowed_texts) for key, item in value.items()}
+    if isinstance(value, list | tuple) and mask.elements:
+        return _mask_list(value, mask, allowed_texts)
+    return MASK
+
+
+def get_nested_value(value: Any, path: Path) -> Any:
+    """Return the value at `path`, descending into JSON strings. Return ABSENT if there is none."""
+    for part in path:
+        if isinstance(value, str):
+            value = parse_json_document(value)
+        if not _has_key(value, part):
+            return ABSENT
+        value = value[part]
+    return value
+
+
+def _has_key(value: Any, part: str | int) -> bool:
+    if isinstance(value, Mapping):
+        return part in value
+    return isinstance(value, list | tuple) and isinstance(part, int) and 0 <= part < len(value)
+
+
+def _descend(mask: SecretMask, part: str | int) -> SecretMask | None:
+    if mask.fields:
+        # An index into a recorded map means that the structures differ, so mask everything.
+        return mask.get_child(part) if isinstance(part, str) else FULL_MASK
+    if isinstance(part, str):
+        matching = [
+            element_mask
+            for raw, element_mask in mask.elements
+            if isinstance(raw, Mapping) and part in _get_identities(raw)
+        ]
+        if matching:
+            return merge_all_masks(matching)
+    return merge_all_masks(element_mask for _, element_mask in mask.elements)
+
+
+def _get_identities(element: Mapping[str, Any]) -> set[Any]:
+    return {element[name] for name in _IDENTITY_FIELDS if isinstance(element.get(name), str)}
+
+
+def merge_all_masks(masks: Iterable[SecretMask | None]) -> SecretMask | None:
+    return reduce(merge_masks, masks, None)
+
+
+def _intersect_safe_elements(first: SecretMask, second: SecretMask) -> tuple[Any, ...]:
+    """Keep elements that are safe in both masks. One list may contain the other's secret in plaintext."""
+    if not first.elements or not second.elements:
+        return first.safe_elements or second.safe_elements
+    return tuple(item for item in first.safe_elements if item in second.safe_elements)
+
+
+def _mask_list(
+    values: list[Any] | tuple[Any, ...], mask: SecretMask, allowed_texts: frozenset[str]
+) -> list[Any]:
+    combined_mask = merge_all_masks(element_mask for _, element_mask in mask.elements)
+    indexed = index_by_identity(mask.elements)
+
+    def mask_element(item: Any) -> Any:
+        if isinstance(item, Mapping) and indexed is not None:
+            name, masks = indexed
+            identity = item.get(name)
+            if isinstance(identity, str) and identity in masks:
+                return apply_mask(item, masks[identity], allowed_texts)
+        return item if item in mask.safe_elements else apply_mask(item, combined_mask, allowed_texts)
+
+    return [mask_element(item) for item in values]
+
+
+def index_by_identity(
+    elements: tuple[tuple[Any, SecretMask | None], ...],
+) -> tuple[str, dict[str, SecretMask | None]] | None:
+    """Return a non-secret field that identifies every element and the masks by its value, or None."""
+    for name in _IDENTITY_FIELDS:
+        if all(
+            isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements
+        ) and not any(mask and name in mask.fields for _, mask in elements):
+            masks: dict[str, SecretMask | None] = {}
+            for raw, mask in elements:
+                masks[raw[name]] = merge_masks(masks.get(raw[name]), mask)
+            return name, masks
+    return None

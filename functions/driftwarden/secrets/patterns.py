@@ -1,0 +1,236 @@
+"""Detect credentials in free text by their format or a preceding keyword.
+
+`detect-secrets` 1.5 is not used because it is about 30 times slower per character (100 times with its entropy
+rules, which also flag most names and ids). It also misses passwords containing `@` or `/` in URLs, headers,
+arguments and unquoted assignments. Every pattern here must run in linear time.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.secrets.matcher import Span, merge_spans, replace_spans
+from driftwarden.secrets.names import is_assigned_secret
+from driftwarden.secrets.references import MASK
+
+# Tokens with a vendor-specific format: AWS, GitHub, GitLab, Slack, Stripe, npm, PyPI, SendGrid,
+# Google, OpenAI and Anthropic, Vault, DigitalOcean, Shopify, Hugging Face, Telegram, age, JSON Web Tokens.
+_VENDOR_TOKEN: Final = re.compile(
+    r"(?:A(?:KIA|SIA)[A-Z0-9]{16}(?![A-Za-z0-9])|gh[pousr]_[A-Za-z0-9]{20,255}|github_pat_\w{20,255}"
+    r"|glpat-[\w-]{20,100}|xox[abeprs]-[\w-]{10,255}|xapp-[\w-]{20,255}|[sr]k_(?:live|test)_\w{10,255}"
+    r"|whsec_\w{16,128}|npm_[A-Za-z0-9]{36}|pypi-AgE[\w-]{40,255}|SG\.[\w-]{16,32}\.[\w-]{16,64}"
+    r"|AIza[\w-]{35}|sk-(?:ant-|proj-)?[A-Za-z0-9][\w-]{24,255}|hvs\.[\w-]{20,255}|do[opr]_v1_[a-f0-9]{64}"
+    r"|shp(?:at|ca|pa|ss)_[a-fA-F0-9]{32}|hf_[A-Za-z0-9]{30,64}|da2-[a-z0-9]{26}(?![a-z0-9])"
+    r"|AGE-SECRET-KEY-1[A-Z0-9]{58}|[0-9]{8,10}:AA[\w-]{33}(?![\w-]))"
+)
+_JSON_WEB_TOKEN: Final = re.compile(r"(?<![\w-])eyJ[\w-]{8,4096}+\.eyJ[\w-]{8,8192}+\.[\w-]{1,2048}")
+_PRIVATE_KEY: Final = re.compile(
+    r"-----BEGIN [A-Z0-9 ]{0,40}PRIVATE KEY(?: BLOCK)?-----.*?"
+    r"(?:-----END [A-Z0-9 ]{0,40}PRIVATE KEY(?: BLOCK)?-----|\Z)",
+    re.DOTALL,
+)
+
+_URL: Final = re.compile(r"://([^\s\"'<>`\\]{3,4096})")
+_USER: Final = re.compile(r"(?>(?:\{\{resolve:[^}]+\}\}|\$\{[^}]*\}|[^/@:{}?#]|\{(?!\{))*):")
+_PORT: Final = re.compile(r"[0-9]{2,5}(?:[/?#,]|$)")
+_HOST_AFTER: Final = re.compile(r"@(?=\[?[\w.\-:{}$*%]+\]?(?:[/,;?#&)]|$))")
+_NEXT_URL: Final = re.compile(r"[,;|]\w[\w+.-]{1,20}://")
+_QUERY: Final = re.compile(r"\?[\w.\-]+=")
+
+# Must not start within a longer name. A `$.` JSONPath prefix is allowed.
+_NAME: Final = r"(?<![\w\-])(?<!(?<!\$)\.)(?P<name>-{0,2}[A-Za-z_][\w.\-]{0,79}+)"
+_QUOTED: Final = r"(?P<open>\\{0,7}[\"'])(?P<quoted>(?>(?:(?!(?<!\\)(?P=open)).){1,8192}))(?P=open)"
+# Commas and closing brackets are part of the value unless a delimiter or another assignment follows.
+_BARE: Final = (
+    r"(?P<bare>(?>(?:\$\{[^}\s]{1,256}\}|\$\([^)]{1,256}\)|\{\{[^}\s]{1,512}\}\}|[^\s;&\"'<>,)}\]\\]|[,)}\]](?=[^\s\"',;&)}\]\\])(?![\w.\-]+\s?[=:])"
+    r"|\\(?![\"'n\\])){1,4096}))"
+)
+_VALUE: Final = re.compile(rf"(?:{_QUOTED}|{_BARE})", re.DOTALL)
+_ASSIGNMENT: Final = re.compile(
+    rf"{_NAME}(?:\\{{0,7}}[\"']\s{{0,4}}(?:=>|:)|\s{{0,4}}(?::=|=>|==?))(?P<space>\s{{0,4}})"
+)
+_ARGUMENT: Final = re.compile(r"(?<![\w\-])(?P<name>--?[A-Za-z][\w\-]{1,60}+)(?P<space>\s{1,4})(?!-)")
+_USER_ARGUMENT: Final = re.compile(
+    r"(?<![\w\-])(?:-u|--user|--proxy-user)[\s=]{1,4}[\"']?[^\s:\"'/]{1,128}:([^\s\"']{1,512})"
+)
+_HEADER: Final = re.compile(
+    r"(?i)(?<![\w\-])(?:proxy-)?authorization\\{0,7}[\"']?\s{0,4}[:=]\s{0,4}+\\{0,7}+[\"']?+"
+    r"(?>(?:(?:bearer|basic|digest|token|apikey|negotiate|splunk|aws4-hmac-sha256)\s{1,4}+)?)"
+    r"([^\s\"'\\]{4,4096}[^\"'\\\n]{0,4096})"
+)
+_COOKIE: Final = re.compile(r"(?i)(?<![\w\-])(?:set-)?cookie:\s{0,4}+([^\"'\\\n]{4,4096})")
+_BEARER: Final = re.compile(r"(?i)(?<![\w\-])(?:bearer|basic)\s{1,4}([A-Za-z0-9._~+/\-]{16,4096}={0,2})")
+_SIGNATURE: Final = re.compile(
+    r"(?<=[?&])(?:sig|X-Amz-Signature|X-Amz-Credential|Signature)=([\w%+/=.\-]{16,2048})"
+)
+_YAML_LINE: Final = re.compile(
+    rf"^[ \t]{{0,64}}(?:- )?(?P<key>[\"']?){_NAME}(?P=key)[ \t]{{0,16}}:[ \t]{{1,16}}"
+    r"(?P<line>[^\s|>&\[{#][^\n]{0,4096})$",
+    re.MULTILINE,
+)
+
+MAPPING_EXPRESSION: Final = re.compile(
+    r"\$?(?:method|integration|context|stageVariables|request|response)\.[\w.\-]+"
+)
+"""An API Gateway or EventBridge mapping expression, such as `method.request.header.Authorization`."""
+
+# Variables, placeholders, masks, ARNs and keywords.
+_PLACEHOLDER: Final = re.compile(
+    r"(?:\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_][A-Z0-9_]*|\{\{[^}]*\}\}|%\(\w+\)s|%s)+"
+    r"|<[^<>]*>|\*+(?: \(#.*)?|arn:aws.*"
+    r"|!(?:Ref|Sub|GetAtt|ImportValue|FindInMap|Join|Select)\b.*"
+    r"|(?i:true|false|null|none|nil|undefined|yes|no|on|off)",
+    re.DOTALL,
+)
+# Function calls, subscripts and attribute lookups in source code.
+_CODE_EXPRESSION: Final = re.compile(
+    r"[A-Za-z_][\w.]*[(\[]|(?:self|os|event|process|context|args|config|request|req|env|var|local|data|module"
+    r"|settings|secrets)\."
+)
+
+_KEYWORDS: Final = (
+    "pass",
+    "secret",
+    "token",
+    "key",
+    "cred",
+    "auth",
+    "pwd",
+    "dsn",
+    "cookie",
+    "sig",
+    "pw",
+    "pin",
+    "connection",
+)
+_DELIMITERS: Final = ("=", " ", '"', "'", "ation:", "ookie:")
+_MIN_TOKEN_LENGTH: Final = 20
+
+
+def mask_text_credentials(text: str) -> str:
+    """Replace each credential that `find_credential_spans` detects with `***`."""
+    spans = find_credential_spans(text)
+    return replace_spans(text, spans, MASK) if spans else text
+
+
+def find_credential_spans(text: str) -> list[Span]:
+    """Return the sorted, non-overlapping spans of credentials in a string.
+
+    Detects vendor tokens, private keys, URL signatures, and passwords in URLs, assignments, command arguments
+    and headers.
+    """
+    spans: list[Span] = []
+    if len(text) >= _MIN_TOKEN_LENGTH:
+        spans += (
+            match.span() for match in _VENDOR_TOKEN.finditer(text) if _is_word_start(text, match.start())
+        )
+        if "eyJ" in text:
+            spans += (match.span() for match in _JSON_WEB_TOKEN.finditer(text))
+        if "PRIVATE KEY" in text:
+            spans += (match.span() for match in _PRIVATE_KEY.finditer(text))
+    if "://" in text and "@" in text:
+        spans += _find_url_passwords(text)
+    # Fast path: most strings are names, ids or ARNs, which contain none of these delimiters.
+    if any(delimiter in text for delimiter in _DELIMITERS):
+        lowered = text.lower()
+        if any(word in lowered for word in _KEYWORDS):
+            spans += _find_labelled_credentials(text)
+        if "-u" in lowered:
+            spans += (match.span(1) for match in _USER_ARGUMENT.finditer(text) if is_literal_value(match[1]))
+        if "earer " in text or "asic " in text:
+            spans += (match.span(1) for match in _BEARER.finditer(text) if _is_token(match[1]))
+    return merge_spans(spans) if spans else spans
+
+
+def mask_yaml_credentials(text: str) -> str:
+    """Mask the values of YAML lines such as `password: ...`.
+
+    Use this only on property values. In prose, a colon does not imply an assignment.
+    """
+    spans = []
+    for match in _YAML_LINE.finditer(text) if ":" in text else ():
+        value = match["line"]
+        is_whole_text = match.span() == (0, len(text))
+        if is_whole_text and (" " in value or value.isalpha()):
+            continue  # "Secret: see the runbook", "AccessToken: hours"
+        if is_assigned_secret(match["name"]) and is_literal_value(value.strip("\"' ")):
+            spans.append(match.span("line"))
+    return replace_spans(text, merge_spans(spans), MASK) if spans else text
+
+
+def _find_labelled_credentials(text: str) -> Iterator[Span]:
+    if "=" in text or ":" in text:
+        yield from _find_assigned_values(text, _ASSIGNMENT)
+        for pattern in (_HEADER, _COOKIE, _SIGNATURE):
+            yield from (match.span(1) for match in pattern.finditer(text) if is_literal_value(match[1]))
+    if "-" in text:
+        yield from _find_assigned_values(text, _ARGUMENT)
+
+
+def _find_assigned_values(text: str, name_pattern: re.Pattern[str]) -> Iterator[Span]:
+    """Yield the spans of literals that follow credential names, excluding their quotes."""
+    for name in name_pattern.finditer(text):
+        value = _VALUE.match(text, name.end()) if is_assigned_secret(name["name"]) else None
+        if value is None:
+            continue
+        part = "bare" if value["quoted"] is None else "quoted"
+        computed = part == "bare" and name["space"] and _CODE_EXPRESSION.match(value[part])
+        if is_literal_value(value[part]) and not computed:
+            yield value.span(part)
+
+
+def is_literal_value(text: str) -> bool:
+    """Return whether the text is a literal rather than a variable, placeholder or reference."""
+    return (
+        not _PLACEHOLDER.fullmatch(text)
+        and not MAPPING_EXPRESSION.fullmatch(text)
+        and not text.startswith("{{resolve:")
+    )
+
+
+def _is_token(text: str) -> bool:
+    """Return whether the text after `Basic` or `Bearer` is a token rather than an ordinary word."""
+    return any(char.isdigit() for char in text) or not text.isalpha()
+
+
+def _is_word_start(text: str, position: int) -> bool:
+    return position == 0 or not (text[position - 1].isalnum() or text[position - 1] == "_")
+
+
+def _find_url_passwords(text: str) -> Iterator[Span]:
+    for run in _URL.finditer(text):
+        start = run.start(1)
+        for following in [*_NEXT_URL.finditer(text, start, run.end()), None]:
+            end = run.end() if following is None else following.start()
+            yield from _find_url_password(text, start, end)
+            start = end if following is None else following.end()
+
+
+def _find_url_password(text: str, start: int, end: int) -> Iterator[Span]:
+    """Yield the password's span. `text[start:end]` is one URL without its scheme."""
+    user = _USER.match(text, start, end)
+    if user is None:
+        return
+    size = _measure_password(text[user.end() : end])
+    if size and not _has_only_placeholders(text[user.end() : user.end() + size]):
+        yield user.end(), user.end() + size
+
+
+def _measure_password(rest: str) -> int:
+    """Return the length of the password that follows `://user:`, or 0 if there is none.
+
+    Passwords often contain unescaped `@` and `/`, so the password ends at the last `@` that precedes a host.
+    A query string after the first `@` is ignored.
+    """
+    if _PORT.match(rest):
+        return 0
+    query = _QUERY.search(rest, max(rest.find("@"), 0))
+    ends = [match.start() for match in _HOST_AFTER.finditer(rest[: query.start()] if query else rest)]
+    return ends[-1] if ends else max(rest.find("@"), 0)
+
+
+def _has_only_placeholders(password: str) -> bool:
+    literal = re.sub(r"\{\{resolve:[^}]+\}\}|\$\{[^}]*\}", "", password)
+    return not literal or literal == MASK

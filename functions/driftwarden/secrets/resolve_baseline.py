@@ -1,0 +1,313 @@
+"""Prepare a resource's baseline for comparison by resolving its dynamic references."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from driftwarden.core.model import (
+    ABSENT,
+    UNKNOWN,
+    NotComparedCause,
+    Path,
+    ResourceState,
+    SecretText,
+    StackState,
+)
+from driftwarden.secrets.aliases import (
+    casefold_path,
+    get_aliases,
+    get_property_context,
+    get_substitution_targets,
+    to_schema_path,
+)
+from driftwarden.secrets.collect import collect_recorded_credentials
+from driftwarden.secrets.mask import (
+    FULL_MASK,
+    SecretMask,
+    apply_mask,
+    build_list_mask,
+    get_nested_value,
+    merge_masks,
+    parse_json_document,
+)
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, may_contain_secrets
+from driftwarden.secrets.resolve import ReferenceResolver, Resolution, UnresolvedReference
+from driftwarden.secrets.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.substitutions import SubstitutedProperties, substitute_documents
+
+_MAX_REASONS: Final = 3
+
+
+def resolve_baseline(
+    record: ResourceState, state: StackState, resolver: ReferenceResolver
+) -> ResolvedBaseline:
+    """Resolve the dynamic references and substitutions in a resource's baseline.
+
+    Args:
+        record: The resource's entry in the state file.
+        state: The stack's state, which determines each reference's region.
+        resolver: Fetches referenced values. The resource's secrets are added to its redactor.
+
+    Returns:
+        The baseline, containing plaintext secrets. An unresolvable reference does not raise: its value
+        becomes UNKNOWN and `cause` is set.
+    """
+    redactor = resolver.redactor
+    for credential in collect_recorded_credentials(record):
+        redactor.add(credential)
+    baseline = substitute_documents(record, record.baseline)
+    if not may_contain_secrets(record) and not baseline.missing_variables:
+        return ResolvedBaseline(
+            values=baseline.values,
+            template_values=record.properties,
+            display_values=baseline.values,
+            redactor=redactor,
+        )
+    resolutions = resolver.resolve_all(record, state)
+    redactor.add_references(resolutions)
+    property_resolver = _PropertyResolver(record, resolutions, baseline)
+    node = property_resolver.resolve(baseline.values, ())
+    template, mask, display_values = node, node.mask, node.display_value
+    if record.observed is not None:
+        # Observed properties may contain a referenced secret in plaintext, possibly under an alias.
+        substituted = substitute_documents(record, record.properties)
+        template = _PropertyResolver(record, resolutions, substituted).resolve(substituted.values, ())
+        mask = merge_masks(template.mask, mask)
+    mask = _extend_mask_to_aliases(record, mask)
+    if record.observed is not None:
+        display_values = apply_mask(display_values, mask, property_resolver.reference_texts)
+    return ResolvedBaseline(
+        values=node.value if isinstance(node.value, Mapping) else {},
+        template_values=_extract_known_values(template.value) if isinstance(template.value, Mapping) else {},
+        cause=_select_cause(property_resolver.problems),
+        reason=_format_reason(property_resolver.problems),
+        masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
+        display_values=display_values,
+        mask=mask,
+        originals=property_resolver.originals,
+        original_keys=property_resolver.keys,
+        unwritable=property_resolver.unwritable,
+        redactor=redactor,
+    )
+
+
+def _extend_mask_to_aliases(record: ResourceState, mask: SecretMask | None) -> SecretMask | None:
+    if mask is None or mask.secret:
+        return mask
+    fields = dict(mask.fields)
+    for name, field_mask in mask.fields.items():
+        for alias in get_aliases(record.resource_type, name):
+            fields[alias] = merge_masks(fields.get(alias), field_mask) or field_mask
+    for name in mask.fields:
+        documents = get_substitution_targets(record.resource_type, name)
+        if not any(
+            isinstance(substitute_documents(record, record.properties).values.get(document), Mapping)
+            for document in documents
+        ):
+            # The secret's position in the document is unknown, so mask the whole document.
+            fields |= dict.fromkeys(documents, FULL_MASK)
+    return replace(mask, fields=fields)
+
+
+def unwrap_secrets(value: Any) -> Any:
+    """Return a copy with each `SecretText` converted to plaintext, for use in an AWS request."""
+    if isinstance(value, SecretText):
+        return "".join(value)
+    if isinstance(value, Mapping):
+        return {key: unwrap_secrets(item) for key, item in value.items() if item is not ABSENT}
+    return [unwrap_secrets(item) for item in value] if isinstance(value, list | tuple) else value
+
+
+def _extract_known_values(value: Any) -> Any:
+    """Return a plaintext copy without UNKNOWN and masked values."""
+    if isinstance(value, Mapping):
+        return {key: _extract_known_values(item) for key, item in value.items() if _is_known(item)}
+    if isinstance(value, list | tuple):
+        return [_extract_known_values(item) for item in value if _is_known(item)]
+    return unwrap_secrets(value)
+
+
+def _is_known(value: Any) -> bool:
+    return value is not UNKNOWN and not (isinstance(value, str) and value == MASK)
+
+
+@dataclass(frozen=True, slots=True)
+class _ResolvedNode:
+    value: Any
+    display_value: Any
+    mask: SecretMask | None = None
+
+
+class _PropertyResolver:
+    """Resolves the references in one property map and records which paths are secret."""
+
+    def __init__(
+        self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
+    ) -> None:
+        self.problems: dict[UnresolvedReference, None] = {}
+        self.originals: dict[str, str] = {}
+        self.keys: dict[str, str] = {}
+        self.unwritable: dict[str, str] = {}
+        self._reference_texts: set[str] = set()
+        self._type = record.resource_type
+        self._no_echo_paths = frozenset(_iter_no_echo_paths(record))
+        self._casefolded_no_echo_paths = frozenset(map(casefold_path, self._no_echo_paths))
+        self._resolutions = resolutions
+        self._substituted = substituted
+
+    @property
+    def reference_texts(self) -> frozenset[str]:
+        return frozenset(self._reference_texts)
+
+    def resolve(self, raw: Any, path: Path) -> _ResolvedNode:
+        if (
+            self._casefolded_no_echo_paths
+            and casefold_path(path) in self._casefolded_no_echo_paths
+            and to_schema_path(self._type, path) in self._no_echo_paths
+        ):
+            return _ResolvedNode(UNKNOWN, MASK, FULL_MASK)
+        if isinstance(raw, str):
+            return self._resolve_text(raw, path)
+        if isinstance(raw, Mapping):
+            return self._resolve_map(raw, path)
+        if isinstance(raw, list | tuple):
+            return self._resolve_list(raw, path)
+        return _ResolvedNode(raw, raw)
+
+    def _resolve_text(self, raw: str, path: Path) -> _ResolvedNode:
+        if raw == MASK:
+            return _ResolvedNode(raw, raw, FULL_MASK)
+        if self._check_missing_substitution(raw, path):
+            return self._mark_unknown(raw, path)
+        token = "{{resolve:" in raw and REFERENCE_PATTERN.search(raw) is not None
+        if (token or MASK in raw) and (document := self._parse_document(raw, path)) is not ABSENT:
+            return self.resolve(document, path)
+        return self._resolve_tokens(raw, path) if token else _ResolvedNode(raw, raw)
+
+    def _resolve_tokens(self, raw: str, path: Path) -> _ResolvedNode:
+        text, secret = self._replace_tokens(raw)
+        if text is None:
+            return self._mark_unknown(raw, path)
+        if not secret:
+            return _ResolvedNode(text, text)
+        self._reference_texts.add(raw)
+        self.originals[text] = raw
+        return _ResolvedNode(SecretText(text), raw, FULL_MASK)
+
+    def _mark_unknown(self, raw: str, path: Path) -> _ResolvedNode:
+        self._reference_texts.add(raw)
+        self._mark_unwritable(path)
+        return _ResolvedNode(UNKNOWN, raw, FULL_MASK)
+
+    def _mark_unwritable(self, path: Path) -> None:
+        name = str(path[0]) if path else ""
+        if name in self._substituted.documents:
+            self.unwritable[name] = f"{name} needs a value that the state does not contain; deploy the stack"
+
+    def _check_missing_substitution(self, raw: str, path: Path) -> bool:
+        """Return whether the text uses a substitution with no recorded value, and record the problem."""
+        pattern = self._substituted.missing_variables.get(str(path[0])) if path else None
+        if pattern is None or not pattern.search(raw):
+            return False
+        reason = (
+            f"{path[0]} needs a substitution that is missing or masked in the state: deploy the "
+            "stack to compare the whole document"
+        )
+        self.problems[UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason)] = None
+        return True
+
+    def _parse_document(self, raw: str, path: Path) -> Any:
+        """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
+        document = parse_json_document(raw)
+        if (
+            document is ABSENT
+            or path[0] in self._substituted.documents
+            or get_property_context(self._type, path).is_document
+        ):
+            return document
+        return ABSENT
+
+    def _resolve_map(self, raw: Mapping[str, Any], path: Path) -> _ResolvedNode:
+        values: dict[str, Any] = {}
+        display_values: dict[str, Any] = {}
+        fields: dict[str, SecretMask] = {}
+        keys_resolved = True
+        for key, item in raw.items():
+            node = self.resolve(item, (*path, key))
+            name = self._resolve_key(key, path)
+            keys_resolved = keys_resolved and name is not None
+            values[name or key] = node.value
+            display_values[name or key] = node.display_value
+            if node.mask:
+                fields[name or key] = node.mask
+        if not keys_resolved:
+            self._mark_unwritable(path)
+            # With its key unresolved, the live entry would be reported as added.
+            return _ResolvedNode(UNKNOWN, display_values, FULL_MASK)
+        return _ResolvedNode(values, display_values, SecretMask(fields=fields) if fields else None)
+
+    def _resolve_key(self, key: str, path: Path) -> str | None:
+        """Return the resolved map key, or None if it cannot be resolved."""
+        if self._check_missing_substitution(key, (*path, key)):
+            return None
+        if "{{resolve:" not in key or not REFERENCE_PATTERN.search(key):
+            return key
+        name, secret = self._replace_tokens(key)
+        if name is not None and secret:
+            self.keys[name] = key
+        return name
+
+    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> _ResolvedNode:
+        nodes = [self.resolve(item, (*path, index)) for index, item in enumerate(raw)]
+        values, display_values = [node.value for node in nodes], [node.display_value for node in nodes]
+        return _ResolvedNode(
+            values, display_values, build_list_mask([(node.display_value, node.mask) for node in nodes])
+        )
+
+    def _replace_tokens(self, raw: str) -> tuple[str | None, bool]:
+        """Return the resolved text (None if any token fails) and whether it contains a secret."""
+        resolutions = [self._resolutions[token] for token in REFERENCE_PATTERN.findall(raw)]
+        unresolved = [resolution for resolution in resolutions if isinstance(resolution, UnresolvedReference)]
+        if unresolved:
+            self.problems.update(dict.fromkeys(unresolved))
+            return None, True
+        parts = iter(resolutions)
+        resolved = REFERENCE_PATTERN.sub(lambda _: _get_text(next(parts)), raw)
+        return resolved, any(
+            not isinstance(resolution, UnresolvedReference) and resolution.secret
+            for resolution in resolutions
+        )
+
+
+def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
+    """Yield the NoEcho paths under their schema names and all aliases."""
+    for leaf in record.no_echo_leaves:
+        path = to_schema_path(record.resource_type, leaf)
+        yield path
+        for alias in get_aliases(record.resource_type, str(path[0])):
+            yield (alias, *path[1:])
+
+
+def _get_text(resolution: Resolution) -> str:
+    return "" if isinstance(resolution, UnresolvedReference) else resolution.text
+
+
+def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCause | None:
+    """Prefer REFUSED over other causes, because the user can fix it."""
+    causes = {problem.cause for problem in problems}
+    return NotComparedCause.REFUSED if NotComparedCause.REFUSED in causes else next(iter(causes), None)
+
+
+def _format_reason(problems: Mapping[UnresolvedReference, None]) -> str:
+    reasons = [problem.reason for problem in problems]
+    omitted = len(reasons) - _MAX_REASONS
+    return "; ".join(reasons[:_MAX_REASONS]) + (f"; and {omitted} more" if omitted > 0 else "")
+
+
+def _exists(leaf: Path, record: ResourceState) -> bool:
+    return (
+        get_nested_value(record.properties, leaf) is not ABSENT
+        or get_nested_value(record.baseline, leaf) is not ABSENT
+    )

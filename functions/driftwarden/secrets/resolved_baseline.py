@@ -1,0 +1,42 @@
+"""The result of resolving a baseline's dynamic references."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from driftwarden.core.model import NotComparedCause, Path, Properties
+from driftwarden.secrets.mask import SecretMask
+from driftwarden.secrets.redact import Redactor
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResolvedBaseline:
+    """A baseline that is ready to compare. It contains secrets, so discard it after use.
+
+    Attributes:
+        values: The baseline with references replaced by `SecretText`, or by a string for String parameters.
+            Unresolved references and NoEcho paths are UNKNOWN. A literal `***` is kept so that the comparison
+            reports it.
+        template_values: Template properties in plaintext, without unknown values. Used to build requests.
+        cause: Why some values cannot be compared, if any.
+        reason: User-facing explanation of `cause`.
+        masked: The NoEcho paths that exist in the resource.
+        display_values: The baseline with references or masks in place of secrets.
+        mask: The paths that contain secrets.
+        originals: Maps resolved strings to their recorded form.
+        original_keys: Maps resolved map keys to their recorded form.
+        unwritable: Maps document properties that cannot be reverted to the reason.
+    """
+
+    values: Properties = field(repr=False)
+    template_values: Properties = field(default_factory=dict, repr=False)
+    cause: NotComparedCause | None = None
+    reason: str = ""
+    masked: tuple[Path, ...] = ()
+    display_values: Properties = field(default_factory=dict, repr=False)
+    mask: SecretMask | None = field(default=None, repr=False)
+    originals: Mapping[str, str] = field(default_factory=dict, repr=False)
+    original_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
+    unwritable: Mapping[str, str] = field(default_factory=dict)
+    redactor: Redactor = field(default_factory=Redactor, repr=False)

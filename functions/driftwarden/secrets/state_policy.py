@@ -1,0 +1,104 @@
+"""Decide which values must not be written to the state file.
+
+A value is rejected if the state has a mask or reference at, above or below its path, or if it contains a
+mask, a reference, a known secret or a likely credential. Path matching ignores case and list indexes and
+follows aliases and substitutions. One secret therefore blocks a whole list: continuing to report drift is
+safer than storing a secret.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.secrets.aliases import get_aliases, get_substitution_targets
+from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.placeholders import REFERENCE_PREFIX, find_new_placeholder
+from driftwarden.secrets.redact import Redactor
+from driftwarden.secrets.references import MASK
+
+NormalizedPath = tuple[str, ...]
+
+
+def check_state_write(record: ResourceState, path: Path, current: Any, value: Any, redactor: Redactor) -> str:
+    """Check whether a live value may be written to a resource's baseline.
+
+    Args:
+        record: The resource's entry in the state file.
+        path: The property path to write.
+        current: The value now recorded at that path.
+        value: The new value, or ABSENT to remove the property.
+        redactor: Contains the stack's known secrets.
+
+    Returns:
+        A user-facing reason if the write is rejected, otherwise an empty string.
+    """
+    normalized = _normalize_path(path)
+    if any(_is_overlapping(normalized, secret_path) for secret_path in find_secret_paths(record)):
+        return "the state has a secret reference or a mask at this path; use --revert, or deploy"
+    if redactor.redact_path(path) != path:
+        return "a key in the path contains a secret; put a reference into the template and deploy"
+    if value is ABSENT:
+        return ""
+    if find_new_placeholder({path[-1]: value} if path else value, {path[-1]: current} if path else current):
+        return "the value in AWS looks like a mask or a reference; deploy the stack"
+    masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
+    if masked != value or redactor.redact(value) != value:
+        return "the value in AWS may be a secret; put a reference into the template and deploy"
+    return ""
+
+
+def find_secret_paths(record: ResourceState) -> frozenset[NormalizedPath]:
+    """Return the paths of masks and references in template and observed properties, with their aliases."""
+    paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
+    for properties in (record.properties, record.observed or {}):
+        paths.update(_normalize_path(path) for path in _iter_placeholder_paths(properties, ()))
+    aliases = [
+        other
+        for normalized in paths
+        if normalized
+        for other in _iter_alias_paths(record.resource_type, normalized[0], normalized[1:])
+    ]
+    return frozenset((*paths, *aliases))
+
+
+def _iter_alias_paths(resource_type: str, name: str, subpath: NormalizedPath) -> Iterator[NormalizedPath]:
+    for other in get_aliases(resource_type, name):
+        yield (other.casefold(), *subpath)
+    for document in get_substitution_targets(resource_type, name):
+        yield (document.casefold(),)
+
+
+def _iter_placeholder_paths(value: Any, path: Path) -> Iterator[Path]:
+    if isinstance(value, str):
+        document = parse_json_document(value)
+        nested_paths = [] if document is ABSENT else list(_iter_placeholder_paths(document, path))
+        yield from nested_paths
+        if not nested_paths and (value == MASK or REFERENCE_PREFIX in value):
+            yield path
+    elif isinstance(value, Mapping):
+        for key, item in value.items():
+            if MASK in key or REFERENCE_PREFIX in key:
+                yield path
+            yield from _iter_placeholder_paths(item, (*path, key))
+    elif isinstance(value, list | tuple):
+        for item in value:
+            yield from _iter_placeholder_paths(item, (*path, 0))
+
+
+def _normalize_path(path: Path) -> NormalizedPath:
+    """Case-fold a path and cut it at the first list index, because lists may be reordered."""
+    names: list[str] = []
+    for part in path:
+        if not isinstance(part, str):
+            break
+        names.append(part.casefold())
+    return tuple(names)
+
+
+def _is_overlapping(path: NormalizedPath, other: NormalizedPath) -> bool:
+    """Return whether one path is a prefix of the other."""
+    shorter = min(len(path), len(other))
+    return path[:shorter] == other[:shorter]

@@ -1,0 +1,78 @@
+"""Apply recorded substitutions to documents that contain `${name}` variables."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from driftwarden.compare.canonical.document import apply_substitutions
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.secrets.aliases import casefold_path, get_ignoring_case, get_substitution_sources
+from driftwarden.secrets.mask import parse_json_document
+from driftwarden.secrets.placeholders import REFERENCE_PREFIX
+from driftwarden.secrets.references import MASK
+
+_ANY_VARIABLE: Final = re.compile(r"\$\{[^}]+\}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SubstitutedProperties:
+    """Properties with substitutions applied and dynamic references still unresolved.
+
+    Attributes:
+        values: The properties. Documents that contain secrets are parsed so that they can be partly masked.
+        documents: Names of the properties that have substitutions.
+        missing_variables: Per document, a pattern for the variables that have no known value.
+    """
+
+    values: Properties = field(repr=False)
+    documents: frozenset[str] = frozenset()
+    missing_variables: Mapping[str, re.Pattern[str]] = field(default_factory=dict)
+
+
+def substitute_documents(record: ResourceState, properties: Properties) -> SubstitutedProperties:
+    """Apply a resource's substitutions to its template or observed properties."""
+    values: dict[str, Any] = {}
+    missing_variables: dict[str, re.Pattern[str]] = {}
+    for name, source in get_substitution_sources(record.resource_type).items():
+        substitutions = get_ignoring_case(record.properties, source)
+        document = properties.get(name, ABSENT)
+        if substitutions is ABSENT or document is ABSENT:
+            continue
+        known, missing = _split_substitutions(
+            substitutions, source, {casefold_path(leaf) for leaf in record.no_echo_leaves}
+        )
+        has_secrets = missing is not None or any(REFERENCE_PREFIX in str(text) for text in known.values())
+        document = apply_substitutions(_parse_if_json(document) if has_secrets else document, known)
+        values[name] = _parse_if_json(document) if has_secrets else document
+        if missing is not None and properties is not record.observed:
+            missing_variables[name] = missing
+    if not values:
+        return SubstitutedProperties(values=properties)
+    return SubstitutedProperties(
+        values={**properties, **values}, documents=frozenset(values), missing_variables=missing_variables
+    )
+
+
+def _split_substitutions(
+    substitutions: Any, source: str, no_echo_paths: set[Path]
+) -> tuple[dict[str, Any], re.Pattern[str] | None]:
+    """Return the known values by name, and a pattern for the variables without one."""
+    if not isinstance(substitutions, Mapping) or casefold_path((source,)) in no_echo_paths:
+        return {}, _ANY_VARIABLE
+    known = {
+        name: text
+        for name, text in substitutions.items()
+        if isinstance(text, str | int | float)
+        and text != MASK
+        and casefold_path((source, name)) not in no_echo_paths
+    }
+    missing = [re.escape(f"${{{name}}}") for name in substitutions if name not in known]
+    return known, re.compile("|".join(missing)) if missing else None
+
+
+def _parse_if_json(document: Any) -> Any:
+    parsed = parse_json_document(document) if isinstance(document, str) else ABSENT
+    return document if parsed is ABSENT else parsed

@@ -1,0 +1,50 @@
+"""Avoids false drift when a deployment runs during a scan and makes the loaded state stale."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.core.model import Outcome, StackReport, StackState
+from driftwarden.state import StateStore
+
+_MAX_RESCANS: Final = 3
+
+
+def rescan_if_deployed(
+    state: StackState, report: StackReport, store: StateStore, rescan: Callable[[StackState], StackReport]
+) -> tuple[StackState, StackReport]:
+    """Scan again if the report has findings and the state changed during the scan.
+
+    Args:
+        state: The state that was scanned.
+        report: The result of that scan.
+        store: Source of the stack's lock and current state.
+        rescan: Scans a newly loaded state.
+
+    Returns:
+        The final state and its report. `during_deployment` is set if the stack is locked or its state keeps
+        changing.
+
+    Raises:
+        StateError: The new state could not be loaded.
+    """
+    for _ in range(_MAX_RESCANS):
+        if not _has_findings(report):
+            return state, report
+        # Check the lock first: a deployment writes its state before it releases the lock.
+        if lock_description := store.describe_active_lock(state.ref):
+            return state, replace(report, during_deployment=lock_description)
+        if not store.is_stale(state):
+            return state, report
+        state = store.load(state.ref)
+        report = rescan(state)
+    return state, replace(report, during_deployment="its state was replaced during every scan attempt")
+
+
+def _has_findings(report: StackReport) -> bool:
+    return any(
+        finding.appeared or finding.outcome in (Outcome.DRIFTED, Outcome.DELETED)
+        for finding in report.findings
+    )

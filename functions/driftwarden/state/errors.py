@@ -1,0 +1,176 @@
+"""Translation of S3 errors on the state bucket into actionable messages."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from botocore.exceptions import (
+    BotoCoreError,
+    ClientError,
+    CredentialRetrievalError,
+    HTTPClientError,
+    IncompleteReadError,
+    NoCredentialsError,
+    ParamValidationError,
+    PartialCredentialsError,
+    TokenRetrievalError,
+)
+from botocore.exceptions import ConnectionError as NoConnectionError
+
+from driftwarden.aws.error_codes import (
+    ACCESS_DENIED_CODES,
+    THROTTLING_CODES,
+    WRITE_CONFLICT_CODES,
+    get_error_code,
+)
+from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.core.errors import StateBucketError, StateConflict, StateError
+from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
+
+BUCKET_OPTION_HINT: Final = "Name the state bucket with --state-bucket or CDKD_STATE_BUCKET."
+
+MISSING_BUCKET_CODES: Final = frozenset({"NoSuchBucket", "404"})
+_CREDENTIAL_CODES = frozenset(
+    {"ExpiredToken", "InvalidToken", "InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed"}
+)
+_REDIRECT_CODES = frozenset(
+    {
+        "301",
+        "307",
+        "PermanentRedirect",
+        "TemporaryRedirect",
+        "AuthorizationHeaderMalformed",
+        "IllegalLocationConstraintException",
+    }
+)
+_OVERLOAD_CODES = THROTTLING_CODES | {"503", "ServiceUnavailable"}
+_CREDENTIAL_ERRORS = (
+    NoCredentialsError,
+    PartialCredentialsError,
+    CredentialRetrievalError,
+    TokenRetrievalError,
+)
+_NETWORK_ERRORS = (HTTPClientError, NoConnectionError, IncompleteReadError)
+_ACTIONS = {
+    "HeadBucket": "s3:ListBucket",
+    "ListObjectsV2": "s3:ListBucket",
+    "GetObject": "s3:GetObject",
+    "PutObject": "s3:PutObject",
+    "DeleteObject": "s3:DeleteObject",
+}
+_WRITES = frozenset({"PutObject", "DeleteObject"})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StateBucketCall:
+    """An S3 call on the state bucket, as context for an error message.
+
+    `owner_confirmed` is true if S3 has already confirmed that the account `owner` owns the bucket.
+    """
+
+    operation: str
+    bucket: str
+    region: str
+    owner: str
+    key: str = ""
+    owner_confirmed: bool = False
+
+    @property
+    def action(self) -> str:
+        """The IAM action that the call needs."""
+        return _ACTIONS[self.operation]
+
+    @property
+    def side_effect_note(self) -> str:
+        """A sentence that says whether the failed call may have changed the bucket."""
+        if self.operation in _WRITES:
+            return "It is not known whether the write took effect; check before retrying."
+        return "Nothing was changed."
+
+    def __str__(self) -> str:
+        return f"s3:{self.operation} on {format_s3_uri(self.bucket, self.key)}"
+
+
+def translate_s3_error(error: ClientError | BotoCoreError, call: StateBucketCall) -> StateError:
+    """Return the StateError to raise in place of a botocore error."""
+    if isinstance(error, ClientError):
+        return _translate_known_code(error, call) or _translate_other_code(error, call)
+    return _translate_botocore_error(error, call)
+
+
+def _translate_known_code(error: ClientError, call: StateBucketCall) -> StateError | None:
+    code = get_error_code(error)
+    if code in ACCESS_DENIED_CODES:
+        return _translate_access_denied(error, call)
+    if code in WRITE_CONFLICT_CODES:
+        return StateConflict(f"{call} failed because the object changed after it was read.")
+    if code in MISSING_BUCKET_CODES:
+        return StateBucketError(
+            f"The state bucket {format_untrusted(call.bucket)} does not exist. {BUCKET_OPTION_HINT}"
+        )
+    if code in _CREDENTIAL_CODES:
+        return StateBucketError(
+            f"{call} was refused, because S3 does not accept the credentials ({code}). "
+            "Renew them, then run again."
+        )
+    if code in _REDIRECT_CODES:
+        return StateBucketError(
+            f"{call} was sent to {call.region}, but the bucket is in another region "
+            f"({code}). {call.action} in that region is needed: check the endpoint and AWS_REGION."
+        )
+    return None
+
+
+def _translate_other_code(error: ClientError, call: StateBucketCall) -> StateError:
+    code = get_error_code(error)
+    if code in _OVERLOAD_CODES:
+        return StateError(
+            f"{call} ({call.action}) was throttled ({code}) on every retry. "
+            "Run again later, or with lower concurrency."
+        )
+    return StateError(
+        f"{call} ({call.action}) failed: {format_untrusted(code)}: {_get_message(error)}. "
+        f"{call.side_effect_note}"
+    )
+
+
+def _translate_access_denied(error: ClientError, call: StateBucketCall) -> StateBucketError:
+    list_permission = (
+        " and s3:ListBucket, without which S3 hides whether an object exists" if call.key else ""
+    )
+    action = f"Allow the caller {call.action}{list_permission}"
+    if call.owner_confirmed:
+        advice = f"{action}. A bucket encrypted with a KMS key also needs the permission to use that key."
+    else:
+        advice = (
+            f"Either the bucket is not owned by account {call.owner} and cannot be used, "
+            f"or a permission is missing. {action}, or specify another bucket (--state-bucket, "
+            "CDKD_STATE_BUCKET)."
+        )
+    return StateBucketError(f"{call} was denied: {_get_message(error)}. {advice}")
+
+
+def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> StateError:
+    if isinstance(error, MalformedResponseError):
+        return StateError(
+            f"{call} returned a malformed response ({error.defect}). Check the endpoint and the proxy. "
+            f"{call.side_effect_note}"
+        )
+    reason = format_untrusted(error, 500)
+    if isinstance(error, _CREDENTIAL_ERRORS):
+        return StateBucketError(f"{call} was not sent: {reason}. Configure credentials, then run again.")
+    if isinstance(error, ParamValidationError):
+        return StateBucketError(
+            f"{call} was not sent, because the bucket or the key is not a valid name. {BUCKET_OPTION_HINT}"
+        )
+    if isinstance(error, _NETWORK_ERRORS):
+        return StateError(
+            f"{call} ({call.action}) got no response: {reason}. Check the network and the endpoint, "
+            f"then run again. {call.side_effect_note}"
+        )
+    return StateError(f"{call} ({call.action}) failed: {reason}. {call.side_effect_note}")
+
+
+def _get_message(error: ClientError) -> str:
+    return format_untrusted(str(error.response.get("Error", {}).get("Message", "")).rstrip("."), 500)

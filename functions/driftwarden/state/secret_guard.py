@@ -1,0 +1,47 @@
+"""Final check that a state write does not add a secret to the state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.secrets import Redactor
+from driftwarden.secrets.state_policy import check_state_write
+
+_PROPERTY_FIELDS: Final = ("properties", "observedProperties")
+_EMPTY_RECORD: Final = ResourceState(logical_id="", resource_type="", physical_id="", properties={})
+
+
+def find_secret_leaks(
+    before: Mapping[str, Any],
+    after: Mapping[str, Any],
+    records: Mapping[str, ResourceState],
+    redactor: Redactor,
+) -> list[str]:
+    """Return a `path: reason` message for each change that must not be written. Values are omitted."""
+    return [
+        f"{redactor.sanitize_text('.'.join(map(str, path)))}: {reason}"
+        for path, old_value, new_value in _iter_differences(before, after, ())
+        if (reason := _check_change(path, old_value, new_value, records, redactor))
+    ]
+
+
+def _check_change(
+    path: Path, old_value: Any, new_value: Any, records: Mapping[str, ResourceState], redactor: Redactor
+) -> str:
+    if len(path) > 3 and path[0] == "resources" and path[2] in _PROPERTY_FIELDS:  # noqa: PLR2004
+        record = records.get(str(path[1]), _EMPTY_RECORD)
+        return check_state_write(record, path[3:], old_value, new_value, redactor)
+    return check_state_write(_EMPTY_RECORD, path, old_value, new_value, redactor)
+
+
+def _iter_differences(before: Any, after: Any, path: Path) -> Iterator[tuple[Path, Any, Any]]:
+    """Yield `(path, old, new)` for each differing leaf. Lists are compared as a whole."""
+    if before == after:
+        return
+    if isinstance(before, Mapping) and isinstance(after, Mapping):
+        for key in {**before, **after}:
+            yield from _iter_differences(before.get(key, ABSENT), after.get(key, ABSENT), (*path, key))
+    else:
+        yield path, before, after

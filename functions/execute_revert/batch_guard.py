@@ -1,0 +1,41 @@
+"""Stops the executor between batches if the run was stopped or Lambda is near its timeout."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Final
+
+from driftwarden.core.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
+from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES, ExecutionVerifier
+
+MAX_BATCH_MILLISECONDS: Final = 540_000
+"""The longest wait for a service update, plus a margin."""
+
+
+@dataclass(slots=True, kw_only=True)
+class BatchGuard:
+    """Check that runs before each batch. `milliseconds_left` returns the invocation's remaining time."""
+
+    verifier: ExecutionVerifier
+    execution: str
+    run_arn: str
+    milliseconds_left: Callable[[], int]
+    batches_started: int = field(default=0)
+
+    def __call__(self) -> None:
+        """Raise DeadlineExceededError if too little time is left, or GateError if the run was stopped."""
+        # Always start the first batch, so that a plan that is slow to validate still makes progress.
+        if self.batches_started and self.milliseconds_left() < MAX_BATCH_MILLISECONDS:
+            raise DeadlineExceededError(
+                "This invocation is near its timeout. The next one continues the revert."
+            )
+        self.batches_started += 1
+        try:
+            self.verifier.require_running(self.execution, self.run_arn)
+            self.verifier.require_state(self.execution, *EXECUTE_STATES)
+        except UnverifiedInvocationError as error:
+            # The invocation was verified at its start, so this is a stopped run and not a forgery.
+            raise GateError(
+                f"{self.execution} was stopped. Remaining resources were not reverted."
+            ) from error

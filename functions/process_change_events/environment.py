@@ -1,0 +1,47 @@
+"""Environment variables of the change event function."""
+
+from __future__ import annotations
+
+from importlib import resources
+
+from pydantic import Field, Json
+
+from driftwarden.core.model import StackId
+from driftwarden.scan.resource import UndeclaredMode
+from runtime.function import FunctionEnvironment
+
+
+def _read_settings_layer() -> str:
+    """Read stack settings from the Lambda layer that is used when they exceed the environment limit."""
+    try:
+        return resources.files("driftwarden_settings").joinpath("stacks.json").read_text(encoding="utf-8")
+    except ModuleNotFoundError:
+        return "{}"
+
+
+class ChangeEventEnvironment(FunctionEnvironment):
+    """Configuration of the change event function.
+
+    Attributes:
+        watched: Maps `{account}/{region}/{stack}` to its `undeclared` mode. An empty account means the
+            function's own.
+        deployers: ARN patterns of the principals that run cdkd.
+        own_roles: ARNs of the roles that perform reverts.
+    """
+
+    reports_bucket: str = Field(alias="REPORTS_BUCKET", min_length=1)
+    reports_bucket_owner: str = Field(alias="REPORTS_BUCKET_OWNER", pattern=r"^\d{12}$")
+    watched: Json[dict[str, UndeclaredMode]] = Field(
+        alias="WATCHED_STACKS", default_factory=_read_settings_layer, validate_default=True
+    )
+    deployers: Json[list[str]] = Field(alias="DEPLOYERS", default=[])
+    own_roles: Json[list[str]] = Field(alias="OWN_ROLES", default=[])
+
+    @property
+    def stacks(self) -> dict[StackId, UndeclaredMode]:
+        """The `undeclared` mode of each watched stack."""
+        split = ((key.split("/", 2), value) for key, value in self.watched.items())
+        own_account = self.reports_bucket_owner
+        return {
+            StackId(account or own_account, region, name): value for (account, region, name), value in split
+        }

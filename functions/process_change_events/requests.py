@@ -1,0 +1,95 @@
+"""Grouping of change events into one rescan request per stack."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from driftwarden.core.model import StackId
+from driftwarden.scan.change_events.matching import KnownPrincipals, ResourceWrite, match_writes
+from driftwarden.scan.change_events.queue import POSTPONED_KEY
+from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.resource import UndeclaredMode
+from runtime.scan_event import ScanEvent, parse_role_account
+
+MAX_WRITES_PER_SCAN: Final = 500
+"""Keeps the event within Lambda's payload limit. Further scans of the stack wait for the first."""
+
+
+@dataclass(slots=True)
+class RescanRequest:
+    """The pending writes to one stack, and the number of times that its scan was postponed."""
+
+    writes: dict[tuple[str, bool], ResourceWrite] = field(default_factory=dict)
+    postponed: int = 0
+
+    def add(self, write: ResourceWrite) -> None:
+        """Keep the latest write per resource, separately for deployers and other principals."""
+        key = (write.logical_id, write.deployer)
+        self.writes[key] = max(write, self.writes.get(key, write))
+
+    def build_events(self, stack: StackId, undeclared: UndeclaredMode) -> Iterator[dict[str, Any]]:
+        """Yield scanner events with at most `MAX_WRITES_PER_SCAN` writes each."""
+        writes = sorted(self.writes.values())
+        for start in range(0, len(writes), MAX_WRITES_PER_SCAN):
+            yield {
+                "stack": stack.name,
+                "region": stack.region,
+                "undeclared": undeclared,
+                "postponed": self.postponed,
+                "touched": [
+                    {"logicalId": write.logical_id, "at": write.at, "deployer": write.deployer}
+                    for write in writes[start : start + MAX_WRITES_PER_SCAN]
+                ],
+            }
+
+
+def parse_message_bodies(event: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yield the parsed bodies of an SQS batch, skipping any that are not JSON objects."""
+    for message in event.get("Records", []):
+        try:
+            body = json.loads(message.get("body", ""))
+        except ValueError:
+            continue
+        if isinstance(body, dict):
+            yield body
+
+
+def build_rescan_requests(
+    messages: Iterable[Mapping[str, Any]],
+    stacks: Mapping[StackId, ResourceIndex],
+    principals: KnownPrincipals,
+    account: str,
+) -> dict[StackId, RescanRequest]:
+    """Group CloudTrail events and postponed scans by stack. `account` is the function's own account id."""
+    requests: dict[StackId, RescanRequest] = {}
+    for message in messages:
+        if POSTPONED_KEY in message:
+            _merge_postponed(message[POSTPONED_KEY], stacks, account, requests)
+            continue
+        record = message.get("detail")
+        if isinstance(record, Mapping):
+            for index, write in match_writes(record, stacks.values(), principals):
+                requests.setdefault(index.stack_id, RescanRequest()).add(write)
+    return requests
+
+
+def _merge_postponed(
+    raw: Any, stacks: Mapping[StackId, ResourceIndex], account: str, requests: dict[StackId, RescanRequest]
+) -> None:
+    try:
+        event = ScanEvent.model_validate(raw)
+    except ValidationError:
+        return
+    stack = StackId.from_ref(event.ref, parse_role_account(event.role_arn) or account)
+    if stack not in stacks:
+        return
+    request = requests.setdefault(stack, RescanRequest())
+    request.postponed = max(request.postponed, event.postponed)
+    for entry in event.touched:
+        write = ResourceWrite(logical_id=entry.logical_id, at=entry.at.isoformat(), deployer=entry.deployer)
+        request.add(write)

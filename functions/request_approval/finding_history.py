@@ -1,0 +1,69 @@
+"""Updates a stack's finding history after a verified revert."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import StackId
+from driftwarden.remediation.approval.documents import Decision, RunOutcome, VerificationStatus
+from driftwarden.remediation.approval.selection import (
+    covers_path,
+    get_logical_id,
+    get_removable_paths,
+    get_revertible_paths,
+)
+from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.reports.history.lifecycle import mark_reverted
+from driftwarden.reports.history.store import load_history, save_history
+from driftwarden.reports.storage.s3 import ReportBucket
+from runtime.function import logger
+from runtime.gate import GateEnvironment
+
+_MAX_ATTEMPTS: Final = 3
+
+
+def _iter_approved_paths(plan: PlanContent, decision: Decision | None) -> Iterator[tuple[str, str]]:
+    """Yield `(logical_id, path)` for each approved change and removal."""
+    if decision is None:
+        return
+    for selection, plan_paths in (
+        (decision.resources, get_revertible_paths(plan)),
+        (decision.removals, get_removable_paths(plan)),
+    ):
+        for entry in selection:
+            yield from (
+                (get_logical_id(entry), path)
+                for path in plan_paths.get(get_logical_id(entry), ())
+                if covers_path(entry, path)
+            )
+
+
+def record_reverted_findings(outcome: RunOutcome, environment: GateEnvironment) -> None:
+    """Mark the findings that a verified revert resolved.
+
+    Failures are only logged, because the next scan resolves the findings anyway.
+    """
+    verified = outcome.verification.resources if outcome.verification else ()
+    reverted_ids = {entry.logical_id for entry in outcome.results if entry.status is RevertStatus.REVERTED}
+    verified_ids = reverted_ids & {
+        entry.logical_id for entry in verified if entry.proof is VerificationStatus.IN_SYNC
+    }
+    if not verified_ids or outcome.plan_id is None:
+        return
+    try:
+        plan = environment.audit_store.get_plan(outcome.ref, outcome.plan_id).plan
+        paths = {path for path in _iter_approved_paths(plan, outcome.decision) if path[0] in verified_ids}
+        bucket = ReportBucket(
+            environment.clients, environment.reports_bucket, owner=environment.reports_bucket_owner
+        )
+        stack = StackId.from_ref(outcome.ref, plan.account)
+        for _ in range(_MAX_ATTEMPTS):
+            stored = load_history(bucket, stack)
+            if stored.etag is None or save_history(
+                bucket, stack, mark_reverted(stored.history, paths, outcome.ended_at), stored.etag
+            ):
+                return
+    except DriftwardenError:
+        logger.exception("Failed to mark findings as reverted")

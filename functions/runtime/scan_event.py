@@ -1,0 +1,147 @@
+"""The scanner's input event and its validation."""
+
+import re
+from typing import Any, Final
+
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationError
+from pydantic.alias_generators import to_camel
+
+from driftwarden.core.errors import ConfigurationError, UsageError
+from driftwarden.core.model import StackRef
+from driftwarden.scan.resource import UndeclaredMode
+from runtime.function import ScannerEnvironment, format_validation_error
+
+UNKNOWN_REGION: Final = "unknown"
+_ROLE_ARN_PATTERN: Final = r"^arn:[^:]+:iam::(\d{12}):role/.+$"
+
+
+_MODEL_CONFIG = ConfigDict(
+    frozen=True, extra="forbid", strict=True, alias_generator=to_camel, defer_build=True
+)
+
+
+class ResourceWriteEntry(BaseModel):
+    """A write to a resource: its time, and whether a deployment principal made it."""
+
+    model_config = _MODEL_CONFIG
+
+    logical_id: str = Field(min_length=1, max_length=512)
+    at: AwareDatetime = Field(strict=False)
+    deployer: bool = False
+
+
+class Shard(BaseModel):
+    """The zero-based index of a shard and the total number of shards."""
+
+    model_config = _MODEL_CONFIG
+
+    number: int = Field(ge=0)
+    of: int = Field(ge=1)
+
+
+class IntegrationSettings(BaseModel):
+    """Per-stack overrides of the attribution and sink settings, for a scanner that serves many stacks."""
+
+    model_config = _MODEL_CONFIG
+
+    attribution: bool = False
+    security_hub: bool = False
+    event_bus: str | None = None
+    chat_topic_arn: str | None = None
+
+
+class ScanEvent(BaseModel):
+    """A request to scan one stack.
+
+    Attributes:
+        owner: Owner to use if the stack has no owner tag.
+        owner_tag: Key of the tag that names the stack's owner.
+        digest: Suppress the alert because the caller publishes a digest.
+        touched: Writes that triggered a partial scan. Only these resources are scanned.
+        postponed: Number of times this request has been postponed.
+        shard_resources: Maximum resources per invocation. Larger stacks are split into shards.
+        shard: The shard to scan, set by the coordinating invocation.
+    """
+
+    model_config = _MODEL_CONFIG
+
+    stack: str = Field(min_length=1, max_length=512)
+    region: str = Field(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$")
+    state_bucket: str | None = None
+    state_prefix: str | None = None
+    role_arn: str | None = Field(default=None, pattern=_ROLE_ARN_PATTERN)
+    undeclared: UndeclaredMode = "drift"
+    owner: str | None = Field(default=None, max_length=256)
+    owner_tag: str | None = Field(default=None, max_length=128)
+    connections: IntegrationSettings | None = None
+    digest: bool = False
+    scheduled_time: str | None = None
+    touched: list[ResourceWriteEntry] = Field(default=[])
+    postponed: int = Field(default=0, ge=0)
+    shard_resources: int | None = Field(default=None, ge=1)
+    shard: Shard | None = None
+
+    @property
+    def ref(self) -> StackRef:
+        """The stack to scan."""
+        return StackRef(self.stack, self.region)
+
+    @property
+    def selected_ids(self) -> tuple[str, ...]:
+        """The sorted logical ids of a partial scan; empty for a full scan."""
+        return tuple(sorted({write.logical_id for write in self.touched}))
+
+
+def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
+    """Validate an event and fill in the state bucket, prefix and role from the environment.
+
+    Raises:
+        UsageError: The event is not a valid scan request.
+        ConfigurationError: The event conflicts with the function's environment.
+    """
+    try:
+        event = ScanEvent.model_validate(raw)
+    except ValidationError as error:
+        raise UsageError(
+            f"The event is not a scan request: {format_validation_error(error)}. "
+            f"Send stack and region, and optionally "
+            "stateBucket, statePrefix, roleArn, undeclared, scheduledTime and touched."
+        ) from None
+    for name in ("state_bucket", "state_prefix", "role_arn"):
+        requested, configured = getattr(event, name), getattr(environment, name)
+        if requested is not None and configured is not None and requested != configured:
+            raise ConfigurationError(
+                f"The event's {to_camel(name)} differs from the function's configuration. "
+                f"Remove {to_camel(name)} from the event, or deploy a function for it."
+            )
+    return event.model_copy(
+        update={
+            name: getattr(environment, name) or getattr(event, name)
+            for name in ("state_bucket", "state_prefix", "role_arn")
+        }
+    )
+
+
+def parse_role_account(role_arn: object) -> str | None:
+    """Return the account id in a role ARN, or None if the value is not a role ARN."""
+    match = re.match(_ROLE_ARN_PATTERN, role_arn) if isinstance(role_arn, str) else None
+    return match[1] if match else None
+
+
+def extract_stack_ref(raw: Any) -> StackRef | None:
+    """Return the stack that an unvalidated event names, or None if it names none."""
+    stack = raw.get("stack") if isinstance(raw, dict) else None
+    if not isinstance(stack, str) or not stack:
+        return None
+    region = raw.get("region")
+    return StackRef(stack, region if isinstance(region, str) and region else UNKNOWN_REGION)
+
+
+def is_partial_request(raw: Any) -> bool:
+    """Return whether an unvalidated event requests a scan of selected resources."""
+    return isinstance(raw, dict) and bool(raw.get("touched"))
+
+
+def is_shard_request(raw: Any) -> bool:
+    """Return whether an unvalidated event requests a scan of one shard."""
+    return isinstance(raw, dict) and bool(raw.get("shard"))

@@ -1,0 +1,58 @@
+"""Scope and timing of partial scans, which CloudTrail write events trigger."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from driftwarden.core.model import StackState
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.reports.history.alert_policy import MAX_DEFERRAL
+from driftwarden.scan.change_events.queue import POSTPONE_DELAY
+from runtime.scan_event import ScanEvent
+
+MAX_POSTPONEMENTS: Final = MAX_DEFERRAL // POSTPONE_DELAY
+"""After this many postponements, the scan runs even during a deployment."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SkippedScan:
+    """A decision not to scan now. With `retry_later`, the request is queued again."""
+
+    reason: str
+    retry_later: bool = False
+
+
+def postpone_if_deploying(event: ScanEvent, deploying: str) -> SkippedScan | None:
+    """Return a `SkippedScan` if a partial scan should wait for a deployment to update the state."""
+    if event.touched and deploying and event.postponed < MAX_POSTPONEMENTS:
+        return SkippedScan(reason=deploying, retry_later=True)
+    return None
+
+
+def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector | SkippedScan:
+    """Select the resources to scan, ignoring writes that belong to the last deployment.
+
+    Returns:
+        The selector (empty for a full scan), or a `SkippedScan` if no relevant write remains.
+    """
+    if not event.touched:
+        return ResourceSelector()
+    recorded = state.origin.last_modified
+    deployed = datetime.fromisoformat(recorded) if recorded else None
+    paths: dict[str, tuple[()]] = {
+        write.logical_id: ()
+        for write in event.touched
+        if write.logical_id in state.records
+        and not (write.deployer and _is_before_deploy(write.at, deployed))
+    }
+    return (
+        ResourceSelector(paths=paths)
+        if paths
+        else SkippedScan(reason="these changes were made by the last deployment")
+    )
+
+
+def _is_before_deploy(at: datetime, deployed: datetime | None) -> bool:
+    return deployed is not None and at.astimezone(UTC) <= deployed.astimezone(UTC) + timedelta(seconds=1)

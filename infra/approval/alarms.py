@@ -1,0 +1,60 @@
+"""CloudWatch alarms for the approval gate, as a fallback for missed notifications."""
+
+from __future__ import annotations
+
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_sns as sns
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from infra.scanner.monitoring import create_alarm
+from infra.shared.context import METRICS_NAMESPACE
+
+
+class GateAlarms(Construct):
+    """Alarms for failed reverts, pending approvals, failed decisions and rejected invocations."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        run: sfn.StateMachine,
+        decide: sfn.StateMachine,
+        alerts: sns.ITopic,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        for name, metric, text in (
+            (
+                "RevertFailed",
+                run.metric_failed(),
+                "A revert failed, at least in part. See the execution for the cause.",
+            ),
+            (
+                "ApprovalWaiting",
+                _create_metric("ApprovalsWanted"),
+                "A revert is awaiting approval. The approvals topic has the details.",
+            ),
+            (
+                "DecisionFailed",
+                decide.metric_failed(),
+                "A decision on a revert was not recorded. See the execution for the cause.",
+            ),
+            (
+                "CallRefused",
+                _create_metric("CallsRefused"),
+                "An invocation that bypassed the approval gate was rejected. See CloudTrail for the caller.",
+            ),
+        ):
+            create_alarm(
+                self,
+                name,
+                metric=metric,
+                description=text,
+                alerts=alerts,
+                missing=cloudwatch.TreatMissingData.NOT_BREACHING,
+            )
+
+
+def _create_metric(name: str) -> cloudwatch.Metric:
+    return cloudwatch.Metric(namespace=METRICS_NAMESPACE, metric_name=name, statistic="Sum")

@@ -1,0 +1,374 @@
+"""The approval gate: state machines, Lambda functions, roles, and requester and approver policies."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+
+import aws_cdk as cdk
+from aws_cdk import aws_events as events
+from aws_cdk import aws_events_targets as targets
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from driftwarden.remediation.approval.documents import RunStatus
+from driftwarden.remediation.approval.execution_verifier import STOPPED_STATUSES
+from driftwarden.remediation.approval.notification import WAITING_KIND
+from infra.approval.alarms import GateAlarms
+from infra.approval.definitions import (
+    WorkflowTargets,
+    build_decide_definition,
+    build_remind_definition,
+    build_revert_definition,
+    build_run_definition,
+)
+from infra.approval.writer_role import RevertRole
+from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
+from infra.config.models import WatchedStack
+from infra.iam import approval as approval_iam
+from infra.iam.approval import GateArns
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.iam.principals import create_service_principal
+from infra.iam.scanner import READ_JUSTIFICATIONS, get_state_arns
+from infra.iam.self_protection import ProtectedResources, deny_own_resources
+from infra.shared.context import FunctionResources
+from infra.shared.function import HandlerFunction, create_log_group
+from infra.shared.state_machine import create_state_machine
+from infra.shared.topics import NotificationTopic
+
+
+class ApprovalWorkflow(Construct):
+    """All resources needed to request, approve and execute reverts of the given stacks."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        stacks: Sequence[WatchedStack],
+        shared: FunctionResources,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self._stacks = stacks
+        self._shared = shared
+        defaults = shared.defaults
+        subscribers = defaults.approval_subscriptions or defaults.alert_subscriptions
+        approvals = NotificationTopic(self, "Approvals", key=shared.key, subscribers=subscribers)
+        requesters = [
+            subscriber for subscriber in defaults.outcome_subscriptions if subscriber not in subscribers
+        ]
+        approvals.add_filtered_subscriptions(
+            requesters, [WAITING_KIND, *(ending.value for ending in RunStatus)]
+        )
+        self.topic = approvals.topic
+        self._arns = self._build_arns()
+        self.recorder = self._create_function(
+            "Recorder",
+            "record_decision",
+            "records the decision on a plan",
+            approval_iam.build_recorder_statements(self._arns),
+            self._build_approver_environment(),
+        )
+        self.requester = self._create_function(
+            "Requester",
+            "request_approval",
+            "publishes approval requests and outcomes",
+            approval_iam.build_requester_statements(self._arns),
+        )
+        read_statements = list(approval_iam.build_stack_read_statements(stacks, defaults))
+        self.planner = self._create_function(
+            "Planner",
+            "plan_revert",
+            "plans reverts and verifies their results (read-only)",
+            [*read_statements, *approval_iam.build_planner_statements(self._arns)],
+            self._build_stack_environment("role_arn"),
+        )
+        self.executor = self._create_function(
+            "Executor",
+            "execute_revert",
+            "executes approved reverts",
+            [*self._build_executor_reads(), *approval_iam.build_executor_statements(self._arns)],
+            self._build_stack_environment("revert_role_arn") | self._build_approver_environment(),
+        )
+        for function, role_field in ((self.planner, "role_arn"), (self.executor, "revert_role_arn")):
+            text = self._serialize_stack_settings(role_field)
+            if len(text) > MAX_ENV_SETTINGS_CHARS:
+                layer = create_settings_layer(self, f"SettingsOf{function.node.id}", text)
+                function.function.add_layers(layer)
+        protected = ProtectedResources(
+            name=cdk.Stack.of(self).stack_name, reports=self._arns.reports, key=self._arns.key
+        )
+        for statement in (
+            *approval_iam.build_lock_statements(stacks, defaults),
+            *deny_own_resources(protected),
+        ):
+            self.executor.role.add_to_policy(statement)
+        local_stacks = [watched for watched in stacks if not watched.role_arn]
+        self.revert_role_arn: str | None = None
+        if local_stacks:
+            denied = deny_own_resources(protected)
+            writer = RevertRole(self, "Writer", executor=self.executor, stacks=local_stacks, denied=denied)
+            self.revert_role_arn = writer.role.role_arn
+        self.revert, self.run, self.remind, self.decide = self._create_state_machines()
+        self._add_stopped_execution_rule()
+        self.requesters = self._create_user_policy(
+            "RevertRequester", "request", approval_iam.build_request_statement(self._arns)
+        )
+        self.approvers = self._create_user_policy(
+            "RevertApprover", "approve or reject", approval_iam.build_approve_statement(self._arns)
+        )
+        self._protect_audit_records()
+        GateAlarms(self, "Alarms", run=self.run, decide=self.decide, alerts=shared.alerts)
+        self._suppress_nag_findings()
+
+    def _build_arns(self) -> GateArns:
+        """Build ARNs from fixed names, which avoids a cycle between state machines and function roles."""
+        stack = cdk.Stack.of(self)
+
+        def format_machine_arn(name: str) -> str:
+            return stack.format_arn(
+                service="states",
+                resource="stateMachine",
+                resource_name=self._get_machine_name(name),
+                arn_format=cdk.ArnFormat.COLON_RESOURCE_NAME,
+            )
+
+        return GateArns(
+            reports=self._shared.reports.bucket_arn,
+            topic=self.topic.topic_arn,
+            key=self._shared.key.key_arn,
+            revert=format_machine_arn("revert"),
+            run=format_machine_arn("run"),
+            remind=format_machine_arn("remind"),
+            decide=format_machine_arn("decide"),
+        )
+
+    def _get_machine_name(self, machine: str) -> str:
+        return f"{cdk.Stack.of(self).stack_name}-{machine}"
+
+    def _create_function(
+        self,
+        name: str,
+        module: str,
+        description: str,
+        statements: Iterable[iam.PolicyStatement],
+        environment: dict[str, str] | None = None,
+    ) -> HandlerFunction:
+        return HandlerFunction(
+            self,
+            name,
+            module=module,
+            description=description,
+            shared=self._shared,
+            statements=statements,
+            environment=(environment or {}) | self._build_common_environment(),
+        )
+
+    def _build_common_environment(self) -> dict[str, str]:
+        return {
+            "APPROVALS_TOPIC_ARN": self.topic.topic_arn,
+            "APPROVAL_SECONDS": str(self._shared.defaults.approval_seconds),
+            "APPROVALS": str(self._shared.defaults.approvals),
+            "REVERT_ARN": self._arns.revert,
+            "RUN_ARN": self._arns.run,
+            "DECIDE_ARN": self._arns.decide,
+        }
+
+    def _build_approver_environment(self) -> dict[str, str]:
+        """Return the approver policy, which both the recorder and the executor enforce."""
+        defaults = self._shared.defaults
+        return {
+            "FOUR_EYES": json.dumps(defaults.four_eyes),
+            "APPROVERS": json.dumps(defaults.approvers),
+            "APPROVER_GROUPS": json.dumps(defaults.approver_groups),
+            "PERSONAL_IDENTITIES": json.dumps(defaults.personal_identities),
+        }
+
+    def _build_executor_reads(self) -> Iterable[iam.PolicyStatement]:
+        """Return read statements for this account. Elsewhere the executor reads with the revert role."""
+        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
+        return approval_iam.build_stack_read_statements(local_stacks, self._shared.defaults)
+
+    def _serialize_stack_settings(self, role: str) -> str:
+        """Serialize the revertible stacks as JSON, omitting settings that are not overridden."""
+        stacks = {
+            f"{watched.region}/{watched.name}": {
+                key: value
+                for key, value in (
+                    ("stateBucket", watched.state_bucket),
+                    ("statePrefix", watched.state_prefix),
+                    ("roleArn", getattr(watched, role)),
+                    ("undeclared", watched.undeclared),
+                    ("extraActions", sorted({*watched.extra_read_actions, *watched.extra_write_actions})),
+                )
+                if value
+            }
+            for watched in self._stacks
+        }
+        return json.dumps(stacks, separators=(",", ":"))
+
+    def _build_stack_environment(self, role: str) -> dict[str, str]:
+        defaults = self._shared.defaults
+        text = self._serialize_stack_settings(role)
+        return ({"REVERTIBLE_STACKS": text} if len(text) <= MAX_ENV_SETTINGS_CHARS else {}) | {
+            "STATE_BUCKET": defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}",
+            "STATE_PREFIX": defaults.state_prefix,
+            "UNDECLARED": defaults.undeclared,
+        }
+
+    def _create_state_machines(self) -> tuple[sfn.StateMachine, ...]:
+        functions = WorkflowTargets(
+            partition=cdk.Aws.PARTITION,
+            plan=self.planner.function.function_arn,
+            ask=self.requester.function.function_arn,
+            decide=self.recorder.function.function_arn,
+            execute=self.executor.function.function_arn,
+            run=self._arns.run,
+            remind=self._arns.remind,
+        )
+        seconds = self._shared.defaults.approval_seconds
+        planner, requester, recorder, executor = self.planner, self.requester, self.recorder, self.executor
+        return (
+            self._create_state_machine(
+                "revert", build_revert_definition(functions), (planner, requester, recorder), [self._arns.run]
+            ),
+            self._create_state_machine(
+                "run",
+                build_run_definition(
+                    functions, approval_seconds=seconds, four_eyes=self._shared.defaults.four_eyes
+                ),
+                (planner, requester, recorder, executor),
+                [self._arns.remind],
+            ),
+            self._create_state_machine(
+                "remind", build_remind_definition(functions, approval_seconds=seconds), (requester,), []
+            ),
+            self._create_state_machine("decide", build_decide_definition(functions), (recorder,), []),
+        )
+
+    def _add_stopped_execution_rule(self) -> None:
+        """Notify through EventBridge, because a stopped execution cannot report its own outcome."""
+        rule = events.Rule(
+            self,
+            "RunStopped",
+            description="Driftwarden: reports stopped revert executions",
+            event_pattern=events.EventPattern(
+                source=["aws.states"],
+                detail_type=["Step Functions Execution Status Change"],
+                detail={"stateMachineArn": [self._arns.run], "status": sorted(STOPPED_STATUSES)},
+            ),
+        )
+        payload = {"step": "stopped", "execution": events.EventField.from_path("$.detail.executionArn")}
+        rule.add_target(
+            targets.LambdaFunction(
+                self.requester.function, event=events.RuleTargetInput.from_object(payload), retry_attempts=5
+            )
+        )
+
+    def _create_state_machine(
+        self, name: str, definition: object, functions: Sequence[HandlerFunction], machine_arns: list[str]
+    ) -> sfn.StateMachine:
+        title = name.capitalize()
+        role = iam.Role(
+            self,
+            f"{title}Role",
+            description=f"Driftwarden: runs the state machine {name}",
+            assumed_by=create_service_principal("states"),
+        )
+        role.add_to_policy(
+            iam.PolicyStatement(
+                actions=["lambda:InvokeFunction"],
+                resources=[function.function.function_arn for function in functions],
+            )
+        )
+        if machine_arns:
+            role.add_to_policy(iam.PolicyStatement(actions=["states:StartExecution"], resources=machine_arns))
+        log = create_log_group(self, self._shared, f"{title}Log", prefix="/aws/vendedlogs/states/")
+        return create_state_machine(
+            self, title, name=self._get_machine_name(name), definition=definition, role=role, log=log
+        )
+
+    def _create_user_policy(
+        self, name: str, description: str, statement: iam.PolicyStatement
+    ) -> iam.ManagedPolicy:
+        policy = iam.ManagedPolicy(
+            self,
+            name,
+            description=f"Driftwarden: {description} reverts",
+            statements=[statement, *approval_iam.build_user_statements(self._arns)],
+        )
+        suppress_wildcard_arns(
+            policy,
+            "Documents and executions are named after plans; the patterns cover the gate's own.",
+            *self._arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes"),
+            self._arns.revert_executions,
+            self._arns.run_executions,
+            self._arns.decide_executions,
+        )
+        suppress_all_resources(
+            policy, {"states:ListStateMachines": "The action has no resource-level permissions."}
+        )
+        return policy
+
+    def _protect_audit_records(self) -> None:
+        """Deny writes and deletes of each document type to all roles except its owner."""
+        owners = {
+            "plans": self.planner,
+            "verifications": self.planner,
+            "approvals": self.requester,
+            "outcomes": self.requester,
+            "decisions": self.recorder,
+            "results": self.executor,
+        }
+        roles = {kind: function.role.role_arn for kind, function in owners.items()}
+        for statement in approval_iam.build_audit_bucket_statements(
+            self._arns, roles, reader=self.recorder.role.role_arn
+        ):
+            self._shared.reports.add_to_resource_policy(statement)
+
+    def _suppress_nag_findings(self) -> None:
+        document_reason = (
+            "Documents are named after stacks and plans; the patterns cover one kind of document each."
+        )
+        arns = self._arns
+        for function, kinds in (
+            (self.planner, ("plans", "verifications", "decisions")),
+            (
+                self.requester,
+                ("approvals", "outcomes", "plans", "decisions", "results", "verifications", "findings"),
+            ),
+            (self.recorder, ("approvals", "plans", "decisions")),
+            (self.executor, ("plans", "decisions", "results")),
+        ):
+            suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))
+        execution_reason = "Executions are named after plans, or by whoever starts them."
+        for function in (self.planner, self.requester, self.recorder, self.executor):
+            suppress_wildcard_arns(
+                function.role, execution_reason, arns.revert_executions, arns.run_executions
+            )
+        for function in (self.recorder, self.executor):
+            suppress_wildcard_arns(function.role, execution_reason, arns.decide_executions)
+        suppress_all_resources(self.planner.role, READ_JUSTIFICATIONS | XRAY_JUSTIFICATION)
+        suppress_all_resources(
+            self.requester.role, approval_iam.CALLER_LOOKUP_JUSTIFICATION | XRAY_JUSTIFICATION
+        )
+        suppress_all_resources(
+            self.recorder.role,
+            approval_iam.TASK_TOKEN_JUSTIFICATION
+            | approval_iam.CALLER_LOOKUP_JUSTIFICATION
+            | XRAY_JUSTIFICATION,
+        )
+        suppress_all_resources(
+            self.executor.role,
+            approval_iam.CALLER_LOOKUP_JUSTIFICATION | READ_JUSTIFICATIONS | XRAY_JUSTIFICATION,
+        )
+        local_stacks = [watched for watched in self._stacks if not watched.role_arn]
+        for watched in local_stacks:
+            records = get_state_arns(watched, self._shared.defaults)
+            for function in (self.planner, self.executor):
+                suppress_wildcard_arns(
+                    function.role,
+                    "The state record of a stack is stored under its name, in one of two layouts.",
+                    *records,
+                )

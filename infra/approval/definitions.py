@@ -1,0 +1,392 @@
+"""Amazon States Language definitions of the approval gate's four state machines.
+
+A requester starts `revert`, which creates a plan and starts `run` under a name derived from the plan. `run`
+requests approval, waits, executes, verifies and notifies. Because of this split a plan cannot be open twice,
+requests return within seconds, executions can be found by plan id, and user input is never mistaken for
+workflow state. `decide` records decisions and `remind` sends a reminder.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from infra.shared.asl import (
+    CRASH_ERRORS,
+    EXECUTION_EXISTS_ERRORS,
+    LAMBDA_INVOKE,
+    LAMBDA_SERVICE_ERRORS,
+    START_EXECUTION,
+    LambdaTarget,
+    State,
+    build_catcher,
+    build_choice,
+    build_invoke_task,
+    build_retrier,
+)
+
+SERVICE_UNAVAILABLE = "ServiceUnavailableError"
+"""Raised by a function when its own call to Step Functions fails."""
+INVALID_REQUEST_ERRORS = ["UsageError", "GateError"]
+"""The request is malformed or the stack allows no reverts. Lambda reports errors by class name."""
+NON_RETRYABLE_ERRORS = [
+    "UnverifiedInvocationError",
+    "GateError",
+    "NotAllowed",
+    "PlanMismatch",
+    "UnknownPlan",
+    "UsageError",
+    "ConfigurationError",
+    "RoleNotAssumed",
+]
+EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
+"""Functions receive only the execution ARN and fetch everything else from Step Functions."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WorkflowTargets:
+    """ARNs of the Lambda functions and nested state machines that the definitions invoke."""
+
+    partition: str
+    plan: str
+    ask: str
+    decide: str
+    execute: str
+    run: str
+    remind: str
+
+    def get_target(self, function: str) -> LambdaTarget:
+        """Return the invocation target for a function ARN."""
+        return LambdaTarget(partition=self.partition, function=function)
+
+
+def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
+    """Build the state machine that plans a revert and starts its run, or cancels a request."""
+    return {
+        "Comment": "Start with {stack, region, reason}, or with {cancel: planId, reason} to cancel. "
+        "Nothing changes until the plan is approved.",
+        "StartAt": "Taken back?",
+        "States": {
+            "Taken back?": build_choice("$.cancel", {"IsPresent": True}, "Cancel", "Plan"),
+            **_build_planning_states(functions),
+            "Cancel": {
+                **_build_decision_task(functions, "cancel"),
+                "Catch": [build_catcher(["States.ALL"], "Refused")],
+                "Next": "Cancelled",
+            },
+            **_build_notification_states(functions, {"NotifyFailed": "Failed"}),
+            **{
+                name: {"Type": "Succeed"}
+                for name in ("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled")
+            },
+            "NothingRevertible": {"Type": "Fail", "Error": "NothingRevertible", "CausePath": "$.plan.why"},
+            "NothingRecorded": {"Type": "Fail", "Error": "NothingRecorded", "CausePath": "$.plan.why"},
+            **_build_failure_states(),
+        },
+    }
+
+
+def build_run_definition(
+    functions: WorkflowTargets, *, approval_seconds: int, four_eyes: bool = False
+) -> dict[str, Any]:
+    """Build the state machine that takes a plan from approval request to outcome.
+
+    With `four_eyes`, execution waits until CloudTrail shows that requester and approver differ.
+    """
+    return {
+        "Comment": "Started by the state machine revert, once for each plan; others are refused.",
+        "StartAt": "RemindLater",
+        "States": {
+            "RemindLater": _build_reminder_task(functions),
+            **_build_approval_states(functions, approval_seconds, "Identify" if four_eyes else "Execute"),
+            **(_build_identity_states(functions) if four_eyes else {}),
+            **_build_execution_states(functions),
+            **_build_notification_states(
+                functions,
+                {
+                    "NotifyOutcome": "All reverted?",
+                    "NotifyRejected": "Rejected",
+                    "NotifyCancelled": "Cancelled",
+                    "NotifyExpired": "Expired",
+                    "NotifyFailed": "Failed",
+                },
+            ),
+            "All reverted?": build_choice(
+                "$.told.ending", {"StringEquals": "reverted"}, "Reverted", "PartiallyReverted"
+            ),
+            **{name: {"Type": "Succeed"} for name in ("Reverted", "Rejected", "Cancelled", "Expired")},
+            "PartiallyReverted": {"Type": "Fail", "Error": "PartiallyReverted", "CausePath": "$.told.cause"},
+            **_build_failure_states(),
+        },
+    }
+
+
+def build_decide_definition(functions: WorkflowTargets) -> dict[str, Any]:
+    """Build the state machine that records the decision given as its execution input."""
+    return {
+        "Comment": "Start with {planId, decision, resources?, removals?, reason}, as in the notification.",
+        "StartAt": "RecordDecision",
+        "States": {"RecordDecision": {**_build_decision_task(functions, "decide"), "End": True}},
+    }
+
+
+def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int) -> dict[str, Any]:
+    """Build the state machine that sends a reminder after three quarters of the approval timeout."""
+    return {
+        "Comment": "Started by each run of a plan.",
+        "StartAt": "Wait",
+        "States": {
+            "Wait": {"Type": "Wait", "Seconds": approval_seconds * 3 // 4, "Next": "Remind"},
+            "Remind": {
+                **build_invoke_task(
+                    functions.get_target(functions.ask),
+                    {"step": "remind", "execution.$": "$.execution"},
+                    ("reminded",),
+                ),
+                "Retry": [
+                    build_retrier(
+                        ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
+                    )
+                ],
+                "End": True,
+            },
+        },
+    }
+
+
+def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
+    counts = ("resources", "removals", "refused")
+    result_keys = ("outcome", "planId", "number", "name", "plan", *counts, "requestedBy", "why")
+    outcomes = {
+        "planned": "Open",
+        "alreadyOpen": "AlreadyOpen",
+        "nothingToRevert": "NothingToRevert",
+        "nothingRecorded": "NothingRecorded",
+    }
+    return {
+        "Plan": {
+            **build_invoke_task(
+                functions.get_target(functions.plan), {"step": "plan", **EXECUTION_PAYLOAD}, result_keys
+            ),
+            "ResultPath": "$.plan",
+            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5)],
+            "Catch": [
+                build_catcher(INVALID_REQUEST_ERRORS, "Refused"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
+            "Next": "Drifted?",
+        },
+        "Drifted?": {
+            "Type": "Choice",
+            "Choices": [
+                {"Variable": "$.plan.outcome", "StringEquals": outcome, "Next": next_state}
+                for outcome, next_state in outcomes.items()
+            ],
+            "Default": "NothingRevertible",
+        },
+        "Open": {
+            "Type": "Task",
+            "Resource": START_EXECUTION.format(partition=functions.partition),
+            "Parameters": {
+                "StateMachineArn": functions.run,
+                "Name.$": "$.plan.name",
+                "Input": {
+                    "planId.$": "$.plan.planId",
+                    "number.$": "$.plan.number",
+                    "stack.$": "$.stack",
+                    "region.$": "$.region",
+                    "reason.$": "$.reason",
+                    "requestedBy.$": "$.plan.requestedBy",
+                    "request.$": "$$.Execution.Id",
+                    "AWS_STEP_FUNCTIONS_STARTED_BY_EXECUTION_ID.$": "$$.Execution.Id",
+                },
+            },
+            "ResultSelector": {"ExecutionArn.$": "$.ExecutionArn"},
+            "ResultPath": "$.run",
+            "Catch": [
+                build_catcher(EXECUTION_EXISTS_ERRORS, "AlreadyOpen", "$.taken"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
+            "Next": "Opened",
+        },
+    }
+
+
+def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
+    return {
+        **build_invoke_task(
+            functions.get_target(functions.decide),
+            {"step": step, **EXECUTION_PAYLOAD},
+            ("planId", "decision", "resources", "removals", "missing", "revert"),
+        ),
+        "Retry": [
+            build_retrier(
+                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 2, 5
+            )
+        ],
+    }
+
+
+def _build_reminder_task(functions: WorkflowTargets) -> State:
+    """Start the reminder asynchronously. A failure does not affect the run."""
+    return {
+        "Type": "Task",
+        "Resource": START_EXECUTION.format(partition=functions.partition),
+        "Parameters": {
+            "StateMachineArn": functions.remind,
+            "Name.$": "$$.Execution.Name",
+            "Input": EXECUTION_PAYLOAD,
+        },
+        "ResultSelector": {"execution.$": "$.ExecutionArn"},
+        "ResultPath": "$.reminder",
+        "Catch": [build_catcher(["States.ALL"], "WaitForApproval", "$.noReminder")],
+        "Next": "WaitForApproval",
+    }
+
+
+def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
+    """Wait up to 30 minutes for CloudTrail, which normally delivers events within minutes."""
+    return {
+        "Identify": {
+            **build_invoke_task(
+                functions.get_target(functions.decide),
+                {"step": "identify", **EXECUTION_PAYLOAD},
+                ("requester", "approver"),
+            ),
+            "ResultPath": "$.identity",
+            "Retry": [
+                build_retrier(["IdentityUnknown"], 60, 30, backoff=1),
+                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5),
+            ],
+            "Catch": [build_catcher(["States.ALL"], "NotifyFailed")],
+            "Next": "Execute",
+        }
+    }
+
+
+def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: str) -> dict[str, State]:
+    return {
+        "WaitForApproval": {
+            "Type": "Task",
+            "Resource": f"{LAMBDA_INVOKE.format(partition=functions.partition)}.waitForTaskToken",
+            "TimeoutSeconds": seconds,
+            "Parameters": {
+                "FunctionName": functions.ask,
+                "Payload": {"step": "ask", "taskToken.$": "$$.Task.Token", **EXECUTION_PAYLOAD},
+            },
+            "ResultPath": "$.decision",
+            "Retry": [build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 5, 4)],
+            "Catch": [
+                build_catcher(["States.Timeout"], "NotifyExpired"),
+                build_catcher(["States.ALL"], "NotifyFailed"),
+            ],
+            "Next": "Approved?",
+        },
+        "Approved?": {
+            "Type": "Choice",
+            "Choices": [
+                {"Variable": "$.decision.decision", "StringEquals": decision, "Next": next_state}
+                for decision, next_state in (("approve", approved), ("cancel", "NotifyCancelled"))
+            ],
+            "Default": "NotifyRejected",
+        },
+    }
+
+
+def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
+    failed = build_catcher(["States.ALL"], "NotifyFailed")
+    retriers = [
+        # Listed first because the last retrier matches any error.
+        build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
+        # Each attempt completes some resources.
+        build_retrier(["DeadlineExceededError"], 1, 100, backoff=1),
+        build_retrier(["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS], 2, 5),
+        build_retrier(CRASH_ERRORS, 10, 3),
+    ]
+    execute = {
+        **build_invoke_task(
+            functions.get_target(functions.execute), {"step": "execute", **EXECUTION_PAYLOAD}, ("results",)
+        ),
+        "ResultPath": "$.executed",
+        "Next": "Verify",
+    }
+    return {
+        "Execute": {
+            **execute,
+            "Retry": [build_retrier(["LockHeld"], 1, 0), *retriers],
+            "Catch": [build_catcher(["LockHeld"], "NotifyWaiting", "$.locked"), failed],
+        },
+        "NotifyWaiting": {
+            **build_invoke_task(
+                functions.get_target(functions.ask), {"step": "wait", **EXECUTION_PAYLOAD}, ("told",)
+            ),
+            "ResultPath": "$.waiting",
+            "Retry": [
+                build_retrier(
+                    ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 3
+                )
+            ],
+            "Catch": [build_catcher(["States.ALL"], "ExecuteOnceUnlocked", "$.notTold")],
+            "Next": "ExecuteOnceUnlocked",
+        },
+        "ExecuteOnceUnlocked": {
+            **execute,
+            # The lock of a crashed attempt expires after 30 minutes.
+            "Retry": [build_retrier(["LockHeld"], 60, 6), *retriers],
+            "Catch": [failed],
+        },
+        "Verify": {
+            **build_invoke_task(
+                functions.get_target(functions.plan), {"step": "verify", **EXECUTION_PAYLOAD}, ("inSync",)
+            ),
+            "ResultPath": "$.verified",
+            "Retry": [
+                build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
+                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS], 5, 3),
+            ],
+            # If verification fails, the outcome is reported as unverified.
+            "Catch": [build_catcher(["States.ALL"], "NotifyOutcome")],
+            "Next": "NotifyOutcome",
+        },
+    }
+
+
+def _build_notification_states(functions: WorkflowTargets, transitions: dict[str, str]) -> dict[str, State]:
+    """Build the outcome states. The function derives the message from the state's name."""
+    task = {
+        **build_invoke_task(
+            functions.get_target(functions.ask),
+            {"step": "tell", **EXECUTION_PAYLOAD},
+            ("ending", "outcome", "cause"),
+        ),
+        "ResultPath": "$.told",
+        "Retry": [
+            build_retrier(
+                ["PublishError", SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5
+            )
+        ],
+        # For an unverified execution, only the rejected attempt is reported.
+        "Catch": [
+            build_catcher(["UnverifiedInvocationError"], "Refused"),
+            build_catcher(["States.ALL"], "NobodyTold", "$.notTold"),
+        ],
+    }
+    return {name: {**task, "Next": next_state} for name, next_state in transitions.items()}
+
+
+def _build_failure_states() -> dict[str, State]:
+    return {
+        "Failed": _build_fail_state("$.error"),
+        # An invalid request fails without notifying subscribers.
+        "Refused": _build_fail_state("$.error"),
+        "NobodyTold": {
+            "Type": "Fail",
+            "Error": "NobodyTold",
+            "Cause": "The run finished, but the outcome notification could not be sent. Read the outcome "
+            "document or the steps of this execution.",
+        },
+    }
+
+
+def _build_fail_state(path: str) -> State:
+    return {"Type": "Fail", "ErrorPath": f"{path}.Error", "CausePath": f"{path}.Cause"}

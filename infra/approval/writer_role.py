@@ -1,0 +1,57 @@
+"""The role that writes to watched resources, separate from the executor's execution role."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from aws_cdk import aws_iam as iam
+from constructs import Construct
+
+from infra.config.models import WatchedStack
+from infra.iam import revert as revert_iam
+from infra.iam.nag import suppress_all_resources, suppress_wildcard_arns
+from infra.shared.function import HandlerFunction
+
+
+class RevertRole(Construct):
+    """IAM role that only the executor can assume, with a session policy scoped to one resource.
+
+    `denied` are explicit deny statements to add to the role.
+    """
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        executor: HandlerFunction,
+        stacks: Sequence[WatchedStack],
+        denied: Iterable[iam.PolicyStatement],
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self.role = iam.Role(
+            self,
+            "Role",
+            description="Driftwarden: applies approved reverts, one session per resource",
+            assumed_by=iam.ArnPrincipal(executor.role.role_arn),
+        )
+        for statement in (*revert_iam.build_write_statements(stacks), *denied):
+            self.role.add_to_policy(statement)
+        executor.role.add_to_policy(
+            iam.PolicyStatement(actions=["sts:AssumeRole"], resources=[self.role.role_arn])
+        )
+        executor.function.add_environment("WRITER_ROLE_ARN", self.role.role_arn)
+        suppress_all_resources(self.role, revert_iam.WRITE_JUSTIFICATION)
+        suppress_wildcard_arns(
+            self.role,
+            "The action also requires access to the stack's own resource, which is named exactly, "
+            "or the service generates the ARN suffix (log streams).",
+            *revert_iam.list_wildcard_arns(stacks),
+        )
+        if any(watched.passes_any_role for watched in stacks):
+            suppress_wildcard_arns(
+                self.role,
+                "The roles are unknown without state_file or pass_roles. They can be passed only to the "
+                "services of the stack's resource types, and Driftwarden's own roles are denied.",
+                revert_iam.ANY_ROLE,
+            )

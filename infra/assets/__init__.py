@@ -1,0 +1,1 @@
+"""Lambda code bundles and layers."""

@@ -1,0 +1,228 @@
+"""Reproducible Lambda bundles, built without Docker.
+
+Running this module builds the dependency layer for the local interpreter, which the emulator uses.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import platform
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import aws_cdk as cdk
+import jsii
+from aws_cdk import aws_lambda as lambda_
+
+import driftwarden
+from infra.assets import trimming
+
+_INFRA_DIR = Path(__file__).parents[1]
+_PACKAGED = (_INFRA_DIR / "functions").is_dir()
+"""True in the installed package, which contains the functions; False in a checkout."""
+FUNCTIONS_DIR = (_INFRA_DIR if _PACKAGED else _INFRA_DIR.parent) / "functions"
+LOCK_FILE = FUNCTIONS_DIR / "requirements.txt"
+CACHE_DIR = Path.home() / ".cache" / "driftwarden" if _PACKAGED else _INFRA_DIR.parent / ".build"
+# Fixed modification time. The zip format cannot store dates before 1980.
+EPOCH = 315_619_200
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BuildTarget:
+    """Python version and CPU architecture of a bundle. `platforms` are pip tags; empty means local."""
+
+    version: str
+    architecture: str
+    platforms: tuple[str, ...] = ()
+
+    @property
+    def runtime(self) -> lambda_.Runtime:
+        """The matching Lambda runtime."""
+        return lambda_.Runtime(f"python{self.version}", lambda_.RuntimeFamily.PYTHON)
+
+    @property
+    def lambda_architecture(self) -> lambda_.Architecture:
+        """The matching Lambda architecture."""
+        arm = self.architecture == "arm64"
+        return lambda_.Architecture.ARM_64 if arm else lambda_.Architecture.X86_64
+
+
+LAMBDA_TARGET = BuildTarget(
+    version="3.13",
+    architecture="arm64",
+    # The runtime uses Amazon Linux 2023 (glibc 2.34), so newer wheel tags also work.
+    platforms=("manylinux2014_aarch64", "manylinux_2_28_aarch64"),
+)
+LOCAL_TARGET = BuildTarget(
+    version=f"{sys.version_info.major}.{sys.version_info.minor}",
+    architecture="arm64" if platform.machine() in ("arm64", "aarch64") else "x86_64",
+)
+
+
+@jsii.implements(cdk.ILocalBundling)
+class DependencyBundler:
+    """Bundler that puts the locked dependencies in a layer's `python/` directory.
+
+    For the local target it links to the cached directory, because unpacking dominates emulator cold starts.
+    """
+
+    def __init__(self, target: BuildTarget) -> None:
+        self._target = target
+
+    def try_bundle(self, output_dir: str, options: Any = None, **_: Any) -> bool:
+        """Write the layer to `output_dir` and return True so that the CDK skips Docker."""
+        layer_dir = build_dependency_layer(self._target)
+        if self._target == LOCAL_TARGET:
+            _write_pth_file(layer_dir / "python", Path(output_dir))
+        else:
+            shutil.copytree(layer_dir, output_dir, dirs_exist_ok=True)
+        return True
+
+
+@jsii.implements(cdk.ILocalBundling)
+class SourceBundler:
+    """Bundler for the Lambda handlers and the core package."""
+
+    def __init__(self, target: BuildTarget) -> None:
+        self._target = target
+
+    def try_bundle(self, output_dir: str, options: Any = None, **_: Any) -> bool:
+        """Write the sources to `output_dir` and return True so that the CDK skips Docker."""
+        ignored = shutil.ignore_patterns("__pycache__", "*.egg-info", "requirements.txt", ".*")
+        shutil.copytree(FUNCTIONS_DIR, output_dir, ignore=ignored, dirs_exist_ok=True)
+        if _PACKAGED:
+            core = Path(driftwarden.__file__).parent
+            shutil.copytree(core, Path(output_dir, core.name), ignore=ignored)
+        finalize_bundle(Path(output_dir), self._target, runtime_path="/var/task")
+        return True
+
+
+def _write_pth_file(packages: Path, layer: Path) -> None:
+    site = layer / "python" / "lib" / f"python{LOCAL_TARGET.version}" / "site-packages"
+    site.mkdir(parents=True)
+    (site / "driftwarden.pth").write_text(f"import sys; sys.path.insert(0, {str(packages)!r})\n")
+
+
+def create_code_asset(bundler: cdk.ILocalBundling) -> lambda_.AssetCode:
+    """Create a Lambda asset from a bundler's output, identified by content hash."""
+    return lambda_.Code.from_asset(
+        str(FUNCTIONS_DIR),
+        asset_hash_type=cdk.AssetHashType.OUTPUT,
+        bundling=cdk.BundlingOptions(
+            image=cdk.DockerImage.from_registry("none"),
+            # Never executed. The CDK distinguishes bundles of the same directory by their command.
+            command=[type(bundler).__name__],
+            local=bundler,
+        ),
+    )
+
+
+def build_dependency_layer(target: BuildTarget) -> Path:
+    """Build the dependency layer and return its directory, cached until the build inputs change."""
+    build_inputs = (target, bool(_find_interpreter(target)), sorted(trimming.list_required_services()))
+    cache_input = LOCK_FILE.read_bytes() + _read_build_scripts() + repr(build_inputs).encode()
+    prefix = f"layer-{target.version}-{target.architecture}-"
+    layer_dir = CACHE_DIR / (prefix + hashlib.sha256(cache_input).hexdigest()[:16])
+    if not layer_dir.exists():
+        scratch = CACHE_DIR / f"making-{os.getpid()}"
+        shutil.rmtree(scratch, ignore_errors=True)
+        install_wheels(scratch / "python", target, "--require-hashes", "--requirement", str(LOCK_FILE))
+        trimming.trim_layer(scratch / "python")
+        finalize_bundle(scratch, target, runtime_path="/opt")
+        for outdated in CACHE_DIR.glob(f"{prefix}*"):
+            shutil.rmtree(outdated)
+        scratch.rename(layer_dir)
+    return layer_dir
+
+
+def _read_build_scripts() -> bytes:
+    return Path(__file__).read_bytes() + Path(trimming.__file__).read_bytes()
+
+
+def install_wheels(folder: Path, target: BuildTarget, *pip_args: str) -> None:
+    """Install wheels for `target` into `folder` with pip; a package without such a wheel is an error."""
+    command = [
+        sys.executable,
+        "-m",
+        "pip",
+        "install",
+        "--quiet",
+        "--disable-pip-version-check",
+        "--no-deps",
+        "--no-compile",
+    ]
+    command += ["--only-binary=:all:", "--implementation=cp", f"--python-version={target.version}"]
+    command += [f"--platform={tag}" for tag in target.platforms]
+    subprocess.run([*command, f"--target={folder}", *pip_args], check=True)  # noqa: S603
+
+
+def finalize_bundle(folder: Path, target: BuildTarget, *, runtime_path: str) -> None:
+    """Compile a bundle and normalize metadata, modes and timestamps so that it is reproducible."""
+    for record in [*folder.rglob("*.dist-info/RECORD"), *folder.rglob("*.dist-info/INSTALLER")]:
+        record.unlink()
+    for extra in [*folder.rglob("*.dist-info/REQUESTED"), *folder.rglob("*.dist-info/direct_url.json")]:
+        extra.unlink()
+    for programs in folder.glob("*/bin"):
+        shutil.rmtree(programs)
+    _compile(folder, target, runtime_path)
+    for path in sorted([folder, *folder.rglob("*")]):
+        path.chmod(0o755 if path.is_dir() else 0o644)
+        os.utime(path, (EPOCH, EPOCH))
+
+
+def _compile(folder: Path, target: BuildTarget, runtime_path: str) -> None:
+    """Precompile unchecked bytecode, which halves cold start time.
+
+    Without an interpreter of the target version, print a warning and skip this step.
+    """
+    python = _find_interpreter(target)
+    if not python:
+        sys.stderr.write(
+            f"No Python {target.version} to compile with, neither on PATH nor through uv: the bundle works, "
+            f"but a cold start takes twice as long. Install python{target.version}, then deploy again.\n"
+        )
+        return
+    command = [python, "-m", "compileall", "-q", "--invalidation-mode=unchecked-hash"]
+    command += ["-s", str(folder), "-p", runtime_path, str(folder)]
+    subprocess.run(command, check=True, env={**os.environ, "PYTHONHASHSEED": "0"})  # noqa: S603
+
+
+@cache
+def _find_interpreter(target: BuildTarget) -> str:
+    """Return the path of a matching interpreter (current, on PATH or from uv), or an empty string."""
+    if target.version == LOCAL_TARGET.version:
+        return sys.executable
+    return _check_interpreter(shutil.which(f"python{target.version}")) or _install_interpreter(target.version)
+
+
+def _check_interpreter(python: str | None) -> str:
+    # A version manager's shim can be on PATH without a working interpreter.
+    runs = python and subprocess.run([python, "-c", ""], capture_output=True, check=False).returncode == 0  # noqa: S603
+    return python if python and runs else ""
+
+
+def _install_interpreter(version: str) -> str:
+    """Find or download an interpreter with uv, subject to UV_PYTHON_DOWNLOADS; empty on failure."""
+    uv = shutil.which("uv", path=os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]]))
+    if not uv:
+        return ""
+    settings = {"UV_PYTHON_INSTALL_DIR": str(CACHE_DIR / "python"), "UV_HTTP_TIMEOUT": "10", **os.environ}
+    command = [uv, "--quiet", "python"]
+    for step in (["install", "--no-bin", version], ["find", "--no-project", version]):
+        try:
+            process = subprocess.run(  # noqa: S603
+                [*command, *step], env=settings, capture_output=True, text=True, timeout=180, check=False
+            )
+        except subprocess.TimeoutExpired:
+            return ""
+    return _check_interpreter(process.stdout.strip() or None)
+
+
+if __name__ == "__main__":
+    build_dependency_layer(LOCAL_TARGET)

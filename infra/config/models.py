@@ -1,0 +1,403 @@
+"""Pydantic models of the deployment's TOML configuration file."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    StringConstraints,
+    ValidationInfo,
+    field_validator,
+    model_validator,
+)
+
+from driftwarden.core.toml_file import read_toml
+from driftwarden.fleet.sources import DEPLOYMENT_ONLY_KEYS, FleetDefinition
+from infra.config.state_file import ROLE_ARN_PATTERN, read_state_file
+from infra.config.validators import (
+    SECONDS_PER_UNIT,
+    validate_approval_timeout,
+    validate_region,
+    validate_schedule,
+    validate_tag_key,
+    validate_timezone,
+)
+
+ACCOUNT = r"\d{12}"
+PARTITION = r"arn:aws[a-z-]*"
+
+DeploymentName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9-]{0,19}$")]
+Region = Annotated[
+    str, StringConstraints(pattern=r"^[a-z]{2}(-[a-z]+)+-\d{1,2}$"), AfterValidator(validate_region)
+]
+StackName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][A-Za-z0-9~-]{0,254}$")]
+BucketName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$")]
+Prefix = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9!_.()'-]+(/[A-Za-z0-9!_.()'-]+)*$")]
+ScheduleExpression = Annotated[
+    str, StringConstraints(pattern=r"^(rate|cron)\([^()]+\)$"), AfterValidator(validate_schedule)
+]
+TimeZone = Annotated[
+    str, StringConstraints(pattern=r"^[A-Za-z]+(/[\w+-]+)*$"), AfterValidator(validate_timezone)
+]
+RoleArn = Annotated[str, StringConstraints(pattern=ROLE_ARN_PATTERN)]
+KeyArn = Annotated[str, StringConstraints(pattern=f"^{PARTITION}:kms:[a-z0-9-]+:{ACCOUNT}:key/[\\w-]+$")]
+SecretArn = Annotated[
+    str,
+    StringConstraints(
+        pattern=f"^{PARTITION}:(secretsmanager:[a-z0-9-]+:{ACCOUNT}:secret:[\\w/+=.@-]+"
+        f"|ssm:[a-z0-9-]+:{ACCOUNT}:parameter/[\\w./-]+)$"
+    ),
+]
+ReadAction = Annotated[
+    str, StringConstraints(pattern=r"^[a-z0-9-]+:(Describe|List|Get|BatchGet|BatchDescribe)[A-Za-z0-9]+$")
+]
+WriteAction = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+:[A-Z][A-Za-z0-9]+$")]
+ServiceName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+\.amazonaws\.com(\.cn)?$")]
+PolicyArn = Annotated[
+    str, StringConstraints(pattern=f"^{PARTITION}:iam::({ACCOUNT}|aws):policy/[\\w+=,.@/-]+$")
+]
+ExternalId = Annotated[str, StringConstraints(pattern=r"^[\w+=,.@:/-]{2,64}$")]
+FleetName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9-]{0,39}$")]
+TimeSpan = Annotated[
+    str, StringConstraints(pattern=r"^[1-9]\d{0,5}[smhd]$"), AfterValidator(validate_approval_timeout)
+]
+TypeName = Annotated[str, StringConstraints(pattern=r"^\w+::\w+::\w+(::\w+)?$")]
+TagKey = Annotated[
+    str,
+    StringConstraints(min_length=1, max_length=128, pattern=r"^[\w .:/=+@-]+$"),
+    AfterValidator(validate_tag_key),
+]
+TagValue = Annotated[str, StringConstraints(max_length=256, pattern=r"^[\w .:/=+@-]*$")]
+CallerPattern = Annotated[
+    str, StringConstraints(pattern=f"^{PARTITION}:(iam|sts)::{ACCOUNT}:(user|assumed-role)/[\\w+=,.@/*-]+$")
+]
+EventBus = Annotated[
+    str,
+    StringConstraints(
+        pattern=f"^({PARTITION}:events:[a-z0-9-]+:{ACCOUNT}:event-bus/)?[A-Za-z0-9._-][A-Za-z0-9._/-]{{0,255}}$"
+    ),
+]
+OwnerName = Annotated[str, StringConstraints(min_length=1, max_length=256, pattern=r"^[\w .:/=+@-]+$")]
+GroupName = Annotated[str, StringConstraints(pattern=r"^[\w -]{1,64}$")]
+Subscriber = Annotated[
+    str,
+    StringConstraints(
+        pattern=f"^([^@\\s:/]+@[^@\\s]+|https://\\S+|{PARTITION}:sqs:[a-z0-9-]+:{ACCOUNT}:\\S+)$"
+    ),
+]
+
+REVERT_SETTINGS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
+SCANNER_ROLE_SETTINGS = (
+    "state_key",
+    "secrets",
+    "secret_keys",
+    "resource_types",
+    "extra_read_actions",
+    "state_file",
+)
+"""Settings of the scanner's execution role. They have no effect with `role_arn`."""
+
+
+class _ConfigTable(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
+
+
+class DeploymentDefaults(_ConfigTable):
+    """The `[defaults]` table: deployment-wide settings and defaults for watched stacks."""
+
+    deployment: DeploymentName = "Driftwarden"
+    """Prefix of the CloudFormation stack names. Must be unique per account."""
+    scanner_stacks: int = Field(default=10, ge=1, le=500)
+    """Number of CloudFormation stacks that hold the scanners. Changing it redistributes them."""
+    state_bucket: BucketName | None = None
+    """cdkd state bucket. Defaults to `cdkd-state-{account}`."""
+    state_prefix: Prefix = "cdkd"
+    state_key: KeyArn | None = None
+    """Customer managed KMS key of the state bucket, if any."""
+    schedule: ScheduleExpression = "rate(1 hour)"
+    timezone: TimeZone = "UTC"
+    undeclared: Literal["report", "drift", "ignore"] = "drift"
+    alert_subscriptions: list[Subscriber] = []
+    """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
+    alert_owners: dict[OwnerName, list[Subscriber]] = {}
+    """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
+    owner_tag: TagKey | None = None
+    """Tag that names a stack's owner. Takes precedence over `owner` and `owners`."""
+    report_retention_days: int = Field(default=400, ge=1, le=3650)
+    object_lock: Literal["governance", "compliance"] | None = None
+    """S3 Object Lock mode of the reports bucket, applied for the retention period."""
+    log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
+    spread_minutes: int = Field(default=15, ge=0, le=1440)
+    """Flexible time window that staggers the start of scheduled scans."""
+    metrics: Literal["stack", "deployment", "none"] = "stack"
+    """Granularity of CloudWatch metrics. The five per-stack metrics are the largest cost."""
+    alarms: Literal["stack", "deployment"] = "stack"
+    """Create two alarms per stack, or one set for the deployment."""
+    reserved_concurrency: int | None = Field(default=None, ge=1)
+    """Reserved Lambda concurrency per scanner. None is reserved by default."""
+    fold_seconds: int = Field(default=60, ge=0, le=300)
+    """Batching window for change events, for stacks with `watch_events`."""
+    deployers: list[CallerPattern] = []
+    """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
+    tags: dict[TagKey, TagValue] = {}
+    """Tags for all resources, in addition to `application = driftwarden`."""
+    extra_types: list[TypeName] = []
+    """Additional Cloud Control resource types that fleet reader roles may read."""
+    external_id: ExternalId = "driftwarden"
+    """External id used to assume roles in other accounts."""
+    permissions_boundary: PolicyArn | None = None
+    """Managed policy used as the permissions boundary of every role in the deployment."""
+    approval_timeout: TimeSpan = "24h"
+    """How long a requested revert waits for a decision."""
+    four_eyes: bool = True
+    """Require CloudTrail to show that requester and approver are different people.
+
+    If disabled, anyone who can start both state machines can approve their own request.
+    """
+    approvers: list[CallerPattern] = []
+    """ARN patterns of allowed approvers. If empty, IAM permissions alone decide."""
+    approvals: int = Field(default=1, ge=1, le=10)
+    """Number of people who must approve the same selection."""
+    approver_groups: dict[GroupName, Annotated[list[CallerPattern], Field(min_length=1)]] = {}
+    """ARN patterns by group name. At least one member of each group must approve."""
+    personal_identities: list[CallerPattern] = []
+    """ARN patterns of roles and users that are each the only identity of one person or program.
+
+    Session names identify a person only for IAM Identity Center roles; otherwise the caller chooses them.
+    """
+    approval_subscriptions: list[Subscriber] = []
+    """Subscribers to approval requests. Defaults to `alert_subscriptions`."""
+    outcome_subscriptions: list[Subscriber] = []
+    """Additional subscribers, typically requesters, to lock-wait and outcome notifications."""
+
+    @model_validator(mode="after")
+    def _validate_approver_settings(self) -> DeploymentDefaults:
+        settings = {
+            "approvers": bool(self.approvers),
+            "approvals": self.approvals > 1,
+            "approver_groups": bool(self.approver_groups),
+            "personal_identities": bool(self.personal_identities),
+        }
+        configured = [name for name, is_set in settings.items() if is_set]
+        if configured and not self.four_eyes:
+            raise ValueError(f"{', '.join(configured)}: not used with four_eyes = false; remove one")
+        return self
+
+    @property
+    def resource_tags(self) -> dict[str, str]:
+        """Tags applied to every resource of the deployment."""
+        return {"application": "driftwarden", **self.tags}
+
+    @property
+    def approval_seconds(self) -> int:
+        """The approval timeout in seconds."""
+        return int(self.approval_timeout[:-1]) * SECONDS_PER_UNIT[self.approval_timeout[-1]]
+
+
+class WatchedStack(_ConfigTable):
+    """A `[[stacks]]` table: one stack with a dedicated scanner function, role and schedule."""
+
+    name: StackName
+    region: Region
+    schedule: ScheduleExpression | None = None
+    timezone: TimeZone | None = None
+    state_bucket: BucketName | None = None
+    state_prefix: Prefix | None = None
+    state_key: KeyArn | None = None
+    role_arn: RoleArn | None = None
+    """Role to assume to read state and resources in another account."""
+    undeclared: Literal["report", "drift", "ignore"] | None = None
+    owner: OwnerName | None = None
+    """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
+    secrets: list[SecretArn] = []
+    """Secrets and parameters whose values the scanner may read to resolve dynamic references."""
+    secret_keys: list[KeyArn] = []
+    """Customer managed KMS keys that encrypt `secrets`."""
+    resource_types: list[TypeName] | None = Field(default=None, min_length=1)
+    extra_read_actions: list[ReadAction] = []
+    """Additional IAM actions needed by Cloud Control read handlers."""
+    batch_reads: bool = True
+    """Allow batch reads, such as listing all IAM roles of the account."""
+    attribution: bool = False
+    """Look up who made each change in CloudTrail event history."""
+    watch_events: bool = False
+    """Also scan a resource whenever CloudTrail reports a write to it."""
+    security_hub: bool = False
+    """Whether findings are imported into Security Hub CSPM, in the stack's own account and region."""
+    event_bus: EventBus | None = None
+    """Name or ARN of the event bus that receives new, changed and resolved findings."""
+    chat: bool = False
+    """Also publish alerts to the chat topic."""
+    shard_resources: int | None = Field(default=None, ge=100)
+    """Resources per invocation when sharding a large stack. `reserved_concurrency` must cover the shards."""
+    revert: bool = False
+    """Allow revert requests for this stack."""
+    revert_role_arn: RoleArn | None = None
+    """Role to assume for reverts in another account. Required with `revert` and `role_arn`."""
+    extra_write_actions: list[WriteAction] = []
+    """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
+    pass_roles: list[RoleArn] = []
+    """Roles that reverts may pass, in addition to those in `state_file`. With neither, any role."""
+    pass_roles_to: list[ServiceName] = []
+    """Services that roles may be passed to. Defaults to those of the stack's resource types."""
+    state_file: str | None = None
+    """A copy of the stack's state record, relative to the configuration file, to derive the types from."""
+
+    @field_validator("state_file")
+    @classmethod
+    def _validate_state_file(cls, value: str | None, info: ValidationInfo) -> str | None:
+        if value is None:
+            return None
+        path = Path((info.context or {}).get("folder", "."), value)
+        read_state_file(path)
+        return str(path)
+
+    @model_validator(mode="after")
+    def _validate_type_source(self) -> WatchedStack:
+        if self.resource_types is not None and self.state_file is not None:
+            raise ValueError("give resource_types or state_file, not both")
+        return self
+
+    @model_validator(mode="after")
+    def _validate_revert_settings(self) -> WatchedStack:
+        if self.revert and self.role_arn and not self.revert_role_arn:
+            raise ValueError("revert: needs revert_role_arn with role_arn; the reader role cannot write")
+        unused = [name for name in REVERT_SETTINGS if getattr(self, name)]
+        if unused and not self.revert:
+            raise ValueError(f"{', '.join(unused)}: not used without revert = true")
+        if self.revert_role_arn and not self.role_arn:
+            raise ValueError("revert_role_arn: not used without role_arn")
+        if self.role_arn and self.extra_write_actions:
+            raise ValueError("extra_write_actions: not used with role_arn; grant them to revert_role_arn")
+        pass_role_settings = [name for name in ("pass_roles", "pass_roles_to") if getattr(self, name)]
+        if pass_role_settings and "iam:PassRole" not in self.extra_write_actions:
+            raise ValueError(
+                f"{', '.join(pass_role_settings)}: not used without iam:PassRole in extra_write_actions"
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _validate_role_settings(self) -> WatchedStack:
+        configured = [name for name in SCANNER_ROLE_SETTINGS if getattr(self, name)]
+        if self.role_arn and configured:
+            raise ValueError(
+                f"{', '.join(configured)}: not used with role_arn; grant it to that role in its account"
+            )
+        return self
+
+    @property
+    def identity(self) -> tuple[str, str, str]:
+        """Unique (account, region, name). The account is empty for the deployment's own."""
+        return self.role_arn.split(":")[4] if self.role_arn else "", self.region, self.name
+
+    @property
+    def passes_any_role(self) -> bool:
+        """Whether reverts have `iam:PassRole` without a list of roles."""
+        known = self.pass_roles or (self.state_file and read_state_file(Path(self.state_file)).roles)
+        return "iam:PassRole" in self.extra_write_actions and not known
+
+
+class ScheduledFleet(FleetDefinition):
+    """A `[[fleets]]` table: stacks discovered on every run and scanned by a shared function."""
+
+    name: FleetName
+    role_arns: list[RoleArn] = Field(default=[])
+    """Reader roles in other accounts. If empty, the deployment's own account is scanned."""
+    state_bucket: BucketName | None = None
+    schedule: ScheduleExpression | None = None
+    timezone: TimeZone | None = None
+    event_bus: EventBus | None = None
+
+    @model_validator(mode="after")
+    def _validate_supported_settings(self) -> ScheduledFleet:
+        if self.profile:
+            raise ValueError("profile: only the command line has profiles; remove it")
+        if self.digest and self.chat:
+            raise ValueError("chat: needs per-stack alerts, which digest = true disables")
+        return self
+
+    @property
+    def discovery_settings(self) -> dict[str, Any]:
+        """The non-default settings that stack discovery needs, as JSON values."""
+        return self.model_dump(mode="json", exclude_defaults=True, exclude={*DEPLOYMENT_ONLY_KEYS})
+
+
+class DeploymentConfig(_ConfigTable):
+    """The defaults, watched stacks and fleets of a deployment."""
+
+    defaults: DeploymentDefaults = DeploymentDefaults()
+    stacks: list[WatchedStack] = []
+    fleets: list[ScheduledFleet] = []
+
+    @model_validator(mode="after")
+    def _validate_unique_fleets(self) -> DeploymentConfig:
+        for name, count in Counter(fleet.name for fleet in self.fleets).items():
+            if count > 1:
+                raise ValueError(f"fleets: {name} is used {count} times; fleet names must be unique")
+        return self
+
+    @model_validator(mode="after")
+    def _validate_unique_stacks(self) -> DeploymentConfig:
+        for (account, region, name), count in Counter(stack.identity for stack in self.stacks).items():
+            if count > 1:
+                location = f"{region} of account {account}" if account else region
+                raise ValueError(f"stack {name} in {location} is listed twice")
+        return self
+
+    @model_validator(mode="after")
+    def _validate_unique_revert_targets(self) -> DeploymentConfig:
+        """Reject ambiguous targets: a revert request names a stack and region, but no account."""
+        revertible = Counter((stack.name, stack.region) for stack in self.stacks if stack.revert)
+        for (name, region), count in revertible.items():
+            if count > 1:
+                raise ValueError(
+                    f"revert: stack {name} in {region} allows it in several accounts; "
+                    "use a separate deployment for one of them"
+                )
+        return self
+
+    @model_validator(mode="after")
+    def _validate_deployers(self) -> DeploymentConfig:
+        if self.defaults.deployers and not self.event_watched_stacks:
+            raise ValueError("deployers: not used unless a stack has watch_events = true")
+        return self
+
+    @property
+    def has_member_accounts(self) -> bool:
+        """Whether any stack or fleet is in another account."""
+        return any(stack.role_arn for stack in self.stacks) or any(fleet.role_arns for fleet in self.fleets)
+
+    @property
+    def uses_chat(self) -> bool:
+        """Whether alerts go to chat channels."""
+        return any(stack.chat for stack in self.stacks) or any(fleet.chat for fleet in self.fleets)
+
+    @property
+    def event_watched_stacks(self) -> list[WatchedStack]:
+        """The stacks with `watch_events` enabled."""
+        return [stack for stack in self.stacks if stack.watch_events]
+
+
+class _ConfigFile(DeploymentConfig):
+    """The whole configuration file."""
+
+    @model_validator(mode="after")
+    def _validate_not_empty(self) -> _ConfigFile:
+        if not self.stacks and not self.fleets:
+            raise ValueError("stacks: add at least one [[stacks]] or [[fleets]] table")
+        return self
+
+
+def load_config(path: Path) -> DeploymentConfig:
+    """Read and validate a configuration file.
+
+    Raises:
+        ConfigurationError: The file is invalid. The message gives the file, line and key of each error.
+    """
+    return read_toml(path, _ConfigFile, example="infra/watched-stacks.example.toml")

@@ -1,0 +1,71 @@
+"""Pydantic validators for settings that a regular expression cannot check."""
+
+from __future__ import annotations
+
+from difflib import get_close_matches
+from functools import cache
+from typing import Final
+from zoneinfo import available_timezones
+
+from botocore.session import get_session
+
+from infra.config.cron import compute_max_interval
+
+SECONDS_PER_UNIT: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
+_MAX_APPROVAL_DAYS: Final = 89
+"""Verifying the requester needs Step Functions and CloudTrail history, which is kept for 90 days."""
+
+
+@cache
+def list_regions() -> frozenset[str]:
+    """Return the regions of all partitions known to botocore."""
+    session = get_session()
+    partitions = session.get_available_partitions()
+    return frozenset(
+        region
+        for partition in partitions
+        for service in ("cloudformation", "lambda")
+        for region in session.get_available_regions(service, partition_name=partition)
+    )
+
+
+def validate_region(value: str) -> str:
+    """Return `value`, or raise ValueError if it is not an AWS region."""
+    if value not in list_regions():
+        raise ValueError(f"AWS has no region {value}{_suggest_similar(value, list_regions())}")
+    return value
+
+
+def validate_timezone(value: str) -> str:
+    """Return `value`, or raise ValueError if an IANA database is installed and lacks the zone."""
+    zones = available_timezones()
+    if zones and value not in zones:
+        raise ValueError(f"{value} is not an IANA time zone{_suggest_similar(value, zones)}")
+    return value
+
+
+def validate_schedule(value: str) -> str:
+    """Return `value`, or raise ValueError unless it is a recurring EventBridge Scheduler expression."""
+    compute_max_interval(value)
+    return value
+
+
+def validate_approval_timeout(value: str) -> str:
+    """Return a duration such as `24h`, or raise ValueError if it exceeds 89 days."""
+    if int(value[:-1]) * SECONDS_PER_UNIT[value[-1]] > _MAX_APPROVAL_DAYS * SECONDS_PER_UNIT["d"]:
+        raise ValueError(
+            f"{_MAX_APPROVAL_DAYS}d is the maximum: AWS keeps the requester's identity for only 90 days"
+        )
+    return value
+
+
+def validate_tag_key(value: str) -> str:
+    """Return `value`, or raise ValueError if it has the reserved `aws:` prefix."""
+    if value.lower().startswith("aws:"):
+        raise ValueError("only AWS sets tags whose keys begin with aws:")
+    return value
+
+
+def _suggest_similar(value: str, known: frozenset[str] | set[str]) -> str:
+    close = get_close_matches(value, sorted(known), n=3, cutoff=0.75)
+    return f"; did you mean {' or '.join(close)}?" if close else ""

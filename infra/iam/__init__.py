@@ -1,0 +1,1 @@
+"""IAM policy statements for each role."""

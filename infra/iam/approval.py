@@ -1,0 +1,214 @@
+"""IAM statements for the approval gate's functions and users."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+
+from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.iam.principals import allow_key_use
+from infra.iam.scanner import build_scanner_statements, compact_statements, get_state_bucket_name
+
+TASK_TOKEN_JUSTIFICATION = {
+    "AnswerTokens": "The action has no resource-level permissions. Only this role can read task tokens."
+}
+CALLER_LOOKUP_JUSTIFICATION = {"WhoCalled": "cloudtrail:LookupEvents has no resource-level permissions."}
+"""Justifications for `Resource: *`, by Sid prefix."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GateArns:
+    """ARNs used in the gate's policies. `revert`, `run`, `remind` and `decide` are state machines."""
+
+    reports: str
+    topic: str
+    key: str
+    revert: str
+    run: str
+    remind: str
+    decide: str
+
+    @property
+    def revert_executions(self) -> str:
+        """ARN pattern of all `revert` executions."""
+        return f"{self.revert.replace(':stateMachine:', ':execution:')}:*"
+
+    @property
+    def run_executions(self) -> str:
+        """ARN pattern of all `run` executions."""
+        return f"{self.run.replace(':stateMachine:', ':execution:')}:*"
+
+    @property
+    def decide_executions(self) -> str:
+        """ARN pattern of all `decide` executions."""
+        return f"{self.decide.replace(':stateMachine:', ':execution:')}:*"
+
+    def get_document_arns(self, *kinds: str) -> list[str]:
+        """Return S3 ARN patterns for the given prefixes of the reports bucket."""
+        return [f"{self.reports}/{kind}/*" for kind in kinds]
+
+
+def build_stack_read_statements(
+    stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
+) -> Iterator[iam.PolicyStatement]:
+    """Yield the merged read permissions of the scanners of these stacks."""
+    statements = (
+        statement for watched in stacks for statement in build_scanner_statements(watched, defaults)
+    )
+    yield from compact_statements(statements, "Read")
+
+
+def build_planner_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
+    """Allow the planner to store plans and verifications and to find open executions."""
+    yield _allow(["s3:PutObject"], arns.get_document_arns("plans", "verifications"))
+    yield _allow(["s3:GetObject"], arns.get_document_arns("decisions"))
+    yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
+    yield allow_key_use(arns.key, "s3", "sns")
+
+
+def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
+    """Allow the notification function to store outcomes and requests, but not to read task tokens."""
+    yield _allow_caller_lookup()
+    yield _allow(["s3:PutObject"], arns.get_document_arns("approvals", "outcomes"))
+    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "verifications"))
+    # To mark findings as reverted in the history.
+    yield _allow(["s3:GetObject", "s3:PutObject"], arns.get_document_arns("findings"))
+    yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
+    yield allow_key_use(arns.key, "s3", "sns")
+
+
+def build_recorder_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
+    """Allow the recorder to store decisions. It is the only role that can read and use task tokens."""
+    yield _allow(["s3:GetObject"], arns.get_document_arns("approvals", "plans", "decisions"))
+    yield _allow(["s3:PutObject"], arns.get_document_arns("decisions"))
+    yield iam.PolicyStatement(
+        actions=["s3:ListBucket"],
+        resources=[arns.reports],
+        conditions={"StringLike": {"s3:prefix": ["approvals/*", "decisions/*"]}},
+    )
+    yield iam.PolicyStatement(sid="AnswerTokens", actions=["states:SendTaskSuccess"], resources=["*"])
+    yield _allow_caller_lookup()
+    yield from _allow_execution_verification(
+        arns, arns.revert_executions, arns.run_executions, arns.decide_executions
+    )
+    yield allow_key_use(arns.key, "s3", "sns")
+
+
+def build_executor_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
+    """Allow the executor to read approved plans and store results."""
+    yield _allow(["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results"))
+    yield _allow(["s3:PutObject"], arns.get_document_arns("results"))
+    yield _allow_caller_lookup()
+    yield from _allow_execution_verification(
+        arns, arns.revert_executions, arns.run_executions, arns.decide_executions
+    )
+    yield allow_key_use(arns.key, "s3", "sns")
+
+
+def _allow_caller_lookup() -> iam.PolicyStatement:
+    return iam.PolicyStatement(sid="WhoCalled", actions=["cloudtrail:LookupEvents"], resources=["*"])
+
+
+def _allow_execution_verification(arns: GateArns, *executions: str) -> Iterator[iam.PolicyStatement]:
+    """Allow verifying the calling execution and notifying approvers if verification fails."""
+    yield _allow(["states:DescribeExecution", "states:GetExecutionHistory"], list(executions))
+    yield _allow(["sns:Publish"], [arns.topic])
+
+
+def build_audit_bucket_statements(
+    arns: GateArns, owners: Mapping[str, str], *, reader: str
+) -> Iterator[iam.PolicyStatement]:
+    """Yield bucket policy statements that protect the audit records.
+
+    The action patterns also cover ACLs, tags, versions, retention and replication. No role is granted
+    deletes, not even the owner.
+
+    Args:
+        arns: The gate's ARNs.
+        owners: ARN of the only role that may write, by document prefix.
+        reader: ARN of the only role that may read task tokens.
+    """
+    write_actions = ["s3:PutObject*", "s3:DeleteObject*", "s3:Replicate*", "s3:BypassGovernanceRetention"]
+    for kind, owner in owners.items():
+        yield _deny(f"Write{kind.capitalize()}", write_actions, arns.get_document_arns(kind), owner)
+    yield _deny(
+        "TaskTokens", ["s3:GetObject", "s3:GetObjectVersion"], arns.get_document_arns("approvals"), reader
+    )
+
+
+def _deny(sid: str, denied: list[str], resources: list[str], owner: str) -> iam.PolicyStatement:
+    """Deny the actions to every principal except the role `owner`."""
+    return iam.PolicyStatement(
+        sid=sid,
+        effect=iam.Effect.DENY,
+        principals=[iam.AnyPrincipal()],
+        actions=denied,
+        resources=resources,
+        conditions={"ArnNotEquals": {"aws:PrincipalArn": owner}},
+    )
+
+
+def build_lock_statements(
+    stacks: Sequence[WatchedStack], defaults: DeploymentDefaults
+) -> Iterator[iam.PolicyStatement]:
+    """Allow locking the stacks, or assuming the revert role for stacks in other accounts."""
+    statements = (statement for watched in stacks for statement in _allow_stack_lock(watched, defaults))
+    yield from compact_statements(statements, "Lock")
+
+
+def _allow_stack_lock(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
+    if watched.role_arn:
+        yield _allow(["sts:AssumeRole"], [str(watched.revert_role_arn)])
+        return
+    yield _allow(["s3:PutObject", "s3:DeleteObject"], [get_lock_arn(watched, defaults)])
+    key = watched.state_key or defaults.state_key
+    if key:
+        yield allow_key_use(key, "s3")
+
+
+def get_lock_arn(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
+    """Return the S3 ARN of the stack's cdkd lock object."""
+    prefix = watched.state_prefix or defaults.state_prefix
+    bucket = get_state_bucket_name(watched, defaults)
+    return f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}/{prefix}/{watched.name}/{watched.region}/lock.json"
+
+
+def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
+    """Allow requesters and approvers to find the state machines and read the audit records."""
+    yield _allow(
+        ["s3:GetObject"], arns.get_document_arns("plans", "decisions", "results", "verifications", "outcomes")
+    )
+    yield iam.PolicyStatement(
+        actions=["s3:ListBucket"],
+        resources=[arns.reports],
+        conditions={"StringLike": {"s3:prefix": ["plans/*", "outcomes/*"]}},
+    )
+    yield allow_key_use(arns.key, "s3", write=False)
+    yield _allow(["cloudformation:DescribeStacks"], [cdk.Aws.STACK_ID])
+    # The history of a `run` execution contains the task token, so users may only describe it.
+    yield _allow(
+        ["states:DescribeExecution", "states:DescribeStateMachineForExecution"],
+        [arns.revert_executions, arns.run_executions, arns.decide_executions],
+    )
+    yield _allow(["states:GetExecutionHistory"], [arns.revert_executions, arns.decide_executions])
+    yield _allow(
+        ["states:ListExecutions", "states:DescribeStateMachine"], [arns.revert, arns.run, arns.decide]
+    )
+    yield _allow(["states:ListStateMachines"], ["*"])
+
+
+def build_request_statement(arns: GateArns) -> iam.PolicyStatement:
+    """Allow requesting a revert."""
+    return _allow(["states:StartExecution"], [arns.revert])
+
+
+def build_approve_statement(arns: GateArns) -> iam.PolicyStatement:
+    """Allow approving or rejecting a revert."""
+    return _allow(["states:StartExecution"], [arns.decide])
+
+
+def _allow(actions: list[str], resources: list[str]) -> iam.PolicyStatement:
+    return iam.PolicyStatement(actions=actions, resources=resources)

@@ -1,0 +1,343 @@
+"""Least-privilege IAM statements for scanner roles."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from pathlib import Path
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+
+from driftwarden.core.model import StackId
+from driftwarden.remediation.permissions import CLOUD_CONTROL_READ, list_batch_actions, list_read_actions
+from driftwarden.reports.storage.keys import (
+    PAGES,
+    REPORTS,
+    build_account_key,
+    build_history_key,
+    build_latest_key,
+    build_lease_key,
+    build_resource_index_key,
+    build_snapshot_key,
+)
+from driftwarden.resources.registry import list_types
+from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.config.state_file import read_state_file
+from infra.iam.principals import allow_key_use
+
+SECRET_READ_ACTIONS = frozenset(
+    {"ssm:GetParameter", "ssm:GetParameters", "ssm:GetParameterHistory", "secretsmanager:GetSecretValue"}
+)
+"""Actions that return secret values. Granted only on configured resources."""
+
+MAX_STATEMENT_ACTIONS = 100
+MAX_STATEMENT_RESOURCES = 20
+
+S3_EXPRESS_SESSION = "s3express:CreateSession"
+"""Required to read directory buckets. Granted for read-only sessions."""
+
+GLOBAL_REGIONS = ("us-east-1", "us-west-2")
+"""Endpoint regions of global services in the `aws` partition; us-west-2 is for Global Accelerator."""
+
+GLOBAL_SERVICES = frozenset({"budgets", "cloudfront", "globalaccelerator", "iam", "organizations", "route53"})
+"""IAM prefixes of global services. Writes to other services are limited to the stack's region."""
+
+READ_JUSTIFICATIONS = {
+    "Read": "The resources are known only at run time, and list actions have no resource-level permissions. "
+    "The actions are read-only, listed individually and restricted by region.",
+    "ReadDirectoryBuckets": "The buckets are known only at run time. "
+    "Sessions are read-only and restricted by region.",
+}
+"""Justifications for `Resource: *`, by Sid prefix."""
+OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern covers only owner topics."
+ATTRIBUTION_JUSTIFICATION = {"AskWho": "cloudtrail:LookupEvents has no resource-level permissions."}
+
+
+def get_stack_id(watched: WatchedStack) -> StackId:
+    """Return the id of a watched stack, using a CDK token for the deployment's own account."""
+    account, region, name = watched.identity
+    return StackId(account=account or cdk.Aws.ACCOUNT_ID, region=region, name=name)
+
+
+def build_scanner_statements(
+    watched: WatchedStack, defaults: DeploymentDefaults, *, include_resource_reads: bool = True
+) -> Iterator[iam.PolicyStatement]:
+    """Yield the statements needed to read a stack's state, secrets and live resources.
+
+    Args:
+        watched: The stack. If it has a `role_arn`, only `sts:AssumeRole` is granted.
+        defaults: Deployment defaults.
+        include_resource_reads: False if shared managed policies already grant the resource reads.
+    """
+    if watched.role_arn:
+        yield _allow("AssumeReader", ["sts:AssumeRole"], [watched.role_arn])
+        return
+    yield from _allow_state_reads(watched, defaults)
+    if include_resource_reads:
+        yield from build_resource_read_statements(watched)
+    if watched.attribution:
+        yield _allow("AskWho", ["cloudtrail:LookupEvents"], ["*"])
+    yield from _allow_secret_reads(watched)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScannerOutputArns:
+    """ARNs of everything a scanner writes to."""
+
+    reports: str
+    topics: list[str]
+    chat: str
+    dead_letter_queue: str
+    changes_queue: str
+    key: str
+
+
+def build_output_statements(
+    watched: WatchedStack, outputs: ScannerOutputArns
+) -> Iterator[iam.PolicyStatement]:
+    """Yield the statements needed to store and publish results, limited to the stack's own S3 keys."""
+    stack = get_stack_id(watched)
+    latest, running = (
+        f"{outputs.reports}/{build_latest_key(stack)}",
+        f"{outputs.reports}/{build_lease_key(stack)}",
+    )
+    names = [f"{outputs.reports}/{build_resource_index_key(stack)}"] if watched.watch_events else []
+    yield _allow("WriteReports", ["s3:PutObject"], [*get_report_arns(watched, outputs), latest, *names])
+    history_arns = [f"{outputs.reports}/{key(stack)}" for key in (build_history_key, build_snapshot_key)]
+    yield _allow("Remember", ["s3:GetObject", "s3:PutObject"], history_arns)
+    yield _allow_snapshot_key(watched, outputs)
+    yield _allow("MarkRunning", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
+    if watched.role_arn:
+        account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
+        yield _allow(
+            "TellOfAccount", ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], [account_status_arn]
+        )
+    yield _allow("Alert", ["sns:Publish"], [*outputs.topics, *([outputs.chat] if watched.chat else [])])
+    if watched.security_hub and not watched.role_arn:
+        yield _allow(
+            "TellSecurityHub",
+            ["securityhub:BatchImportFindings"],
+            [get_security_hub_product_arn(watched.region)],
+        )
+    if watched.event_bus:
+        yield _allow("TellEvents", ["events:PutEvents"], [get_event_bus_arn(watched.event_bus)])
+    yield _allow("KeepFailedEvents", ["sqs:SendMessage"], [outputs.dead_letter_queue])
+    if watched.watch_events:
+        yield _allow("PutOff", ["sqs:GetQueueUrl", "sqs:SendMessage"], [outputs.changes_queue])
+    yield allow_key_use(outputs.key, "s3", "sns", "sqs", sid="EncryptOutput")
+
+
+def get_security_hub_product_arn(region: str) -> str:
+    """Return the ARN of the account's default Security Hub product, used for custom findings."""
+    product = f"{region}:{cdk.Aws.ACCOUNT_ID}:product/{cdk.Aws.ACCOUNT_ID}/default"
+    return f"arn:{cdk.Aws.PARTITION}:securityhub:{product}"
+
+
+def get_event_bus_arn(bus: str) -> str:
+    """Return the ARN for an event bus name. An ARN is returned unchanged."""
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    return (
+        bus if bus.startswith("arn:") else f"arn:{cdk.Aws.PARTITION}:events:{region_account}:event-bus/{bus}"
+    )
+
+
+def build_owner_topic_environment(defaults: DeploymentDefaults) -> dict[str, str]:
+    """Return the environment variable with the owner topic prefix; empty if there are no owners."""
+    return {"OWNER_TOPICS": f"{defaults.deployment}-alerts-"} if defaults.alert_owners else {}
+
+
+def get_owner_topic_arns(defaults: DeploymentDefaults) -> list[str]:
+    """Return a list with the ARN pattern of the owner topics; empty if there are no owners."""
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    return [
+        f"arn:{cdk.Aws.PARTITION}:sns:{region_account}:{name}*"
+        for name in build_owner_topic_environment(defaults).values()
+    ]
+
+
+def get_chat_topic_arn(defaults: DeploymentDefaults) -> str:
+    """Return the chat topic's ARN without creating a cross-stack reference."""
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    return f"arn:{cdk.Aws.PARTITION}:sns:{region_account}:{get_chat_topic_name(defaults)}"
+
+
+def get_chat_topic_name(defaults: DeploymentDefaults) -> str:
+    """Return the fixed name of the chat topic."""
+    return f"{defaults.deployment}-chat"
+
+
+def get_changes_queue_name(defaults: DeploymentDefaults) -> str:
+    """Return the fixed name of the change event queue."""
+    return f"{defaults.deployment}-changes"
+
+
+def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> iam.PolicyStatement:
+    """Allow use of the data key that hashes secrets in this stack's snapshot."""
+    stack = get_stack_id(watched)
+    purpose = {
+        "driftwarden": "memory",
+        "account": stack.account,
+        "region": stack.region,
+        "stack": stack.name,
+    }
+    context = {f"kms:EncryptionContext:{name}": value for name, value in purpose.items()}
+    return iam.PolicyStatement(
+        sid="SealMemory",
+        actions=["kms:Decrypt", "kms:GenerateDataKey"],
+        resources=[outputs.key],
+        conditions={"StringEquals": context},
+    )
+
+
+def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[str, ...]:
+    """Return the S3 ARN patterns of the stack's JSON and HTML reports."""
+    latest = build_latest_key(get_stack_id(watched))
+    stack_path = latest.removeprefix("latest/").removesuffix(".json")
+    return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in (REPORTS, PAGES))
+
+
+def get_state_arns(watched: WatchedStack, defaults: DeploymentDefaults) -> list[str]:
+    """Return the S3 ARN patterns of the stack's state, its parent stacks' state and the ignore rules."""
+    prefix = watched.state_prefix or defaults.state_prefix
+    bucket = _get_state_bucket_arn(watched, defaults)
+    return [
+        f"{bucket}/{prefix}/{name}/*" for name in (*_list_stack_and_ancestors(watched.name), "_driftwarden")
+    ]
+
+
+def get_state_bucket_name(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
+    """Return the stack's state bucket, falling back to the deployment's default and then to cdkd's."""
+    return watched.state_bucket or defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+
+
+def _get_state_bucket_arn(watched: WatchedStack, defaults: DeploymentDefaults) -> str:
+    return f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched, defaults)}"
+
+
+def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> Iterator[iam.PolicyStatement]:
+    bucket = _get_state_bucket_arn(watched, defaults)
+    yield _allow("FindState", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
+    yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched, defaults))
+    key = watched.state_key or defaults.state_key
+    if key:
+        yield allow_key_use(key, "s3", write=False, sid="DecryptState")
+
+
+def _list_stack_and_ancestors(name: str) -> list[str]:
+    """Expand `{parent}~{logicalId}`. Ancestors' imports determine how references are resolved."""
+    parts = name.split("~")
+    return ["~".join(parts[: depth + 1]) for depth in range(len(parts))]
+
+
+def uses_default_read_policy(watched: WatchedStack) -> bool:
+    """Return whether the stack has no read overrides and can share the policy for all types."""
+    overrides = (watched.role_arn, watched.resource_types, watched.state_file, watched.extra_read_actions)
+    return watched.batch_reads and not any(overrides)
+
+
+def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
+    """Yield statements that allow reading the stack's resource types in its region and global regions."""
+    types = get_resource_types(watched)
+    actions = {*list_read_actions(types), *watched.extra_read_actions, CLOUD_CONTROL_READ}
+    if watched.batch_reads:
+        actions |= {*list_batch_actions(types)}
+    yield from allow_read_actions(actions, {"aws:RequestedRegion": sorted({watched.region, *GLOBAL_REGIONS})})
+
+
+def allow_read_actions(
+    actions: AbstractSet[str], conditions: Mapping[str, list[str]] | None = None
+) -> Iterator[iam.PolicyStatement]:
+    """Yield statements that allow `actions` on all resources, except those that return secrets.
+
+    `conditions` become a `StringEquals` block.
+    """
+    conditions = conditions or {}
+    yield iam.PolicyStatement(
+        sid="ReadResources",
+        actions=sorted(actions - SECRET_READ_ACTIONS - {S3_EXPRESS_SESSION}),
+        resources=["*"],
+        conditions={"StringEquals": conditions} if conditions else None,
+    )
+    if S3_EXPRESS_SESSION in actions:
+        yield iam.PolicyStatement(
+            sid="ReadDirectoryBuckets",
+            actions=[S3_EXPRESS_SESSION],
+            resources=["*"],
+            conditions={"StringEquals": {**conditions, "s3express:SessionMode": "ReadOnly"}},
+        )
+
+
+def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
+    """Return the types from `resource_types` or `state_file`, or else all types that have a reader."""
+    if watched.resource_types is not None:
+        return tuple(watched.resource_types)
+    if watched.state_file is not None:
+        return read_state_file(Path(watched.state_file)).types
+    return tuple(declared.name for declared in list_types() if declared.has_reader)
+
+
+def _allow_secret_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
+    secrets = [arn for arn in watched.secrets if ":secretsmanager:" in arn]
+    parameters = [arn for arn in watched.secrets if ":ssm:" in arn]
+    if watched.state_file is not None:
+        parameters += [
+            _get_parameter_arn(watched, name) for name in read_state_file(Path(watched.state_file)).parameters
+        ]
+    if secrets:
+        yield _allow("ReadNamedSecrets", ["secretsmanager:GetSecretValue"], secrets)
+    if parameters:
+        yield _allow("ReadNamedParameters", ["ssm:GetParameter", "ssm:GetParameters"], parameters)
+    for number, key in enumerate(watched.secret_keys, 1):
+        yield allow_key_use(key, "secretsmanager", "ssm", write=False, sid=f"DecryptNamedSecrets{number}")
+
+
+def _get_parameter_arn(watched: WatchedStack, name: str) -> str:
+    return f"arn:{cdk.Aws.PARTITION}:ssm:{watched.region}:{cdk.Aws.ACCOUNT_ID}:parameter/{name.lstrip('/')}"
+
+
+def _allow(sid: str, actions: list[str], resources: list[str]) -> iam.PolicyStatement:
+    return iam.PolicyStatement(sid=sid, actions=actions, resources=resources)
+
+
+def compact_statements(
+    statements: Iterable[iam.PolicyStatement], sid_prefix: str
+) -> Iterator[iam.PolicyStatement]:
+    """Merge and deduplicate allow statements, then split them so that each fits a managed policy.
+
+    IAM limits a managed policy to 6,144 characters. Each statement gets a numbered Sid, which stops the CDK
+    from merging them again.
+    """
+    number = 0
+    for (actions, conditions), resources in _merge_statements(statements).items():
+        for action_chunk in _split(sorted(actions), MAX_STATEMENT_ACTIONS):
+            for resource_chunk in _split(sorted(resources), MAX_STATEMENT_RESOURCES):
+                number += 1
+                yield iam.PolicyStatement(
+                    sid=f"{sid_prefix}{number}",
+                    actions=action_chunk,
+                    resources=resource_chunk,
+                    conditions=json.loads(conditions),
+                )
+
+
+def _merge_statements(
+    statements: Iterable[iam.PolicyStatement],
+) -> dict[tuple[frozenset[str], str], set[str]]:
+    """Group resources by (actions, conditions)."""
+    by_resource: dict[tuple[str, str], set[str]] = {}
+    for statement in statements:
+        conditions = json.dumps(statement.conditions, sort_keys=True)
+        for resource in statement.resources:
+            by_resource.setdefault((resource, conditions), set()).update(statement.actions)
+    by_actions: dict[tuple[frozenset[str], str], set[str]] = {}
+    for (resource, conditions), actions in by_resource.items():
+        by_actions.setdefault((frozenset(actions), conditions), set()).add(resource)
+    return by_actions
+
+
+def _split(values: list[str], size: int) -> Iterator[list[str]]:
+    for start in range(0, len(values), size):
+        yield values[start : start + size]

@@ -1,0 +1,113 @@
+"""Deny statements that stop reverts from modifying Driftwarden's own resources."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+
+_OWN_ARN_PATTERNS = (
+    "lambda:{here}:function:{name}-*",
+    "lambda:{here}:layer:{name}*",
+    "sqs:{here}:{name}-*",
+    "events:{here}:rule/{name}-*",
+    "iam::{account}:policy/{name}-*",
+    "scheduler:{here}:schedule/*/{name}-*",
+    "cloudwatch:{here}:alarm:{name}-*",
+    "cloudwatch::{account}:dashboard/{name}*",
+    "cloudformation:{here}:stack/{name}/*",
+    "cloudformation:{here}:stack/{name}-*/*",
+)
+"""Generated resource names start with the stack name, which starts with the deployment name."""
+
+_PROTECTED_PREFIXES = (
+    "plans",
+    "approvals",
+    "decisions",
+    "outcomes",
+    "verifications",
+    "reports",
+    "findings",
+    "memory",
+    "names",
+    "latest",
+    "pages",
+    "running",
+    "fleets",
+    "runs",
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProtectedResources:
+    """Name of the deployment, and ARNs of its bucket and key."""
+
+    name: str
+    reports: str
+    key: str
+
+
+def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStatement]:
+    """Yield statements that deny access to the deployment's own resources.
+
+    The exceptions are what the executor needs: its documents, logs and key, assuming the revert role,
+    verifying the calling execution and notifying approvers.
+    """
+    yield _deny("OwnResources", protected, list(_OWN_ARN_PATTERNS), actions=["*"])
+    yield _deny("OwnTopics", protected, ["sns:{here}:{name}-*"], not_actions=["sns:Publish"])
+    yield _deny("OwnRoles", protected, ["iam::{account}:role/{name}-*"], not_actions=["sts:AssumeRole"])
+    yield _deny(
+        "OwnLogs",
+        protected,
+        ["logs:{here}:log-group:{name}-*", "logs:{here}:log-group:/aws/vendedlogs/states/{name}*"],
+        not_actions=["logs:CreateLogStream", "logs:PutLogEvents"],
+    )
+    yield _deny(
+        "OwnMachines",
+        protected,
+        ["states:{here}:stateMachine:{name}-*", "states:{here}:execution:{name}-*:*"],
+        not_actions=["states:DescribeExecution", "states:GetExecutionHistory"],
+    )
+    yield iam.PolicyStatement(
+        sid="OwnBuckets",
+        effect=iam.Effect.DENY,
+        not_actions=["s3:GetObject", "s3:GetObjectVersion", "s3:ListBucket", "s3:PutObject"],
+        resources=[
+            protected.reports,
+            f"{protected.reports}/*",
+            f"arn:{cdk.Aws.PARTITION}:s3:::{protected.name.lower()}-*",
+        ],
+    )
+    yield iam.PolicyStatement(
+        sid="OthersDocuments",
+        effect=iam.Effect.DENY,
+        actions=["s3:PutObject"],
+        resources=[f"{protected.reports}/{kind}/*" for kind in _PROTECTED_PREFIXES],
+    )
+    yield iam.PolicyStatement(
+        sid="OwnKey",
+        effect=iam.Effect.DENY,
+        not_actions=["kms:Decrypt", "kms:GenerateDataKey"],
+        resources=[protected.key],
+    )
+
+
+def _deny(
+    sid: str,
+    protected: ProtectedResources,
+    resources: list[str],
+    *,
+    actions: list[str] | None = None,
+    not_actions: list[str] | None = None,
+) -> iam.PolicyStatement:
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    arns = [
+        f"arn:{cdk.Aws.PARTITION}:"
+        + pattern.format(here=region_account, account=cdk.Aws.ACCOUNT_ID, name=protected.name)
+        for pattern in resources
+    ]
+    return iam.PolicyStatement(
+        sid=sid, effect=iam.Effect.DENY, actions=actions, not_actions=not_actions, resources=arns
+    )

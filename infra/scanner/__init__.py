@@ -1,0 +1,1 @@
+"""Scanner functions, their triggers and their monitoring."""

@@ -1,0 +1,209 @@
+"""Infrastructure for scans triggered by CloudTrail write events."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+
+import aws_cdk as cdk
+from aws_cdk import aws_events as events
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_lambda as lambda_
+from aws_cdk import aws_sqs as sqs
+from constructs import Construct
+
+from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.scan.attribution.events import get_event_source
+from infra.assets.settings_layer import MAX_ENV_SETTINGS_CHARS, create_settings_layer
+from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources
+from infra.iam.principals import allow_key_use
+from infra.iam.scanner import get_changes_queue_name, get_resource_types, get_stack_id
+from infra.shared.context import FunctionResources
+from infra.shared.function import HandlerFunction
+
+MAX_SOURCES_PER_RULE = 40
+"""Keeps an event pattern within EventBridge's limit of 2,048 characters."""
+TIMEOUT_MINUTES = 1
+_BATCH_SIZE = 1000
+_MAX_RECEIVE_COUNT = 5
+
+
+class ChangeEventPipeline(Construct):
+    """EventBridge rules, SQS queue and Lambda function that rescan a resource after a write event.
+
+    Applies to stacks with `watch_events = true`.
+    """
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        stacks: Sequence[WatchedStack],
+        shared: FunctionResources,
+        scanners: Sequence[str],
+    ) -> None:
+        """Create the pipeline. `scanners` are ARNs or ARN patterns of the scanner functions."""
+        super().__init__(scope, construct_id)
+        self._stacks = stacks
+        self._shared = shared
+        self._scanners = scanners
+        self.queue = self._create_queue()
+        self._create_rules()
+        self.watcher = self._create_watcher()
+        self.ignore_revert_roles([])
+        self._add_event_source()
+
+    def ignore_revert_roles(self, role_arns: Sequence[str]) -> None:
+        """Ignore events from these roles and from the configured cross-account revert roles."""
+        roles_json = cdk.Stack.of(self).to_json_string(
+            [*role_arns, *_list_cross_account_revert_roles(self._stacks)]
+        )
+        self.watcher.function.add_environment("OWN_ROLES", roles_json)
+
+    def _create_queue(self) -> sqs.Queue:
+        """Create the queue with a fixed name, so that scanners in other stacks can requeue events."""
+        return sqs.Queue(
+            self,
+            "Queue",
+            queue_name=get_changes_queue_name(self._shared.defaults),
+            encryption=sqs.QueueEncryption.KMS,
+            encryption_master_key=self._shared.key,
+            enforce_ssl=True,
+            retention_period=cdk.Duration.days(1),
+            # Six times the function's timeout (Lambda Developer Guide, "Using Lambda with Amazon SQS").
+            visibility_timeout=cdk.Duration.minutes(6 * TIMEOUT_MINUTES),
+            dead_letter_queue=sqs.DeadLetterQueue(
+                queue=self._dead_letter_queue, max_receive_count=_MAX_RECEIVE_COUNT
+            ),
+        )
+
+    @property
+    def _dead_letter_queue(self) -> sqs.IQueue:
+        return self._shared.dead_letter_queue
+
+    def _create_rules(self) -> None:
+        for number, sources in enumerate(_split_sources(list_event_sources(self._stacks)), 1):
+            rule = events.CfnRule(
+                self,
+                f"Rule{number}",
+                description="Driftwarden: CloudTrail write events",
+                event_pattern=build_event_pattern(sources),
+                targets=[
+                    events.CfnRule.TargetProperty(
+                        id="Changes",
+                        arn=self.queue.queue_arn,
+                        dead_letter_config=events.CfnRule.DeadLetterConfigProperty(
+                            arn=self._dead_letter_queue.queue_arn
+                        ),
+                        retry_policy=events.CfnRule.RetryPolicyProperty(
+                            maximum_event_age_in_seconds=3600, maximum_retry_attempts=10
+                        ),
+                    )
+                ],
+            )
+            for queue in (self.queue, self._dead_letter_queue):
+                queue.add_to_resource_policy(_allow_rule_delivery(queue, rule, number))
+        self._shared.key.add_to_resource_policy(
+            iam.PolicyStatement(
+                sid="EventsToQueue",
+                principals=[iam.ServicePrincipal("events.amazonaws.com")],
+                actions=["kms:Decrypt", "kms:GenerateDataKey*"],
+                resources=["*"],
+                conditions={"StringEquals": {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}},
+            )
+        )
+
+    def _create_watcher(self) -> HandlerFunction:
+        text = json.dumps(build_watcher_settings(self._stacks, self._shared.defaults), separators=(",", ":"))
+        watcher = HandlerFunction(
+            self,
+            "Watcher",
+            module="process_change_events",
+            description="starts scans of changed resources",
+            shared=self._shared,
+            statements=self._build_statements(),
+            environment={
+                **({"WATCHED_STACKS": text} if len(text) <= MAX_ENV_SETTINGS_CHARS else {}),
+                "DEPLOYERS": json.dumps(self._shared.defaults.deployers),
+            },
+            timeout_minutes=TIMEOUT_MINUTES,
+        )
+        if len(text) > MAX_ENV_SETTINGS_CHARS:
+            watcher.function.add_layers(create_settings_layer(self, "Settings", text))
+        suppress_all_resources(watcher.role, XRAY_JUSTIFICATION)
+        return watcher
+
+    def _build_statements(self) -> Iterator[iam.PolicyStatement]:
+        reports = self._shared.reports.bucket_arn
+        names = sorted(
+            f"{reports}/{build_resource_index_key(get_stack_id(watched))}" for watched in self._stacks
+        )
+        yield iam.PolicyStatement(
+            sid="TakeChanges",
+            actions=["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"],
+            resources=[self.queue.queue_arn],
+        )
+        yield iam.PolicyStatement(sid="ReadNames", actions=["s3:GetObject"], resources=names)
+        yield iam.PolicyStatement(
+            sid="StartScans", actions=["lambda:InvokeFunction"], resources=list(self._scanners)
+        )
+        yield allow_key_use(self._shared.key.key_arn, "s3", "sqs", write=False, sid="DecryptInput")
+
+    def _add_event_source(self) -> None:
+        lambda_.EventSourceMapping(
+            self,
+            "Feed",
+            target=self.watcher.function,
+            event_source_arn=self.queue.queue_arn,
+            batch_size=_BATCH_SIZE,
+            max_batching_window=cdk.Duration.seconds(self._shared.defaults.fold_seconds),
+            max_concurrency=2,
+        )
+
+
+def list_event_sources(stacks: Sequence[WatchedStack]) -> list[str]:
+    """Return the sorted CloudTrail `eventSource` values for the resource types of the stacks."""
+    return sorted({get_event_source(name) for watched in stacks for name in get_resource_types(watched)})
+
+
+def build_event_pattern(sources: Sequence[str]) -> dict[str, object]:
+    """Build the EventBridge pattern for successful management writes in any account and region.
+
+    Only AWS can publish events whose source starts with `aws.`.
+    """
+    return {
+        "source": [{"prefix": "aws."}],
+        "detail-type": ["AWS API Call via CloudTrail"],
+        "detail": {
+            "eventSource": list(sources),
+            "eventCategory": ["Management"],
+            "readOnly": [False],
+            "errorCode": [{"exists": False}],
+        },
+    }
+
+
+def build_watcher_settings(stacks: Sequence[WatchedStack], defaults: DeploymentDefaults) -> dict[str, str]:
+    """Map each `account/region/stack` to its `undeclared` mode."""
+    return {"/".join(watched.identity): watched.undeclared or defaults.undeclared for watched in stacks}
+
+
+def _list_cross_account_revert_roles(stacks: Sequence[WatchedStack]) -> list[str]:
+    return sorted({watched.revert_role_arn for watched in stacks if watched.revert_role_arn})
+
+
+def _allow_rule_delivery(queue: sqs.IQueue, rule: events.CfnRule, number: int) -> iam.PolicyStatement:
+    return iam.PolicyStatement(
+        sid=f"Events{number}",
+        principals=[iam.ServicePrincipal("events.amazonaws.com")],
+        actions=["sqs:SendMessage"],
+        resources=[queue.queue_arn],
+        conditions={"ArnEquals": {"aws:SourceArn": rule.attr_arn}},
+    )
+
+
+def _split_sources(sources: Sequence[str]) -> Iterator[Sequence[str]]:
+    for start in range(0, len(sources), MAX_SOURCES_PER_RULE):
+        yield sources[start : start + MAX_SOURCES_PER_RULE]

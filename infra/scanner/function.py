@@ -1,0 +1,238 @@
+"""The scanner Lambda function of a watched stack."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import aws_cdk as cdk
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_lambda as lambda_
+from aws_cdk import aws_logs as logs
+from aws_cdk import aws_sqs as sqs
+from constructs import Construct
+
+from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
+from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.iam.nag import (
+    XRAY_JUSTIFICATION,
+    suppress_all_resources,
+    suppress_findings,
+    suppress_wildcard_arns,
+)
+from infra.iam.principals import create_service_principal
+from infra.iam.scanner import (
+    ATTRIBUTION_JUSTIFICATION,
+    OWNER_TOPIC_JUSTIFICATION,
+    READ_JUSTIFICATIONS,
+    ScannerOutputArns,
+    build_output_statements,
+    build_owner_topic_environment,
+    build_scanner_statements,
+    get_changes_queue_name,
+    get_chat_topic_arn,
+    get_owner_topic_arns,
+    get_report_arns,
+    get_stack_id,
+    get_state_arns,
+    get_state_bucket_name,
+)
+from infra.shared.context import (
+    LOG_RETENTION_BY_DAYS,
+    METRICS_NAMESPACE,
+    FunctionResources,
+)
+
+
+class ScannerFunction(Construct):
+    """Lambda function, least-privilege role and log group for scanning one stack."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        watched: WatchedStack,
+        shared: FunctionResources,
+        reads: Sequence[iam.ManagedPolicy] = (),
+    ) -> None:
+        """Create the scanner. `reads` are shared policies that replace its inline resource reads."""
+        super().__init__(scope, construct_id)
+        self.watched = watched
+        self._reads = reads
+        self._metrics_mode = shared.defaults.metrics
+        self._log = self._create_log_group(shared)
+        self._role = self._create_role(shared)
+        self.function = lambda_.Function(
+            self,
+            "Function",
+            description=f"Driftwarden: scans {watched.name} in {watched.region}",
+            runtime=shared.target.runtime,
+            architecture=shared.target.lambda_architecture,
+            handler="scan_stack.handler.handler",
+            code=shared.sources,
+            layers=[shared.dependencies],
+            role=self._role,
+            memory_size=1024,
+            timeout=cdk.Duration.minutes(15),
+            tracing=lambda_.Tracing.ACTIVE,
+            log_group=self._log,
+            logging_format=lambda_.LoggingFormat.JSON,
+            environment=self._build_environment(shared),
+            environment_encryption=shared.key,
+            reserved_concurrent_executions=shared.defaults.reserved_concurrency,
+        )
+        if watched.shard_resources:
+            self._grant_self_invoke()
+        self._suppress_redundant_dependency_lint()
+        self._add_failure_destination(shared.dead_letter_queue)
+        self._suppress_nag_findings(shared)
+
+    @property
+    def scan_count_metric(self) -> cloudwatch.Metric:
+        """Count of completed scans, or of invocations if per-stack metrics are disabled."""
+        if self._metrics_mode != "stack":
+            return self.function.metric_invocations(statistic="SampleCount")
+        stack = get_stack_id(self.watched)
+        return create_scan_count_metric(account=stack.account, region=stack.region, stack=stack.name)
+
+    def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
+        defaults = shared.defaults
+        role = (
+            {"ROLE_ARN": self.watched.role_arn, EXTERNAL_ID_ENV_VAR: defaults.external_id}
+            if self.watched.role_arn
+            else {}
+        )
+        attribution = {"ATTRIBUTION": "true"} if self.watched.attribution else {}
+        changes = (
+            {"CHANGES_QUEUE": get_changes_queue_name(shared.defaults)} if self.watched.watch_events else {}
+        )
+        return (
+            role
+            | attribution
+            | changes
+            | self._build_sink_environment(shared)
+            | build_owner_topic_environment(shared.defaults)
+            | {
+                "REPORTS_BUCKET": shared.reports.bucket_name,
+                "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
+                "ALERTS_TOPIC_ARN": shared.alerts.topic_arn,
+                "STATE_BUCKET": get_state_bucket_name(self.watched, shared.defaults),
+                "STATE_PREFIX": self.watched.state_prefix or shared.defaults.state_prefix,
+                "METRICS": shared.defaults.metrics,
+                "MEMORY_KEY": shared.key.key_arn,
+            }
+        )
+
+    def _build_sink_environment(self, shared: FunctionResources) -> dict[str, str]:
+        watched = self.watched
+        hub = {"SECURITY_HUB": "true"} if watched.security_hub else {}
+        bus = {"EVENT_BUS": watched.event_bus} if watched.event_bus else {}
+        chat = {"CHAT_TOPIC_ARN": get_chat_topic_arn(shared.defaults)} if watched.chat else {}
+        return hub | bus | chat
+
+    def _create_log_group(self, shared: FunctionResources) -> logs.LogGroup:
+        return logs.LogGroup(
+            self,
+            "Log",
+            retention=LOG_RETENTION_BY_DAYS[shared.defaults.log_retention_days],
+            encryption_key=shared.key,
+            removal_policy=cdk.RemovalPolicy.DESTROY,
+        )
+
+    def _create_role(self, shared: FunctionResources) -> iam.Role:
+        role = iam.Role(
+            self,
+            "Role",
+            description=f"Driftwarden: reads {self.watched.name} in {self.watched.region}",
+            assumed_by=create_service_principal("lambda"),
+        )
+        self._log.grant_write(role)
+        for policy in self._reads:
+            policy.attach_to_role(role)
+        for statement in build_scanner_statements(
+            self.watched, shared.defaults, include_resource_reads=not self._reads
+        ):
+            role.add_to_policy(statement)
+        for statement in build_output_statements(self.watched, _build_output_arns(shared)):
+            role.add_to_policy(statement)
+        return role
+
+    def _grant_self_invoke(self) -> None:
+        """Allow shard invocations. A separate policy avoids a dependency cycle with the function."""
+        statement = iam.PolicyStatement(
+            sid="LookAtParts", actions=["lambda:InvokeFunction"], resources=[self.function.function_arn]
+        )
+        iam.Policy(self, "Parts", statements=[statement], roles=[self._role])
+
+    def _add_failure_destination(self, failures: sqs.IQueue) -> None:
+        lambda_.CfnEventInvokeConfig(
+            self,
+            "Invocations",
+            function_name=self.function.function_name,
+            qualifier="$LATEST",
+            maximum_retry_attempts=0,
+            maximum_event_age_in_seconds=3600,
+            destination_config=lambda_.CfnEventInvokeConfig.DestinationConfigProperty(
+                on_failure=lambda_.CfnEventInvokeConfig.OnFailureProperty(destination=failures.queue_arn)
+            ),
+        )
+
+    def _suppress_redundant_dependency_lint(self) -> None:
+        """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
+        function = self.function.node.default_child
+        if isinstance(function, cdk.CfnResource):
+            function.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})
+
+    def _suppress_nag_findings(self, shared: FunctionResources) -> None:
+        has_inline_reads = not self.watched.role_arn and not self._reads
+        uses_cloudtrail = self.watched.attribution and not self.watched.role_arn
+        suppress_all_resources(
+            self._role,
+            (READ_JUSTIFICATIONS if has_inline_reads else {})
+            | (ATTRIBUTION_JUSTIFICATION if uses_cloudtrail else {})
+            | XRAY_JUSTIFICATION,
+        )
+        suppress_wildcard_arns(
+            self._role,
+            "Reports carry the time in their key; the pattern covers the reports of this stack alone.",
+            *get_report_arns(self.watched, _build_output_arns(shared)),
+        )
+        suppress_wildcard_arns(self._role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(shared.defaults))
+        if not self.watched.role_arn:
+            suppress_wildcard_arns(
+                self._role,
+                "The state record of a stack is stored under its name, in one of two layouts.",
+                *get_state_arns(self.watched, shared.defaults),
+            )
+        suppress_findings(
+            self.function,
+            "The bundled wheels and bytecode target this runtime; they are upgraded together.",
+            "AwsSolutions-L1",
+        )
+
+
+def create_scan_count_metric(**dimensions: str) -> cloudwatch.Metric:
+    """Create a metric that counts completed scans; only those publish `ScanSeconds`."""
+    return cloudwatch.Metric(
+        namespace=METRICS_NAMESPACE,
+        metric_name="ScanSeconds",
+        dimensions_map=dimensions,
+        statistic="SampleCount",
+    )
+
+
+def _get_changes_queue_arn(defaults: DeploymentDefaults) -> str:
+    region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+    return f"arn:{cdk.Aws.PARTITION}:sqs:{region_account}:{get_changes_queue_name(defaults)}"
+
+
+def _build_output_arns(shared: FunctionResources) -> ScannerOutputArns:
+    return ScannerOutputArns(
+        reports=shared.reports.bucket_arn,
+        topics=[shared.alerts.topic_arn, *get_owner_topic_arns(shared.defaults)],
+        chat=get_chat_topic_arn(shared.defaults),
+        dead_letter_queue=shared.dead_letter_queue.queue_arn,
+        changes_queue=_get_changes_queue_arn(shared.defaults),
+        key=shared.key.key_arn,
+    )

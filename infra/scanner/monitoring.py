@@ -1,0 +1,219 @@
+"""CloudWatch alarms and dashboard for the health of the scanners."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import aws_cdk as cdk
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_cloudwatch_actions as actions
+from aws_cdk import aws_sns as sns
+from aws_cdk import aws_sqs as sqs
+from constructs import Construct
+
+from infra.config.cron import compute_max_interval
+from infra.config.models import DeploymentDefaults, WatchedStack
+from infra.iam.scanner import get_stack_id
+from infra.scanner.function import ScannerFunction, create_scan_count_metric
+from infra.scanner.schedule import compute_window_minutes, get_schedule_expression
+from infra.shared.context import METRICS_NAMESPACE
+
+MINUTES_PER_HOUR, MINUTES_PER_DAY = 60, 24 * 60
+MAX_MONITORED_INTERVAL = 6 * MINUTES_PER_DAY
+"""CloudWatch evaluates at most seven days, so longer intervals get no missed-scan alarm."""
+
+DASHBOARD_METRICS = {
+    "Drifted": "Drifted resources",
+    "Deleted": "Deleted resources",
+    "NotCompared": "Resources that could not be compared",
+    "ScanSeconds": "Scan duration (seconds)",
+}
+NOT_BREACHING, MISSING = cloudwatch.TreatMissingData.NOT_BREACHING, cloudwatch.TreatMissingData.MISSING
+
+
+class ScannerAlarms(Construct):
+    """Failed-scan and missed-scan alarms for one scanner."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        scanner: ScannerFunction,
+        defaults: DeploymentDefaults,
+        alerts: sns.ITopic,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        location = f"{scanner.watched.name} in {scanner.watched.region}"
+        create_alarm(
+            self,
+            "Failed",
+            metric=scanner.function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
+            description=f"A scan of {location} failed. The stack was not checked; see the scanner's log.",
+            alerts=alerts,
+        )
+        evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched, defaults))
+        if evaluation:
+            create_missed_scan_alarm(
+                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", alerts
+            )
+
+
+class DeploymentMonitoring(Construct):
+    """Deployment-wide alarms and dashboard."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        stacks: Sequence[WatchedStack],
+        defaults: DeploymentDefaults,
+        alerts: sns.ITopic,
+        failures: sqs.IQueue,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        create_alarm(
+            self,
+            "EventsLost",
+            metric=failures.metric_approximate_number_of_messages_visible(
+                period=cdk.Duration.minutes(5), statistic="Maximum"
+            ),
+            description="The dead-letter queue contains scans that failed or could not be started.",
+            alerts=alerts,
+        )
+        if defaults.alarms == "deployment" and defaults.metrics == "deployment":
+            self._create_regional_alarms(stacks, defaults, alerts)
+        self._create_dashboard(defaults, failures)
+
+    def _create_regional_alarms(
+        self, stacks: Sequence[WatchedStack], defaults: DeploymentDefaults, alerts: sns.ITopic
+    ) -> None:
+        """Create one missed-scan alarm per account and region, based on its most frequent schedule."""
+        intervals: dict[tuple[str, str], int] = {}
+        for watched in stacks:
+            location = get_stack_id(watched).account, watched.region
+            interval = compute_scan_interval(watched, defaults)
+            intervals[location] = min(interval, intervals.get(location, interval))
+        for (account, region), interval in intervals.items():
+            evaluation = compute_evaluation_periods(interval)
+            if evaluation:
+                name = f"Silent{'Here' if cdk.Token.is_unresolved(account) else account}-{region}"
+                create_missed_scan_alarm(
+                    self,
+                    name,
+                    create_scan_count_metric(account=account, region=region),
+                    evaluation,
+                    f"in {region} ",
+                    alerts,
+                )
+
+    def _create_dashboard(self, defaults: DeploymentDefaults, failures: sqs.IQueue) -> None:
+        """Create the dashboard from search expressions, because a graph can list only 500 metrics."""
+        dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(7))
+        dimensions = {"stack": "account,region,stack", "deployment": "account,region"}.get(defaults.metrics)
+        for name, title in DASHBOARD_METRICS.items() if dimensions else ():
+            query = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
+            dashboard.add_widgets(create_graph(title, 24, create_search_expression(query, "Maximum", 3600)))
+        functions = f'{{AWS/Lambda,FunctionName}} MetricName="Errors" FunctionName="{cdk.Aws.STACK_NAME}"'
+        queue_depth = failures.metric_approximate_number_of_messages_visible()
+        dashboard.add_widgets(
+            create_graph("Failed scans", 12, create_search_expression(functions, "Sum", 300)),
+            create_graph("Waiting in the dead-letter queue", 12, queue_depth),
+        )
+
+
+def compute_scan_interval(watched: WatchedStack, defaults: DeploymentDefaults) -> int:
+    """Return the maximum minutes between two scans of a stack, including the flexible time window."""
+    schedule = get_schedule_expression(watched, defaults)
+    return compute_max_interval(schedule) + compute_window_minutes(schedule, defaults)
+
+
+def compute_evaluation_periods(interval: int) -> tuple[int, int] | None:
+    """Choose the evaluation periods of a missed-scan alarm, covering two scan intervals.
+
+    Periods are short because CloudWatch looks back extra periods before it treats data as missing (User
+    Guide, "How alarm state is evaluated when data is missing"). They may total one day, or seven days if each
+    is at least an hour.
+
+    Returns:
+        (period in minutes, number of periods), or None if `interval` minutes is too long to monitor.
+    """
+    if interval > MAX_MONITORED_INTERVAL:
+        return None
+    period = min(max(interval // 2, 1), MINUTES_PER_DAY)
+    max_periods = (7 * MINUTES_PER_DAY if period >= MINUTES_PER_HOUR else MINUTES_PER_DAY) // period
+    return period, min(-(-2 * interval // period), max_periods)
+
+
+def create_missed_scan_alarm(
+    scope: Construct,
+    name: str,
+    metric: cloudwatch.Metric,
+    evaluation: tuple[int, int],
+    subject: str,
+    alerts: sns.ITopic,
+) -> None:
+    """Create an alarm that notifies when the scan metric changes to INSUFFICIENT_DATA.
+
+    New alarms start in that state, so the first deployment does not notify, as it would if missing data were
+    breaching. The error and dead-letter alarms cover a scanner that never completes its first scan.
+    """
+    period, periods = evaluation
+    new_alarm = create_alarm(
+        scope,
+        name,
+        metric=metric.with_(period=cdk.Duration.minutes(period)),
+        description=f"No scan {subject}finished within two schedule intervals. Is its schedule enabled?",
+        alerts=alerts,
+        comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
+        periods=periods,
+        missing=MISSING,
+    )
+    new_alarm.add_insufficient_data_action(actions.SnsAction(alerts))
+
+
+def create_alarm(
+    scope: Construct,
+    name: str,
+    *,
+    metric: cloudwatch.IMetric,
+    description: str,
+    alerts: sns.ITopic,
+    comparison: cloudwatch.ComparisonOperator = (
+        cloudwatch.ComparisonOperator.GREATER_THAN_OR_EQUAL_TO_THRESHOLD
+    ),
+    periods: int = 1,
+    missing: cloudwatch.TreatMissingData = NOT_BREACHING,
+) -> cloudwatch.Alarm:
+    """Create an alarm with threshold 1 that notifies `alerts`.
+
+    It has no OK action, which every new alarm would trigger once.
+    """
+    new_alarm = cloudwatch.Alarm(
+        scope,
+        name,
+        metric=metric,
+        threshold=1,
+        comparison_operator=comparison,
+        evaluation_periods=periods,
+        treat_missing_data=missing,
+        alarm_description=description,
+    )
+    new_alarm.add_alarm_action(actions.SnsAction(alerts))
+    return new_alarm
+
+
+def create_search_expression(query: str, statistic: str, seconds: int) -> cloudwatch.MathExpression:
+    """Create a CloudWatch SEARCH expression with a period of `seconds`."""
+    return cloudwatch.MathExpression(
+        expression=f"SEARCH('{query}', '{statistic}', {seconds})",
+        using_metrics={},
+        label="",
+        period=cdk.Duration.seconds(seconds),
+    )
+
+
+def create_graph(title: str, width: int, *metrics: cloudwatch.IMetric) -> cloudwatch.GraphWidget:
+    """Create a graph widget. `width` is in grid units, of which a dashboard has 24."""
+    return cloudwatch.GraphWidget(title=title, width=width, left=list(metrics))

@@ -1,0 +1,1 @@
+"""Constructs that scanners and the approval gate share."""

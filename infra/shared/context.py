@@ -1,0 +1,48 @@
+"""Settings and resources that the constructs of a deployment share."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from aws_cdk import aws_kms as kms
+from aws_cdk import aws_lambda as lambda_
+from aws_cdk import aws_logs as logs
+from aws_cdk import aws_s3 as s3
+from aws_cdk import aws_sns as sns
+from aws_cdk import aws_sqs as sqs
+
+from infra.assets.bundling import BuildTarget
+from infra.config.models import DeploymentDefaults
+
+METRICS_NAMESPACE = "Driftwarden"
+
+LOG_RETENTION_BY_DAYS = {
+    1: logs.RetentionDays.ONE_DAY,
+    7: logs.RetentionDays.ONE_WEEK,
+    14: logs.RetentionDays.TWO_WEEKS,
+    30: logs.RetentionDays.ONE_MONTH,
+    90: logs.RetentionDays.THREE_MONTHS,
+    180: logs.RetentionDays.SIX_MONTHS,
+    365: logs.RetentionDays.ONE_YEAR,
+    731: logs.RetentionDays.TWO_YEARS,
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeploymentResources:
+    """Settings and resources shared by the whole deployment."""
+
+    defaults: DeploymentDefaults
+    target: BuildTarget
+    key: kms.IKey
+    reports: s3.IBucket
+    alerts: sns.ITopic
+    dead_letter_queue: sqs.IQueue
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FunctionResources(DeploymentResources):
+    """Deployment resources plus the code assets of one CloudFormation stack."""
+
+    sources: lambda_.Code
+    dependencies: lambda_.ILayerVersion

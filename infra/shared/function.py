@@ -1,0 +1,96 @@
+"""Reusable Lambda function and log group constructs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_lambda as lambda_
+from aws_cdk import aws_logs as logs
+from constructs import Construct
+
+from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
+from infra.iam.nag import suppress_findings
+from infra.iam.principals import create_service_principal
+from infra.shared.context import LOG_RETENTION_BY_DAYS, FunctionResources
+
+
+class HandlerFunction(Construct):
+    """Lambda function for one handler package, with its own role and log group."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        module: str,
+        description: str,
+        shared: FunctionResources,
+        statements: Iterable[iam.PolicyStatement],
+        environment: dict[str, str],
+        timeout_minutes: int = 15,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        log = create_log_group(self, shared)
+        self.role = iam.Role(
+            self,
+            "Role",
+            description=f"Driftwarden: {description}",
+            assumed_by=create_service_principal("lambda"),
+        )
+        log.grant_write(self.role)
+        for statement in statements:
+            self.role.add_to_policy(statement)
+        self.function = lambda_.Function(
+            self,
+            "Function",
+            description=f"Driftwarden: {description}",
+            runtime=shared.target.runtime,
+            architecture=shared.target.lambda_architecture,
+            handler=f"{module}.handler.handler",
+            code=shared.sources,
+            layers=[shared.dependencies],
+            role=self.role,
+            memory_size=1024,
+            timeout=cdk.Duration.minutes(timeout_minutes),
+            tracing=lambda_.Tracing.ACTIVE,
+            log_group=log,
+            logging_format=lambda_.LoggingFormat.JSON,
+            environment=environment
+            | {
+                "REPORTS_BUCKET": shared.reports.bucket_name,
+                "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
+                EXTERNAL_ID_ENV_VAR: shared.defaults.external_id,
+            },
+            environment_encryption=shared.key,
+        )
+        suppress_redundant_dependency_lint(self.function)
+        suppress_findings(
+            self.function,
+            "The bundled wheels and bytecode target this runtime; they are upgraded together.",
+            "AwsSolutions-L1",
+        )
+
+
+def create_log_group(
+    scope: Construct, shared: FunctionResources, name: str = "Log", *, prefix: str = ""
+) -> logs.LogGroup:
+    """Create an encrypted log group with the configured retention."""
+    return logs.LogGroup(
+        scope,
+        name,
+        log_group_name=f"{prefix}{cdk.Names.unique_resource_name(scope, max_length=60)}-{name}"
+        if prefix
+        else None,
+        retention=LOG_RETENTION_BY_DAYS[shared.defaults.log_retention_days],
+        encryption_key=shared.key,
+        removal_policy=cdk.RemovalPolicy.DESTROY,
+    )
+
+
+def suppress_redundant_dependency_lint(construct: Construct) -> None:
+    """Suppress cfn-lint W3005 for the redundant `DependsOn` that the CDK adds for the role."""
+    resource = construct.node.default_child
+    if isinstance(resource, cdk.CfnResource):
+        resource.add_metadata("cfn-lint", {"config": {"ignore_checks": ["W3005"]}})

@@ -1,0 +1,115 @@
+"""The S3 bucket for reports and audit records."""
+
+from __future__ import annotations
+
+from typing import Final, Literal, TypeAlias
+
+import aws_cdk as cdk
+from aws_cdk import aws_kms as kms
+from aws_cdk import aws_s3 as s3
+from constructs import Construct
+
+from driftwarden.reports.storage.keys import PAGES, REPORTS, RUNS
+from infra.iam.nag import suppress_findings
+
+LockMode: TypeAlias = Literal["governance", "compliance"]
+AUDIT_PREFIXES: Final = ("plans", "approvals", "decisions", "results", "verifications", "outcomes")
+"""Prefixes of the approval gate's audit records."""
+_SCAN_PREFIXES: Final = (
+    "reports",
+    "pages",
+    "latest",
+    "findings",
+    "memory",
+    "names",
+    "running",
+    "fleets",
+    "accounts",
+)
+_NONCURRENT_VERSION_DAYS: Final = 30
+
+
+class ReportStorage(Construct):
+    """The reports bucket: versioned, encrypted, TLS only, private, access-logged, with lifecycle rules."""
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        key: kms.IKey,
+        retention_days: int,
+        lock: LockMode | None = None,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self.bucket = s3.Bucket(
+            self,
+            "Bucket",
+            encryption=s3.BucketEncryption.KMS,
+            encryption_key=key,
+            bucket_key_enabled=True,
+            versioned=True,
+            enforce_ssl=True,
+            minimum_tls_version=1.2,
+            block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
+            object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
+            server_access_logs_bucket=self._create_access_log_bucket(retention_days),
+            server_access_logs_prefix="reports/",
+            lifecycle_rules=_build_lifecycle_rules(retention_days),
+            object_lock_default_retention=_build_object_lock_retention(lock, retention_days),
+            removal_policy=cdk.RemovalPolicy.RETAIN,
+        )
+
+    def _create_access_log_bucket(self, retention_days: int) -> s3.Bucket:
+        logs = s3.Bucket(
+            self,
+            "AccessLogs",
+            # The only encryption S3 delivers to (S3 User Guide, "Enabling Amazon S3 server access logging").
+            encryption=s3.BucketEncryption.S3_MANAGED,
+            versioned=True,
+            enforce_ssl=True,
+            minimum_tls_version=1.2,
+            block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
+            object_ownership=s3.ObjectOwnership.BUCKET_OWNER_ENFORCED,
+            lifecycle_rules=[s3.LifecycleRule(id="age", expiration=cdk.Duration.days(retention_days))],
+            removal_policy=cdk.RemovalPolicy.RETAIN,
+        )
+        suppress_findings(
+            logs,
+            "This is the access log bucket; logging its own access would loop.",
+            "AwsSolutions-S1",
+        )
+        return logs
+
+
+def _build_lifecycle_rules(days: int) -> list[s3.LifecycleRule]:
+    """Expire reports after `days`, except each stack's latest report.
+
+    Noncurrent versions of audit records are evidence, so they are kept at least as long as reports.
+    """
+    return [
+        s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
+        s3.LifecycleRule(id="pages", prefix=PAGES, expiration=cdk.Duration.days(days)),
+        s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(days)),
+        *(_expire_noncurrent_versions(kind, _NONCURRENT_VERSION_DAYS) for kind in _SCAN_PREFIXES),
+        *(_expire_noncurrent_versions(kind, max(days, _NONCURRENT_VERSION_DAYS)) for kind in AUDIT_PREFIXES),
+        s3.LifecycleRule(
+            id="remains",
+            abort_incomplete_multipart_upload_after=cdk.Duration.days(7),
+            expired_object_delete_marker=True,
+        ),
+    ]
+
+
+def _expire_noncurrent_versions(kind: str, days: int) -> s3.LifecycleRule:
+    return s3.LifecycleRule(
+        id=f"replaced-{kind}", prefix=f"{kind}/", noncurrent_version_expiration=cdk.Duration.days(days)
+    )
+
+
+def _build_object_lock_retention(mode: LockMode | None, days: int) -> s3.ObjectLockRetention | None:
+    if mode is None:
+        return None
+    retention = s3.ObjectLockRetention
+    make = retention.compliance if mode == "compliance" else retention.governance
+    return make(cdk.Duration.days(days))

@@ -1,0 +1,44 @@
+"""Step Functions state machine with tracing and logging."""
+
+from __future__ import annotations
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_logs as logs
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources
+from infra.shared.function import suppress_redundant_dependency_lint
+
+
+def create_state_machine(
+    scope: Construct,
+    construct_id: str,
+    *,
+    name: str,
+    definition: object,
+    role: iam.Role,
+    log: logs.ILogGroup,
+) -> sfn.StateMachine:
+    """Create a traced state machine that logs without execution data.
+
+    `definition` is an Amazon States Language document that may contain CDK tokens. `name` is explicit because
+    IAM policies refer to it.
+    """
+    machine = sfn.StateMachine(
+        scope,
+        construct_id,
+        state_machine_name=name,
+        definition_body=sfn.DefinitionBody.from_string(cdk.Stack.of(scope).to_json_string(definition)),
+        role=role,
+        tracing_enabled=True,
+        # Execution data would expose task tokens.
+        logs=sfn.LogOptions(destination=log, level=sfn.LogLevel.ALL, include_execution_data=False),
+    )
+    suppress_redundant_dependency_lint(machine)
+    suppress_all_resources(
+        role,
+        XRAY_JUSTIFICATION | {"logs:CreateLogDelivery": "Log delivery has no resource-level permissions."},
+    )
+    return machine

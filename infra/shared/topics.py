@@ -1,0 +1,123 @@
+"""SNS topics for alerts, approvals, stack owners and chat channels."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_kms as kms
+from aws_cdk import aws_sns as sns
+from aws_cdk import aws_sns_subscriptions as subscriptions
+from aws_cdk import aws_sqs as sqs
+from constructs import Construct
+
+from driftwarden.notifications.sinks.sns import get_owner_topic_name
+from infra.config.models import DeploymentDefaults
+from infra.iam.scanner import build_owner_topic_environment, get_chat_topic_name
+
+
+class NotificationTopic(Construct):
+    """Encrypted SNS topic with email, HTTPS and SQS subscriptions.
+
+    Subscribed queues are not managed here; their own policy must allow `sqs:SendMessage` from the topic.
+    """
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        key: kms.IKey,
+        subscribers: Iterable[str],
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self.topic = sns.Topic(self, "Topic", display_name="Driftwarden", master_key=key, enforce_ssl=True)
+        self._allow_alarms()
+        self._subscribe(subscribers, "Subscriber")
+
+    def add_filtered_subscriptions(self, subscribers: Iterable[str], kinds: Sequence[str]) -> None:
+        """Add SNS subscriptions filtered on the `kind` attribute.
+
+        `subscribers` must not already have an unfiltered subscription.
+        """
+        self._subscribe(subscribers, "Also", {"kind": sns.SubscriptionFilter.string_filter(allowlist=kinds)})
+
+    def _subscribe(
+        self,
+        subscribers: Iterable[str],
+        name: str,
+        filter_policy: Mapping[str, sns.SubscriptionFilter] | None = None,
+    ) -> None:
+        for number, subscriber in enumerate(subscribers):
+            self.topic.add_subscription(
+                _create_subscription(self, f"{name}{number}", subscriber, filter_policy)
+            )
+
+    def _allow_alarms(self) -> None:
+        """Restore CloudWatch's publish access, which is lost when the default topic policy is replaced."""
+        self.topic.add_to_resource_policy(
+            iam.PolicyStatement(
+                sid="Alarms",
+                principals=[iam.ServicePrincipal("cloudwatch.amazonaws.com")],
+                actions=["sns:Publish"],
+                resources=[self.topic.topic_arn],
+                conditions={"StringEquals": {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}},
+            )
+        )
+
+
+class OwnerTopics(Construct):
+    """One SNS topic per stack owner, which receives that owner's alerts instead of the shared topic.
+
+    Names are fixed, so scanners in other CloudFormation stacks can derive them and owners can subscribe
+    without a redeployment.
+    """
+
+    def __init__(
+        self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: DeploymentDefaults
+    ) -> None:
+        super().__init__(scope, construct_id)
+        for prefix in build_owner_topic_environment(defaults).values():
+            for owner, subscribers in defaults.alert_owners.items():
+                name = get_owner_topic_name(prefix, owner)
+                topic = sns.Topic(
+                    self, name, topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
+                )
+                for number, subscriber in enumerate(subscribers):
+                    topic.add_subscription(_create_subscription(self, f"{name}-{number}", subscriber))
+
+
+class ChatTopic(Construct):
+    """SNS topic for chat channels.
+
+    It is separate because Amazon Q Developer drops messages that do not follow its schema. The name is fixed
+    rather than exported, so the topic and its last publisher can be removed in one deployment.
+    """
+
+    def __init__(
+        self, scope: Construct, construct_id: str, *, key: kms.IKey, defaults: DeploymentDefaults
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self.topic = sns.Topic(
+            self,
+            "Topic",
+            topic_name=get_chat_topic_name(defaults),
+            display_name="Driftwarden chat",
+            master_key=key,
+            enforce_ssl=True,
+        )
+
+
+def _create_subscription(
+    scope: Construct,
+    name: str,
+    subscriber: str,
+    filter_policy: Mapping[str, sns.SubscriptionFilter] | None = None,
+) -> sns.ITopicSubscription:
+    if subscriber.startswith("https://"):
+        return subscriptions.UrlSubscription(subscriber, filter_policy=filter_policy)
+    if ":sqs:" in subscriber:
+        queue = sqs.Queue.from_queue_arn(scope, name, subscriber)
+        return subscriptions.SqsSubscription(queue, filter_policy=filter_policy)
+    return subscriptions.EmailSubscription(subscriber, filter_policy=filter_policy)

@@ -1,0 +1,372 @@
+"""Fleet infrastructure: a shared scanner and coordinator, and one state machine per fleet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import aws_cdk as cdk
+from aws_cdk import aws_cloudwatch as cloudwatch
+from aws_cdk import aws_iam as iam
+from aws_cdk import aws_stepfunctions as sfn
+from constructs import Construct
+
+from driftwarden.reports.storage.keys import FLEETS, RUNS
+from infra.config.cron import compute_max_interval
+from infra.config.models import DeploymentConfig, ScheduledFleet
+from infra.iam.fleet_reader import create_read_policies, grant_account_read, grant_security_hub_import
+from infra.iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
+from infra.iam.principals import allow_key_use, create_service_principal
+from infra.iam.scanner import (
+    OWNER_TOPIC_JUSTIFICATION,
+    build_owner_topic_environment,
+    get_chat_topic_arn,
+    get_event_bus_arn,
+    get_owner_topic_arns,
+)
+from infra.scanner.monitoring import (
+    compute_evaluation_periods,
+    create_alarm,
+    create_graph,
+    create_missed_scan_alarm,
+    create_search_expression,
+)
+from infra.scanner.schedule import create_schedule, create_scheduler_role, get_schedule_expression
+from infra.shared.context import METRICS_NAMESPACE, FunctionResources
+from infra.shared.function import HandlerFunction, create_log_group
+from infra.shared.state_machine import create_state_machine
+from infra.stacks.base import DeploymentStack, add_code_assets, get_logical_id_prefix
+from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
+from infra.stacks.main import DriftwardenStack
+
+SCANNER_WRITE_PREFIXES = ("reports", "pages", "latest", "running", "findings", "memory", "accounts")
+"""Reports bucket prefixes that the fleet scanner writes to."""
+
+
+SECONDS_PER_DAY = 86_400
+DASHBOARD_METRICS = {
+    "Watched stacks and stacks with findings": ("StacksWatched", "StacksWithFindings"),
+    "Stacks by highest severity": ("CriticalStacks", "HighStacks", "MediumStacks", "LowStacks"),
+    "Unscanned stacks and unreadable state sources": ("StacksNotScanned", "PlacesNotRead"),
+    "Resources compared (%)": ("ComparedPercent",),
+    "Age of the oldest finding (hours)": ("OldestFindingHours",),
+    "Age of the oldest scan (hours)": ("OldestScanHours",),
+}
+"""Metric names by widget title. The fleet coordinator publishes them."""
+
+
+class FleetsStack(DeploymentStack):
+    """CloudFormation stack that contains all fleets."""
+
+    def __init__(self, scope: cdk.App, *, config: DeploymentConfig, shared: DriftwardenStack) -> None:
+        super().__init__(
+            scope,
+            f"{config.defaults.deployment}-fleets",
+            defaults=config.defaults,
+            description="Driftwarden: fleet discovery and scanning",
+        )
+        resources = add_code_assets(self, self.import_shared_resources(shared.common, shared.exported_arns))
+        # The CDK omits the id "Default" from logical ids.
+        FleetInfrastructure(self, "Default", config=config, shared=resources, name=self.stack_name)
+
+
+class FleetInfrastructure(Construct):
+    """Functions, state machines, schedules and alarms that discover and scan all fleets.
+
+    The resource count is independent of the number of stacks. `name` prefixes the state machine names.
+    """
+
+    def __init__(
+        self,
+        scope: Construct,
+        construct_id: str,
+        *,
+        config: DeploymentConfig,
+        shared: FunctionResources,
+        name: str,
+    ) -> None:
+        super().__init__(scope, construct_id)
+        self._name = name
+        self._shared = shared
+        self._reports = self._shared.reports.bucket_arn
+        self._fleets = config.fleets
+        readers = sorted({role for fleet in config.fleets for role in fleet.role_arns})
+        self._reader = iam.Role(
+            self,
+            "Reader",
+            description="Driftwarden: reads the stacks of this account",
+            assumed_by=iam.AccountRootPrincipal().with_conditions(
+                {
+                    "ArnLike": {
+                        "aws:PrincipalArn": f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/"
+                        f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self)}*"
+                    }
+                }
+            ),
+        )
+        self._readers = [*readers, self._reader.role_arn]
+        self._scanner = self._create_function(
+            "Scanner", "scan_stack", "scans the stacks of fleets", self._build_scanner_statements()
+        )
+        self._coordinator = self._create_function(
+            "Overseer",
+            "coordinate_fleet",
+            "discovers fleet stacks and summarizes runs",
+            self._build_coordinator_statements(),
+        )
+        self._grant_reader_access(config)
+        self._suppress_nag_findings()
+        self._watched = _list_watched_buckets_and_accounts(config)
+        for fleet in config.fleets:
+            self._add_fleet(fleet)
+        self._create_dashboard()
+
+    def _create_function(
+        self, name: str, module: str, description: str, statements: Iterator[iam.PolicyStatement]
+    ) -> HandlerFunction:
+        return HandlerFunction(
+            self,
+            name,
+            module=module,
+            description=description,
+            shared=self._shared,
+            statements=statements,
+            environment={
+                "ALERTS_TOPIC_ARN": self._shared.alerts.topic_arn,
+                "OWN_READER_ARN": self._reader.role_arn,
+                "MEMORY_KEY": self._shared.key.key_arn,
+                **build_owner_topic_environment(self._shared.defaults),
+                # Per-stack metrics would dominate the cost.
+                "METRICS": "none",
+            },
+        )
+
+    def _build_scanner_statements(self) -> Iterator[iam.PolicyStatement]:
+        """Yield the scanner's statements. It reads stacks only through an assumed reader role."""
+        yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
+            resources=self._get_document_arns("running", "accounts"),
+        )
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject", "s3:PutObject"], resources=self._get_document_arns("findings", "memory")
+        )
+        yield iam.PolicyStatement(
+            actions=["s3:PutObject"], resources=self._get_document_arns("reports", "pages", "latest")
+        )
+        yield iam.PolicyStatement(
+            actions=["kms:Decrypt", "kms:GenerateDataKey"],
+            resources=[self._shared.key.key_arn],
+            conditions={"StringEquals": {"kms:EncryptionContext:driftwarden": "memory"}},
+        )
+        yield iam.PolicyStatement(actions=["lambda:InvokeFunction"], resources=[self._scanner_arn_pattern])
+        if buses := sorted({get_event_bus_arn(fleet.event_bus) for fleet in self._fleets if fleet.event_bus}):
+            yield iam.PolicyStatement(actions=["events:PutEvents"], resources=buses)
+        chat = (
+            [get_chat_topic_arn(self._shared.defaults)] if any(fleet.chat for fleet in self._fleets) else []
+        )
+        if topics := [*get_owner_topic_arns(self._shared.defaults), *chat]:
+            yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
+        yield from self._build_alert_statements()
+
+    def _build_coordinator_statements(self) -> Iterator[iam.PolicyStatement]:
+        yield iam.PolicyStatement(actions=["sts:AssumeRole"], resources=self._readers)
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject", "s3:PutObject"],
+            resources=[f"{self._reports}/{FLEETS}*", f"{self._reports}/{RUNS}*"],
+        )
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject"], resources=self._get_document_arns("latest", "findings")
+        )
+        if any(fleet.digest for fleet in self._fleets):
+            yield iam.PolicyStatement(actions=["s3:PutObject"], resources=self._get_document_arns("findings"))
+            if topics := get_owner_topic_arns(self._shared.defaults):
+                yield iam.PolicyStatement(actions=["sns:Publish"], resources=topics)
+        yield from self._build_alert_statements()
+
+    def _build_alert_statements(self) -> Iterator[iam.PolicyStatement]:
+        yield iam.PolicyStatement(actions=["sns:Publish"], resources=[self._shared.alerts.topic_arn])
+        yield allow_key_use(self._shared.key.key_arn, "s3", "sns")
+
+    @property
+    def _scanner_arn_pattern(self) -> str:
+        """ARN pattern of the scanner, which invokes itself for shards.
+
+        When used as a library construct, the pattern also matches the coordinator.
+        """
+        region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        name = f"{cdk.Stack.of(self).stack_name}-{get_logical_id_prefix(self) or 'Scanner'}*"
+        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{name}"
+
+    def _get_document_arns(self, *kinds: str) -> list[str]:
+        return [f"{self._reports}/{kind}/*" for kind in kinds]
+
+    def _grant_reader_access(self, config: DeploymentConfig) -> None:
+        self._reader.add_to_policy(
+            iam.PolicyStatement(sid="FindAccounts", actions=["organizations:ListAccounts"], resources=["*"])
+        )
+        suppress_all_resources(
+            self._reader, {"FindAccounts": "ListAccounts has no resource-level permissions."}
+        )
+        local_fleets = [fleet for fleet in config.fleets if not fleet.role_arns]
+        if local_fleets:
+            default = config.defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+            buckets = sorted({fleet.state_bucket or default for fleet in local_fleets})
+            arns = [f"arn:{cdk.Aws.PARTITION}:s3:::{bucket}" for bucket in buckets]
+            grant_account_read(self._reader, create_read_policies(self, config.defaults.extra_types), *arns)
+            if any(fleet.security_hub for fleet in local_fleets):
+                grant_security_hub_import(self, self._reader)
+
+    def _add_fleet(self, fleet: ScheduledFleet) -> None:
+        machine = self._create_state_machine(fleet)
+        self._create_schedule(fleet, machine)
+        create_alarm(
+            self,
+            f"Failed-{fleet.name}",
+            metric=machine.metric_failed(period=cdk.Duration.minutes(5), statistic="Sum"),
+            description=f"The run of fleet {fleet.name} failed. Check the execution, then redrive it.",
+            alerts=self._shared.alerts,
+        )
+        evaluation = compute_evaluation_periods(
+            compute_max_interval(get_schedule_expression(fleet, self._shared.defaults))
+        )
+        if evaluation:
+            description = f"of fleet {fleet.name} "
+            create_missed_scan_alarm(
+                self,
+                f"Silent-{fleet.name}",
+                machine.metric_succeeded(),
+                evaluation,
+                description,
+                self._shared.alerts,
+            )
+
+        create_alarm(
+            self,
+            f"Incomplete-{fleet.name}",
+            metric=cloudwatch.Metric(
+                namespace=METRICS_NAMESPACE,
+                metric_name="StacksNotScanned",
+                dimensions_map={"fleet": fleet.name},
+                statistic="Maximum",
+                period=cdk.Duration.minutes(5),
+            ),
+            description=f"The last run of fleet {fleet.name} skipped stacks. In the reports bucket, "
+            f"fleets/{fleet.name}/latest.html lists them with the reasons.",
+            alerts=self._shared.alerts,
+        )
+
+    def _create_dashboard(self) -> None:
+        dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(30))
+        for title, names in DASHBOARD_METRICS.items():
+            metrics = [
+                create_search_expression(
+                    f'{{{METRICS_NAMESPACE},fleet}} MetricName="{name}"', "Maximum", SECONDS_PER_DAY
+                )
+                for name in names
+            ]
+            dashboard.add_widgets(create_graph(title, 12, *metrics))
+
+    def _create_state_machine(self, fleet: ScheduledFleet) -> sfn.StateMachine:
+        name = f"{self._name}-{fleet.name}"
+        role = iam.Role(
+            self,
+            f"Role-{fleet.name}",
+            description=f"Driftwarden: runs the scans of fleet {fleet.name}",
+            assumed_by=create_service_principal("states"),
+        )
+        arn_prefix = f"{cdk.Aws.PARTITION}:states:{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        machine_arn, runs = f"arn:{arn_prefix}:stateMachine:{name}", f"arn:{arn_prefix}:execution:{name}/*"
+        functions = [function.function.function_arn for function in (self._scanner, self._coordinator)]
+        documents = f"{self._reports}/{RUNS}{fleet.name}/*"
+        for actions, resources in (
+            (["lambda:InvokeFunction"], functions),
+            (["states:StartExecution"], [machine_arn]),
+            (["states:DescribeExecution", "states:StopExecution", "states:RedriveExecution"], [runs]),
+            (["s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload"], [documents]),
+        ):
+            role.add_to_policy(iam.PolicyStatement(actions=actions, resources=resources))
+        role.add_to_policy(allow_key_use(self._shared.key.key_arn, "s3"))
+        log = create_log_group(self, self._shared, f"Log-{fleet.name}", prefix="/aws/vendedlogs/states/")
+        definition = build_fleet_definition(self._build_machine_props(fleet))
+        machine = create_state_machine(
+            self, f"Machine-{fleet.name}", name=name, definition=definition, role=role, log=log
+        )
+        suppress_wildcard_arns(
+            role, "A run's documents and child executions are named by Step Functions.", runs, documents
+        )
+        return machine
+
+    def _build_machine_props(self, fleet: ScheduledFleet) -> FleetMachineProps:
+        defaults = self._shared.defaults
+        connections = {
+            "attribution": fleet.attribution,
+            "securityHub": fleet.security_hub,
+            "eventBus": fleet.event_bus,
+            "chatTopicArn": get_chat_topic_arn(defaults) if fleet.chat else None,
+        }
+        state_defaults = {"state_bucket": defaults.state_bucket, "state_prefix": defaults.state_prefix}
+        return FleetMachineProps(
+            partition=cdk.Aws.PARTITION,
+            coordinator_arn=self._coordinator.function.function_arn,
+            scanner_arn=self._scanner.function.function_arn,
+            coordinator_input={
+                "fleet": fleet.discovery_settings,
+                "defaults": {key: value for key, value in state_defaults.items() if value},
+                "undeclared": fleet.undeclared or defaults.undeclared,
+                "shardResources": fleet.shard_resources,
+                **({"digest": True} if fleet.digest else {}),
+                "connections": {name: value for name, value in connections.items() if value},
+                **({"ownerTag": defaults.owner_tag} if defaults.owner_tag else {}),
+                **self._watched,
+            },
+            fleet=fleet.name,
+            max_concurrency=fleet.scans_at_once,
+            tolerated_failure_percentage=fleet.tolerated_failures,
+        )
+
+    def _create_schedule(self, fleet: ScheduledFleet, machine: sfn.StateMachine) -> None:
+        description = f"starts the runs of fleet {fleet.name}"
+        role = create_scheduler_role(self, f"Starter-{fleet.name}", description, self._shared)
+        machine.grant_start_execution(role)
+        create_schedule(
+            self,
+            f"Schedule-{fleet.name}",
+            description=f"Scans the stacks of fleet {fleet.name}",
+            settings=fleet,
+            shared=self._shared,
+            arn=machine.state_machine_arn,
+            input_json="{}",
+            role=role,
+        )
+
+    def _suppress_nag_findings(self) -> None:
+        reason = "Stacks are discovered at run time. Each pattern covers one document type."
+        suppress_wildcard_arns(self._scanner.role, reason, *self._get_document_arns(*SCANNER_WRITE_PREFIXES))
+        digests = any(fleet.digest for fleet in self._fleets)
+        for function in (self._scanner, *([self._coordinator] if digests else [])):
+            suppress_wildcard_arns(
+                function.role, OWNER_TOPIC_JUSTIFICATION, *get_owner_topic_arns(self._shared.defaults)
+            )
+        suppress_wildcard_arns(
+            self._scanner.role, "CloudFormation generates the name suffix.", self._scanner_arn_pattern
+        )
+        fleet_documents = [f"{self._reports}/{kind}*" for kind in (FLEETS, RUNS)]
+        suppress_wildcard_arns(
+            self._coordinator.role, reason, *fleet_documents, *self._get_document_arns("latest", "findings")
+        )
+        for function in (self._scanner, self._coordinator):
+            suppress_all_resources(function.role, XRAY_JUSTIFICATION)
+
+
+def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, list[str]]:
+    default = config.defaults.state_bucket
+    sources: list[tuple[str | None, str | None]] = []
+    for fleet in config.fleets:
+        sources += [(role, fleet.state_bucket) for role in fleet.role_arns] or [(None, fleet.state_bucket)]
+    sources += [(stack.role_arn, stack.state_bucket) for stack in config.stacks]
+    accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in sources}
+    buckets = {bucket or default or f"cdkd-state-{accounts[role]}" for role, bucket in sources}
+    return {
+        "watchedBuckets": sorted(buckets),
+        "watchedAccounts": sorted({*accounts.values(), cdk.Aws.ACCOUNT_ID}),
+    }

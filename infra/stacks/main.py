@@ -1,0 +1,122 @@
+"""The main CloudFormation stack of a deployment."""
+
+from __future__ import annotations
+
+import aws_cdk as cdk
+from constructs import Construct
+
+from infra.approval.construct import ApprovalWorkflow
+from infra.assets.bundling import BuildTarget
+from infra.config.models import DeploymentConfig
+from infra.iam.nag import suppress_wildcard_arns
+from infra.scanner.change_events import ChangeEventPipeline
+from infra.scanner.monitoring import DeploymentMonitoring
+from infra.shared.context import DeploymentResources
+from infra.shared.dead_letter_queue import DeadLetterQueue
+from infra.shared.key import EncryptionKey
+from infra.shared.reports_bucket import ReportStorage
+from infra.shared.topics import ChatTopic, NotificationTopic, OwnerTopics
+from infra.stacks.base import DeploymentStack, add_code_assets
+
+
+def create_deployment_resources(
+    scope: Construct, config: DeploymentConfig, target: BuildTarget
+) -> DeploymentResources:
+    """Create the shared key, reports bucket, topics, dead-letter queue and monitoring."""
+    defaults = config.defaults
+    key = EncryptionKey(scope, "Encryption").key
+    common = DeploymentResources(
+        defaults=defaults,
+        target=target,
+        key=key,
+        reports=ReportStorage(
+            scope,
+            "Reports",
+            key=key,
+            retention_days=defaults.report_retention_days,
+            lock=defaults.object_lock,
+        ).bucket,
+        alerts=NotificationTopic(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions).topic,
+        dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
+    )
+    OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults)
+    DeploymentMonitoring(
+        scope,
+        "Monitoring",
+        stacks=config.stacks,
+        defaults=defaults,
+        alerts=common.alerts,
+        failures=common.dead_letter_queue,
+    )
+    if config.uses_chat:
+        chat = ChatTopic(scope, "Chat", key=key, defaults=defaults).topic
+        cdk.CfnOutput(scope, "ChatTopicArn", value=chat.topic_arn)
+    return common
+
+
+class DriftwardenStack(DeploymentStack):
+    """Stack with the shared resources and, if configured, the approval gate and change event pipeline."""
+
+    def __init__(self, scope: cdk.App, *, config: DeploymentConfig, target: BuildTarget) -> None:
+        defaults = config.defaults
+        super().__init__(
+            scope,
+            defaults.deployment,
+            defaults=defaults,
+            description="Driftwarden: drift scanner for deployed stacks",
+        )
+        self.common = create_deployment_resources(self, config, target)
+        self.exported_arns = self._export_arns()
+        """ARNs imported by the other stacks. These resources must never be replaced."""
+        self._add_outputs()
+        revertible = [watched for watched in config.stacks if watched.revert]
+        if not revertible and not config.event_watched_stacks:
+            return
+        shared = add_code_assets(self, self.common)
+        gate = ApprovalWorkflow(self, "Gate", stacks=revertible, shared=shared) if revertible else None
+        if gate:
+            self._add_gate_outputs(gate)
+        if config.event_watched_stacks:
+            changes = ChangeEventPipeline(
+                self,
+                "Changes",
+                stacks=config.event_watched_stacks,
+                shared=shared,
+                scanners=[self._scanner_arn_pattern],
+            )
+            suppress_wildcard_arns(
+                changes.watcher.role,
+                "CloudFormation names scanners after their stacks; the pattern covers only those.",
+                self._scanner_arn_pattern,
+            )
+            if gate and gate.revert_role_arn:
+                changes.ignore_revert_roles([gate.revert_role_arn])
+
+    @property
+    def _scanner_arn_pattern(self) -> str:
+        """ARN pattern of the scanners, whose stacks are deployed after this one."""
+        region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
+        return f"arn:{cdk.Aws.PARTITION}:lambda:{region_account}:function:{self.stack_name}-scanners-*"
+
+    def _export_arns(self) -> dict[str, str]:
+        common = self.common
+        arns = {
+            "Key": common.key.key_arn,
+            "Reports": common.reports.bucket_arn,
+            "Alerts": common.alerts.topic_arn,
+            "Failures": common.dead_letter_queue.queue_arn,
+        }
+        return {
+            name: self.export_value(arn, name=f"{self.stack_name}:{name}Arn") for name, arn in arns.items()
+        }
+
+    def _add_outputs(self) -> None:
+        cdk.CfnOutput(self, "ReportsBucket", value=self.common.reports.bucket_name)
+        cdk.CfnOutput(self, "AlertsTopicArn", value=self.common.alerts.topic_arn)
+        cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
+
+    def _add_gate_outputs(self, gate: ApprovalWorkflow) -> None:
+        cdk.CfnOutput(self, "RevertStateMachineArn", value=gate.revert.state_machine_arn)
+        cdk.CfnOutput(self, "RunStateMachineArn", value=gate.run.state_machine_arn)
+        cdk.CfnOutput(self, "DecideStateMachineArn", value=gate.decide.state_machine_arn)
+        cdk.CfnOutput(self, "ApprovalsTopicArn", value=gate.topic.topic_arn)

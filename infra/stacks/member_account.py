@@ -1,0 +1,176 @@
+"""Template for member accounts: a reader role and an optional revert role.
+
+It has no assets and needs no bootstrapping, so StackSets can deploy it. Trust is one-way: member roles have
+no access to the hub account.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+import aws_cdk as cdk
+from aws_cdk import aws_iam as iam
+from constructs import Construct
+
+from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from infra.config.models import DeploymentDefaults
+from infra.iam.fleet_reader import (
+    collect_actions_for_all_types,
+    create_managed_policies,
+    create_read_policies,
+    grant_account_read,
+    grant_security_hub_import,
+)
+from infra.iam.nag import suppress_wildcard_arns
+
+READER_ROLE_NAME: Final = "driftwarden-reader"
+REVERT_ROLE_NAME: Final = "driftwarden-reverter"
+
+
+def add_member_template(app: cdk.App, defaults: DeploymentDefaults) -> None:
+    """Add the member template in a separate stage, so that `cdk deploy --all` skips it."""
+    MemberStack(cdk.Stage(app, "member"), "driftwarden-member", defaults=defaults)
+
+
+class MemberStack(cdk.Stack):
+    """IAM roles of a member account. Template parameters identify the trusted hub account."""
+
+    def __init__(self, scope: cdk.Stage, construct_id: str, *, defaults: DeploymentDefaults) -> None:
+        super().__init__(
+            scope,
+            construct_id,
+            description="Driftwarden: cross-account roles for a member account",
+            suppress_template_indentation=True,
+            synthesizer=cdk.DefaultStackSynthesizer(generate_bootstrap_version_rule=False),
+            tags=defaults.resource_tags,
+        )
+        self._deployment = defaults.deployment
+        self._hub = self._add_parameter(
+            "HubAccountId", "The account that Driftwarden is deployed in.", r"^\d{12}$"
+        )
+        self._organization = self._add_parameter(
+            "OrganizationId", "The organization that both accounts belong to.", r"^o-[a-z0-9]{10,32}$"
+        )
+        self._external_id = self._add_parameter(
+            "ExternalId",
+            "external_id in the deployment's configuration.",
+            r"^[\w+=,.@:/-]{2,64}$",
+            default=defaults.external_id,
+        )
+        self._trust_conditions = {
+            "aws:PrincipalOrgID": self._organization,
+            "sts:ExternalId": self._external_id,
+        }
+        self._state_bucket_arn = self._add_state_bucket_parameter()
+        reads = create_read_policies(self, defaults.extra_types)
+        reader = self._create_role(
+            READER_ROLE_NAME, "reads stacks and their state", ("scan", "gate", "discover")
+        )
+        self._trust_cli_users(reader)
+        grant_account_read(reader, reads, self._state_bucket_arn)
+        imports = self._add_opt_in_condition(
+            "ImportFindings", "Whether findings are imported into Security Hub here."
+        )
+        _apply_condition(imports, grant_security_hub_import(self, reader))
+        self._create_revert_role(reads)
+
+    def _add_parameter(self, name: str, description: str, pattern: str, *, default: str | None = None) -> str:
+        return cdk.CfnParameter(
+            self, name, description=description, allowed_pattern=pattern, default=default
+        ).value_as_string
+
+    def _add_state_bucket_parameter(self) -> str:
+        """Return an ARN pattern, so that one value works for all accounts of a stack set."""
+        names = self._add_parameter(
+            "StateBucket",
+            "Name of the cdkd state bucket; * matches any text.",
+            r"^[a-z0-9][a-z0-9.*-]{1,61}[a-z0-9*]$",
+            default="cdkd-state-*",
+        )
+        return f"arn:{cdk.Aws.PARTITION}:s3:::{names}"
+
+    def _create_role(self, name: str, description: str, purposes: Iterable[str]) -> iam.Role:
+        """Create a role that only the deployment's roles can assume, with session names for `purposes`."""
+        hub = f"arn:{cdk.Aws.PARTITION}:iam::{self._hub}"
+        return iam.Role(
+            self,
+            name,
+            role_name=name,
+            description=f"Driftwarden: {description}",
+            assumed_by=iam.ArnPrincipal(f"{hub}:root").with_conditions(
+                {
+                    "StringEquals": self._trust_conditions,
+                    "ArnLike": {"aws:PrincipalArn": f"{hub}:role/{self._deployment}-*"},
+                    "StringLike": {
+                        "sts:RoleSessionName": [f"driftwarden-{purpose}-*" for purpose in purposes]
+                    },
+                }
+            ),
+        )
+
+    def _trust_cli_users(self, role: iam.Role) -> None:
+        """Also trust the principals in the `People` parameter, with any session name."""
+        principals = self._add_parameter(
+            "People",
+            "Comma-separated ARN patterns of hub account roles and users that may assume the reader role "
+            "from the CLI. Leave empty to allow none.",
+            r"^$|^arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+(,arn:[\w-]+:iam::\d{12}:(role|user)/[\w+=.@/*-]+)*$",
+            default="",
+        )
+        has_principals = cdk.CfnCondition(
+            self, "PeopleNamed", expression=cdk.Fn.condition_not(cdk.Fn.condition_equals(principals, ""))
+        )
+        trust_statement = {
+            "Effect": "Allow",
+            "Action": "sts:AssumeRole",
+            "Principal": {"AWS": f"arn:{cdk.Aws.PARTITION}:iam::{self._hub}:root"},
+            "Condition": {
+                "StringEquals": self._trust_conditions,
+                "ArnLike": {"aws:PrincipalArn": cdk.Fn.split(",", principals)},
+            },
+        }
+        cfn_role = role.node.default_child
+        if isinstance(cfn_role, iam.CfnRole):
+            statement = {"Fn::If": [has_principals.logical_id, trust_statement, {"Ref": "AWS::NoValue"}]}
+            cfn_role.add_property_override("AssumeRolePolicyDocument.Statement.1", statement)
+
+    def _add_opt_in_condition(self, name: str, description: str) -> cdk.CfnCondition:
+        value = cdk.CfnParameter(
+            self, name, description=description, allowed_values=["yes", "no"], default="no"
+        ).value_as_string
+        return cdk.CfnCondition(self, f"{name}Wanted", expression=cdk.Fn.condition_equals(value, "yes"))
+
+    def _create_revert_role(self, reads: Sequence[iam.ManagedPolicy]) -> None:
+        enabled = self._add_opt_in_condition("AllowReverts", "Whether to create a role for approved reverts.")
+        role = self._create_role(REVERT_ROLE_NAME, "applies approved reverts", ("gate", "revert"))
+        actions = {*collect_actions_for_all_types(list_write_actions), *CLOUD_CONTROL_WRITES} - {
+            "iam:PassRole"
+        }
+        write_statement = iam.PolicyStatement(actions=sorted(actions), resources=["*"])
+        writes = create_managed_policies(self, "Revert", [write_statement])
+        grant_account_read(role, (*reads, *writes), self._state_bucket_arn)
+        locks = f"{self._state_bucket_arn}/*/lock.json"
+        role.add_to_policy(
+            iam.PolicyStatement(
+                sid="LockStacks", actions=["s3:PutObject", "s3:DeleteObject"], resources=[locks]
+            )
+        )
+        suppress_wildcard_arns(role, "A revert locks whichever stack it works on, as a deploy does.", locks)
+        role.add_to_policy(_deny_own_roles())
+        _apply_condition(enabled, role, *writes)
+
+
+def _apply_condition(condition: cdk.CfnCondition, *constructs: Construct) -> None:
+    for construct in constructs:
+        for part in construct.node.find_all():
+            if isinstance(part, cdk.CfnResource):
+                part.cfn_options.condition = condition
+
+
+def _deny_own_roles() -> iam.PolicyStatement:
+    """Prevent privilege escalation through changes to Driftwarden's own roles."""
+    arn_pattern = f"arn:{cdk.Aws.PARTITION}:iam::{cdk.Aws.ACCOUNT_ID}:role/driftwarden-*"
+    return iam.PolicyStatement(
+        sid="OwnRoles", effect=iam.Effect.DENY, actions=["iam:*"], resources=[arn_pattern]
+    )

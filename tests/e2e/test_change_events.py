@@ -1,0 +1,144 @@
+"""End-to-end tests of scans triggered by CloudTrail events."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any, Final
+
+import pytest
+
+from tests.e2e.deployment import Alert, Deployment
+from tests.e2e.edits import EDITS
+from tests.e2e.emulator import ACCOUNT, REGION, Emulator
+from tests.e2e.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
+
+pytestmark = pytest.mark.e2e
+
+STACK: Final = "Shop"
+_TIMEOUT_SECONDS: Final = 120.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Scenario:
+    """A deployment after its first scan."""
+
+    emulator: Emulator
+    world: SampleStacks
+    deployment: Deployment
+
+    def edit(self, logical_id: str) -> None:
+        """Change a resource by hand."""
+        (edit,) = (edit for edit in EDITS if (edit.stack, edit.logical_id) == (STACK, logical_id))
+        edit.apply(self.emulator, self.world.get_physical_id(STACK, logical_id))
+
+    def send_event(self, source: str, name: str, parameters: dict[str, Any]) -> None:
+        """Send a CloudTrail event to the rule's target queue. Only AWS can put such an event on the bus."""
+        detail = {
+            "eventVersion": "1.11",
+            "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/ann"},
+            "eventTime": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
+            "eventSource": f"{source}.amazonaws.com",
+            "eventName": name,
+            "awsRegion": REGION,
+            "requestParameters": parameters,
+            "readOnly": False,
+            "managementEvent": True,
+            "eventCategory": "Management",
+            "recipientAccountId": ACCOUNT,
+        }
+        event = {
+            "id": "1",
+            "account": ACCOUNT,
+            "region": REGION,
+            "time": detail["eventTime"],
+            "resources": [],
+            "source": f"aws.{source}",
+            "detail-type": "AWS API Call via CloudTrail",
+            "detail": detail,
+        }
+        assert self.matches_rule(event)
+        assert not self.matches_rule(event | {"source": "other.source"})
+        assert not self.matches_rule(event | {"detail": detail | {"errorCode": "AccessDenied"}})
+        self.emulator.client("sqs").send_message(QueueUrl=self.queue, MessageBody=json.dumps(event))
+
+    def matches_rule(self, event: dict[str, Any]) -> bool:
+        client = self.emulator.client("events")
+        rules = [rule for rule in client.list_rules()["Rules"] if "Changes" in rule["Name"]]
+        assert rules
+        return any(
+            client.test_event_pattern(EventPattern=rule["EventPattern"], Event=json.dumps(event))["Result"]
+            for rule in rules
+        )
+
+    @property
+    def queue(self) -> str:
+        sqs = self.emulator.client("sqs")
+        return str(sqs.get_queue_url(QueueName="Driftwarden-changes")["QueueUrl"])
+
+    def load_report(self, alert: Alert) -> dict[str, Any]:
+        s3 = self.emulator.client("s3")
+        bucket, _, key = alert.body["report"]["uri"].removeprefix("s3://").partition("/")
+        return dict(json.loads(s3.get_object(Bucket=bucket, Key=key)["Body"].read()))
+
+    def count_delayed_messages(self) -> int:
+        name = "ApproximateNumberOfMessagesDelayed"
+        sqs = self.emulator.client("sqs")
+        found = sqs.get_queue_attributes(QueueUrl=self.queue, AttributeNames=[name])
+        return int(found["Attributes"][name])
+
+
+@pytest.fixture(scope="module")
+def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
+    with Emulator() as emulator:
+        world = SampleStacks(emulator)
+        world.build()
+        deployment = deployed(emulator)
+        assert deployment.scan(STACK)["exitStatus"] == 0
+        yield Scenario(emulator=emulator, world=world, deployment=deployment)
+
+
+def test_change_event_triggers_a_partial_scan_and_an_alert(scenario: Scenario) -> None:
+    latest = scenario.deployment.get_latest_report(STACK)
+    scenario.edit("Invoices")
+    scenario.edit("Worker")
+    bucket = scenario.world.get_physical_id(STACK, "Invoices")
+    scenario.send_event("s3", "PutBucketVersioning", {"bucketName": bucket, "VersioningConfiguration": {}})
+    alert = scenario.deployment.wait_for_alerts({STACK})[STACK]
+    assert (alert.body["kind"], alert.body["change"]) == ("drift", "new")
+    assert {change["logicalId"] for change in alert.body["changes"]} == {"Invoices"}
+    report = scenario.load_report(alert)
+    assert "Invoices" in report["lookedAt"]
+    assert "Worker" not in report["lookedAt"]
+    assert scenario.deployment.get_latest_report(STACK) == latest
+
+
+def test_next_full_scan_alerts_only_the_remaining_drift(scenario: Scenario) -> None:
+    assert scenario.deployment.scan(STACK)["exitStatus"] == 1
+    alert = scenario.deployment.wait_for_alerts({STACK})[STACK]
+    assert alert.body["news"] == {"new": 1}
+    assert (
+        DATABASE_PASSWORD not in scenario.deployment.dump_reports_bucket() + scenario.deployment.dump_logs()
+    )
+
+
+def test_scan_is_postponed_during_a_deploy(scenario: Scenario) -> None:
+    lock = {
+        "owner": "pipeline",
+        "timestamp": 0,
+        "expiresAt": (time.time() + 900) * 1000,
+        "operation": "deploy",
+    }
+    scenario.emulator.client("s3").put_object(
+        Bucket=STATE_BUCKET, Key=f"cdkd/{STACK}/{REGION}/lock.json", Body=json.dumps(lock)
+    )
+    scenario.send_event(
+        "iam", "PutRolePolicy", {"roleName": scenario.world.get_physical_id(STACK, "WorkerRole")}
+    )
+    deadline = time.monotonic() + _TIMEOUT_SECONDS
+    while not scenario.count_delayed_messages():
+        assert time.monotonic() < deadline, scenario.emulator.read_log()
+        time.sleep(1)

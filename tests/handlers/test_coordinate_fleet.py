@@ -1,0 +1,362 @@
+"""Tests for fleet discovery, scanning and summary across accounts."""
+
+from __future__ import annotations
+
+import json
+import time
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from coordinate_fleet.handler import handler
+from coordinate_fleet.notification import build_inventory_notification
+from driftwarden.core.errors import DriftwardenError, PublishError, UsageError
+from driftwarden.fleet.inventory import DiscoveryFailure, InventoryChanges, StackInventory
+from driftwarden.notifications.alert.message import MAX_BYTES
+from driftwarden.secrets.redact import Redactor
+
+ACCOUNTS = ("444455556666", "777788889999")
+OWN_READER_ARN = "arn:aws:iam::123456789012:role/driftwarden-own"
+SECRET = "correct-horse/battery+staple"
+
+
+def build_role_arn(account: str) -> str:
+    return f"arn:aws:iam::{account}:role/driftwarden-reader"
+
+
+class FleetHarness:
+    """Runs a fleet over mocked accounts that each have a state bucket."""
+
+    def __init__(self, world: Any) -> None:
+        self.world = world
+        self._runs = 0
+        self.event_overrides: dict[str, Any] = {}
+        self.started = datetime(2025, 1, 1, tzinfo=UTC)
+        self.table: dict[str, Any] = {
+            "name": "shops",
+            "role_arns": [build_role_arn(account) for account in ACCOUNTS],
+        }
+        for account in ACCOUNTS:
+            self.client(account, "s3").create_bucket(Bucket=f"cdkd-state-{account}")
+
+    def client(self, account: str, service: str) -> Any:
+        """Create a client in one of the accounts."""
+        keys = boto3.client("sts").assume_role(RoleArn=build_role_arn(account), RoleSessionName="test")[
+            "Credentials"
+        ]
+        return boto3.client(
+            service,
+            aws_access_key_id=keys["AccessKeyId"],
+            aws_secret_access_key=keys["SecretAccessKey"],
+            aws_session_token=keys["SessionToken"],
+        )
+
+    def deploy(self, account: str, stack: str, **extra: Any) -> str:
+        """Create a queue and its stack state, and return the queue URL."""
+        queue = self.client(account, "sqs").create_queue(
+            QueueName=stack.lower(), Attributes={"VisibilityTimeout": "30"}
+        )["QueueUrl"]
+        properties = {"QueueName": stack.lower(), "VisibilityTimeout": 30, **extra}
+        row = {"physicalId": queue, "resourceType": "AWS::SQS::Queue", "properties": properties}
+        state = {"version": 8, "stackName": stack, "region": "us-east-1", "resources": {"Queue": row}}
+        state |= {"outputs": {}, "lastModified": 1_738_310_000_000}
+        self.client(account, "s3").put_object(
+            Bucket=f"cdkd-state-{account}", Key=build_state_key(stack), Body=json.dumps(state)
+        )
+        return str(queue)
+
+    def create_sinks(self) -> str:
+        """Subscribe queues to a chat topic and the default event bus, and return the topic ARN."""
+        sns, events = boto3.client("sns"), boto3.client("events")
+        queue = "arn:aws:sqs:us-east-1:123456789012:"
+        for name in ("chat", "events"):
+            self.world.sqs.create_queue(QueueName=name)
+        chat = sns.create_topic(Name="chat")["TopicArn"]
+        sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=f"{queue}chat")
+        events.put_rule(Name="ours", EventPattern=json.dumps({"source": ["driftwarden"]}))
+        events.put_targets(Rule="ours", Targets=[{"Id": "1", "Arn": f"{queue}events"}])
+        return str(chat)
+
+    def receive_message(self, queue: str) -> str:
+        """Return the body of the only message in a queue."""
+        (message,) = self.world.sqs.receive_message(QueueUrl=queue)["Messages"]
+        return str(message["Body"])
+
+    def run_step(self, name: str) -> dict[str, Any]:
+        event = {
+            "step": name,
+            "run": f"run-{self._runs}",
+            "started": self.started.isoformat(),
+            "fleet": self.table,
+            "defaults": {},
+            "undeclared": "drift",
+            "shardResources": 3000,
+            "watchedBuckets": [f"cdkd-state-{account}" for account in ACCOUNTS],
+            "watchedAccounts": [*ACCOUNTS, "123456789012"],
+            **self.event_overrides,
+        }
+        return self.invoke(event)
+
+    def invoke(self, event: dict[str, Any]) -> dict[str, Any]:
+        """Call the handler as Lambda does."""
+        context: Any = SimpleNamespace(
+            function_name="overseer",
+            memory_limit_in_mb=1024,
+            invoked_function_arn="arn:aws:lambda:us-east-1:123456789012:function:overseer",
+            aws_request_id="request-1",
+        )
+        return handler(event, context)
+
+    def run(self) -> dict[str, Any]:
+        """Discover, scan and summarize, as the state machine does."""
+        self._runs += 1
+        discovery = self.run_step("discover")
+        lines = self.world.body(discovery["stacks"]).splitlines()
+        assert len(lines) == discovery["found"]
+        for number, line in enumerate(lines):
+            self.world.invoke(json.loads(line), request_id=f"run-{self._runs}-{number}")
+        return self.run_step("sumUp")
+
+
+def build_state_key(stack: str) -> str:
+    return f"cdkd/{stack}/us-east-1/state.json"
+
+
+@pytest.fixture
+def fleet(world: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
+    monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
+    monkeypatch.setenv("METRICS", "none")
+    return FleetHarness(world)
+
+
+def test_run_covers_all_accounts(fleet: FleetHarness) -> None:
+    for account in ACCOUNTS:
+        fleet.deploy(account, "Shop")
+    queue = fleet.deploy(ACCOUNTS[0], "Billing")
+    fleet.client(ACCOUNTS[0], "sqs").set_queue_attributes(
+        QueueUrl=queue, Attributes={"VisibilityTimeout": "120"}
+    )
+    response = fleet.run()
+    assert response["totals"]["stacks"] == 3
+    assert response["totals"]["byLevel"]["good"] == 2
+    report = fleet.world.report(response["report"])
+    assert [(row["account"], row["stack"]) for row in report["stacks"]] == [
+        (ACCOUNTS[0], "Billing"),
+        (ACCOUNTS[0], "Shop"),
+        (ACCOUNTS[1], "Shop"),
+    ]
+    (alert,) = fleet.world.alerts()
+    assert alert["MessageAttributes"]["account"]["Value"] == ACCOUNTS[0]
+    assert "Billing" in fleet.world.body("fleets/shops/latest.html")
+    (metrics,) = fleet.world.metrics()
+    assert (metrics["fleet"], metrics["StacksWatched"], metrics["StacksWithFindings"]) == (
+        "shops",
+        [3.0],
+        [1.0],
+    )
+
+
+def test_new_stack_is_scanned_and_removed_stack_reported_once(fleet: FleetHarness) -> None:
+    fleet.deploy(ACCOUNTS[0], "Old")
+    assert fleet.run()["totals"]["stacks"] == 1
+    fleet.deploy(ACCOUNTS[1], "New")
+    fleet.client(ACCOUNTS[0], "s3").delete_object(
+        Bucket=f"cdkd-state-{ACCOUNTS[0]}", Key=build_state_key("Old")
+    )
+    response = fleet.run()
+    assert [row["stack"] for row in fleet.world.report(response["report"])["stacks"]] == ["New"]
+    (alert,) = fleet.world.alerts()
+    payload = json.loads(alert["Message"])
+    assert payload["vanished"] == [f"Old in us-east-1 of account {ACCOUNTS[0]}"]
+    fleet.run()
+    assert fleet.world.alerts() == []
+
+
+def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
+    for number in range(3):
+        fleet.deploy(ACCOUNTS[0], f"Shop{number}")
+    fleet.run()
+    fleet.client(ACCOUNTS[1], "s3").delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
+    response = fleet.run()
+    report = fleet.world.report(response["report"])
+    sources = [failure["place"] for failure in report["unread"]]
+    assert sources[0] == f"fleet shops, role {build_role_arn(ACCOUNTS[1])}"
+    assert not [source for source in sources[1:] if "fleet shops" in source]
+    assert response["totals"]["stacks"] == 3
+    (alert,) = fleet.world.alerts()
+    assert json.loads(alert["Message"])["unreadCount"] == 1
+
+
+def test_many_failures_fit_in_one_message() -> None:
+    failures = tuple(
+        DiscoveryFailure(place=build_role_arn(str(300_000_000_000 + n)), reason="denied, " * 80)
+        for n in range(300)
+    )
+    changes = InventoryChanges(
+        inventory=StackInventory(fleet="shops"), discovered=(), new=(), removed=(), new_failures=failures
+    )
+    alert = build_inventory_notification(changes, "run-1", Redactor())
+    assert len(alert.to_sns_message()) <= MAX_BYTES
+    payload = json.loads(alert.json)
+    assert (payload["unreadCount"], len(payload["unread"])) == (300, 20)
+
+
+def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:
+    fleet.client(ACCOUNTS[0], "s3").create_bucket(Bucket="cdkd-state-forgotten")
+    report = fleet.world.report(fleet.run()["report"])
+    assert [item["name"] for item in report["unwatched"] if item["kind"] == "bucket"] == [
+        "cdkd-state-forgotten"
+    ]
+
+
+def test_unscanned_stack_is_not_reported_as_clean(fleet: FleetHarness) -> None:
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.run_step("discover")
+    (row,) = fleet.world.report(fleet.run_step("sumUp")["report"])["stacks"]
+    assert row["problem"] == "The stack has no scan report yet."
+
+
+def test_owner_tag_persists_across_scans(fleet: FleetHarness) -> None:
+    fleet.deploy(ACCOUNTS[0], "Shop", Tags=[{"Key": "team", "Value": "shop"}])
+    fleet.deploy(ACCOUNTS[0], "Billing")
+    fleet.table |= {"owner": "platform"}
+    fleet.event_overrides = {"ownerTag": "team"}
+    report = fleet.world.report(fleet.run()["report"])
+    assert {row["stack"]: row["owner"] for row in report["stacks"]} == {"Shop": "shop", "Billing": "platform"}
+    fleet.client(ACCOUNTS[0], "s3").put_object(
+        Bucket=f"cdkd-state-{ACCOUNTS[0]}", Key=build_state_key("Shop"), Body="{"
+    )
+    with pytest.raises(DriftwardenError):
+        fleet.run()
+    payload = [alert["MessageAttributes"] for alert in fleet.world.alerts()]
+    assert [(item["kind"]["Value"], item["owner"]["Value"]) for item in payload] == [
+        ("drift", "shop"),
+        ("failed", "shop"),
+    ]
+
+
+class TestDigest:
+    @pytest.fixture
+    def fleet(self, fleet: FleetHarness) -> FleetHarness:
+        fleet.event_overrides = {"digest": True}
+        fleet.table |= {"owner": "platform", "owners": {"Shop*": "shop"}}
+        self.queues = {name: fleet.deploy(ACCOUNTS[0], name) for name in ("Billing", "Shop1", "Shop2", "Web")}
+        self.edit(fleet, "120", "Billing", "Shop1", "Shop2")
+        return fleet
+
+    def edit(self, fleet: FleetHarness, timeout: str, *stacks: str) -> None:
+        for name in stacks:
+            fleet.client(ACCOUNTS[0], "sqs").set_queue_attributes(
+                QueueUrl=self.queues[name], Attributes={"VisibilityTimeout": timeout}
+            )
+
+    def receive_digests(self, fleet: FleetHarness) -> dict[str, dict[str, dict[str, int]]]:
+        """Return the update counts by owner and stack."""
+        alerts = [json.loads(alert["Message"]) for alert in fleet.world.alerts()]
+        assert {alert["kind"] for alert in alerts} <= {"digest"}
+        return {
+            alert["owner"]: {stack["stack"]: stack["news"] for stack in alert["stacks"]} for alert in alerts
+        }
+
+    def test_reports_each_change_once(self, fleet: FleetHarness) -> None:
+        fleet.run()
+        assert self.receive_digests(fleet) == {
+            "platform": {"Billing": {"new": 1}},
+            "shop": {"Shop1": {"new": 1}, "Shop2": {"new": 1}},
+        }
+        fleet.run()
+        assert self.receive_digests(fleet) == {}
+        self.edit(fleet, "30", "Shop1")
+        self.edit(fleet, "90", "Shop2")
+        fleet.started = datetime.now(UTC) - timedelta(seconds=1)
+        time.sleep(1.1)  # Timestamps have one-second resolution.
+        fleet.run()
+        assert self.receive_digests(fleet) == {"shop": {"Shop1": {"over": 1}, "Shop2": {"changed": 1}}}
+
+    def test_omits_inaccessible_account(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        fleet.deploy(ACCOUNTS[1], "Far")
+        real = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
+            if (
+                parameters.get("RoleArn") == build_role_arn(ACCOUNTS[1])
+                and "-scan-" in parameters["RoleSessionName"]
+            ):
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
+            return real(client, operation, parameters)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+        fleet.run()
+        payload = [json.loads(alert["Message"]) for alert in fleet.world.alerts()]
+        assert sorted(alert["kind"] for alert in payload) == ["account", "digest", "digest"]
+        assert "Far" not in json.dumps(payload)
+
+    def test_secret_in_owner_tag_is_redacted(
+        self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
+        fleet.event_overrides |= {"ownerTag": "team"}
+        fleet.deploy(ACCOUNTS[1], "Careless", Tags=[{"Key": "team", "Value": SECRET}])
+        fleet.run()
+        world = fleet.world
+        payload = json.dumps(world.alerts())
+        assert "Careless" in payload
+        assert "battery" not in "".join(
+            [payload, *map(world.body, world.stored()), world.log(), world.printed()]
+        )
+
+    def test_failed_digest_is_sent_on_retry(self, fleet: FleetHarness) -> None:
+        with pytest.MonkeyPatch.context() as patched:
+            patched.setattr("coordinate_fleet.digest.publish_to_owner", _fail_publish)
+            with pytest.raises(PublishError, match="not today"):
+                fleet.run()
+        fleet.run_step("sumUp")
+        assert self.receive_digests(fleet).keys() == {"platform", "shop"}
+
+
+def _fail_publish(*_: Any, **__: Any) -> None:
+    raise PublishError("not today")
+
+
+def test_findings_reach_configured_sinks(fleet: FleetHarness) -> None:
+    chat = fleet.create_sinks()
+    fleet.event_overrides = {
+        "connections": {"securityHub": True, "eventBus": "default", "chatTopicArn": chat}
+    }
+    queue = fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.client(ACCOUNTS[0], "sqs").set_queue_attributes(
+        QueueUrl=queue, Attributes={"VisibilityTimeout": "120"}
+    )
+    fleet.run()
+    (imported,) = fleet.client(ACCOUNTS[0], "securityhub").get_findings()["Findings"]
+    assert imported["AwsAccountId"] == ACCOUNTS[0]
+    assert "Finding New" in fleet.receive_message("events")
+    assert "Shop" in fleet.receive_message("chat")
+
+
+def test_secret_in_failure_reason_is_redacted(fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+    from driftwarden.core.errors import StateBucketError
+    from driftwarden.state.store import StateStore
+
+    monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
+
+    def refuses(_: StateStore) -> Any:
+        raise StateBucketError(f"denied to {SECRET}")
+
+    monkeypatch.setattr(StateStore, "list_stacks", refuses)
+    fleet.run_step("discover")
+    fleet.run_step("sumUp")
+    world = fleet.world
+    everything = [*(world.body(item) for item in world.stored()), json.dumps(world.alerts()), world.log()]
+    assert "denied to" in everything[-2]
+    assert "battery" not in "".join([*everything, world.printed()])
+
+
+def test_invalid_event_is_rejected(fleet: FleetHarness) -> None:
+    with pytest.raises(UsageError, match="state machine"):
+        fleet.invoke({"step": "destroy"})

@@ -1,0 +1,340 @@
+"""Partial scans triggered by write events."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.snapshots.document import StackSnapshot
+from scan_stack.partial import MAX_POSTPONEMENTS
+
+ACCOUNT = "123456789012"
+STATE_PREFIX = "cdkd/Shop/us-east-1"
+LATER = datetime(2100, 1, 1, tzinfo=UTC)
+FINDINGS = "findings/123456789012/us-east-1/Shop.json"
+LATEST = "latest/123456789012/us-east-1/Shop.json"
+INDEX_KEY = "names/123456789012/us-east-1/Shop.json"
+LEASE_KEY = "running/123456789012/us-east-1/Shop.json"
+SECRET = "correct-horse/battery+staple"
+
+
+class ShopStack:
+    """A deployed stack with two queues, plus the change event queue."""
+
+    def __init__(self, world: Any) -> None:
+        self.world = world
+        world.s3.create_bucket(Bucket="state")
+        self.changes = world.sqs.create_queue(QueueName="changes")["QueueUrl"]
+        attributes = {"VisibilityTimeout": "30"}
+        self.urls = {
+            name: world.sqs.create_queue(QueueName=name.lower(), Attributes=attributes)["QueueUrl"]
+            for name in ("Orders", "Retry")
+        }
+        self.write_state()
+        self.scans = 0
+
+    def write_state(self, **properties: Any) -> None:
+        rows = {
+            name: {
+                "physicalId": url,
+                "resourceType": "AWS::SQS::Queue",
+                "properties": {"QueueName": name.lower(), "VisibilityTimeout": 30, **properties},
+            }
+            for name, url in self.urls.items()
+        }
+        state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": rows, "outputs": {}}
+        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=json.dumps(state))
+
+    def lock(self) -> None:
+        body = {"owner": "ann@laptop:1", "timestamp": 0, "expiresAt": (time.time() + 900) * 1000}
+        self.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json", Body=json.dumps(body))
+
+    def unlock(self) -> None:
+        self.world.s3.delete_object(Bucket="state", Key=f"{STATE_PREFIX}/lock.json")
+
+    def edit(self, name: str, seconds: int = 120) -> None:
+        attributes = {"VisibilityTimeout": str(seconds)}
+        self.world.sqs.set_queue_attributes(QueueUrl=self.urls[name], Attributes=attributes)
+
+    def scan(self, *writes: Any, **more: Any) -> dict[str, Any]:
+        """Scan the given resources (logical ids or write entries), or the full stack if none are given."""
+        self.scans += 1
+        entries = [entry if isinstance(entry, dict) else make_write(entry) for entry in writes]
+        event = {"stack": "Shop", "region": "us-east-1", **({"touched": entries} if entries else {}), **more}
+        response: dict[str, Any] = self.world.invoke(event, request_id=f"request-{self.scans}")
+        return response
+
+    def list_postponed(self) -> list[dict[str, Any]]:
+        """Return one placeholder per delayed message in the change event queue."""
+        response = self.world.sqs.get_queue_attributes(
+            QueueUrl=self.changes, AttributeNames=["ApproximateNumberOfMessagesDelayed"]
+        )
+        return [{}] * int(response["Attributes"]["ApproximateNumberOfMessagesDelayed"])
+
+
+def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> dict[str, Any]:
+    return {"logicalId": name, "at": at.isoformat(), "deployer": deployer}
+
+
+@pytest.fixture
+def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+    monkeypatch.setenv("STATE_BUCKET", "state")
+    monkeypatch.setenv("CHANGES_QUEUE", "changes")
+    return ShopStack(world)
+
+
+@pytest.fixture
+def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, Any]]:
+    """Record all subsequent AWS calls."""
+    recorded: list[tuple[str, Any]] = []
+    real = BaseClient._make_api_call
+
+    def call(client: Any, operation: str, parameters: Any) -> Any:
+        recorded.append((operation, parameters))
+        return real(client, operation, parameters)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", call)
+    return recorded
+
+
+def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, Any]]) -> None:
+    shop.edit("Orders")
+    shop.edit("Retry")
+    calls.clear()
+    response = shop.scan("Orders")
+    assert (response["exitStatus"], response["summary"]["resources"]) == (1, 1)
+    read = {parameters["QueueUrl"] for name, parameters in calls if name == "GetQueueAttributes"}
+    assert read == {shop.urls["Orders"]}
+    (alert,) = shop.world.alerts()
+    payload = json.loads(alert["Message"])
+    assert [(change["logicalId"], change["to"]) for change in payload["changes"]] == [("Orders", 120)]
+    assert payload["lookedAt"] == ["Orders"]
+
+
+def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -> None:
+    shop.scan()
+    latest = shop.world.body(LATEST)
+    shop.edit("Orders")
+    report = shop.world.report(shop.scan("Orders")["report"])
+    assert report["lookedAt"] == ["Orders"]
+    assert "the rest of the stack was not scanned" in report["report"]["warnings"][0]
+    assert shop.world.body(LATEST) == latest
+
+
+def test_next_full_scan_alerts_only_on_other_findings(shop: ShopStack) -> None:
+    shop.edit("Orders")
+    shop.edit("Retry")
+    shop.scan("Orders")
+    shop.world.alerts()
+    shop.scan()
+    (alert,) = shop.world.alerts()
+    assert json.loads(alert["Message"])["news"] == {"new": 1}
+    shop.scan()
+    assert shop.world.alerts() == []
+
+
+def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
+    shop.edit("Orders")
+    shop.edit("Retry")
+    shop.scan()
+    shop.world.alerts()
+    shop.edit("Orders", 30)
+    shop.scan("Orders")
+    (alert,) = shop.world.alerts()
+    assert (json.loads(alert["Message"])["kind"], json.loads(alert["Message"])["openElsewhere"]) == (
+        "drift",
+        1,
+    )
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
+    assert states == {"Orders": "resolved", "Retry": "new"}
+
+
+def test_emits_no_stack_metrics(shop: ShopStack) -> None:
+    shop.scan("Orders")
+    assert shop.world.metrics() == []
+    shop.scan()
+    assert len(shop.world.metrics()) == 1
+
+
+class TestDuringADeploy:
+    def test_partial_scan_is_postponed(self, shop: ShopStack) -> None:
+        shop.edit("Orders")
+        shop.lock()
+        response = shop.scan("Orders")
+        assert (response["skipped"], response["postponed"]) == ("the stack is locked", 1)
+        assert shop.world.alerts() == []
+        assert len(shop.list_postponed()) == 1
+        shop.unlock()
+        assert shop.scan("Orders", postponed=1)["exitStatus"] == 1
+
+    def test_full_scan_queues_rescan_of_deferred_findings(
+        self, shop: ShopStack, calls: list[tuple[str, Any]]
+    ) -> None:
+        shop.scan()
+        shop.edit("Orders")
+        shop.lock()
+        calls.clear()
+        assert not shop.scan()["alerted"]
+        (later,) = (json.loads(item["MessageBody"]) for name, item in calls if name == "SendMessage")
+        assert [item["logicalId"] for item in later["postponed"]["touched"]] == ["Orders"]
+        shop.unlock()
+        assert shop.world.invoke(later["postponed"], request_id="after")["alerted"]
+        (alert,) = shop.world.alerts()
+        assert json.loads(alert["Message"])["change"] == "new"
+
+    def test_postponed_if_deploy_starts_mid_scan(
+        self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        statuses = iter(["", "the stack is locked"])
+        monkeypatch.setattr(
+            "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: next(statuses)
+        )
+        shop.edit("Orders")
+        assert shop.scan("Orders")["postponed"] == 1
+        assert shop.world.alerts() == []
+
+    def test_postponements_are_limited(self, shop: ShopStack) -> None:
+        shop.edit("Orders")
+        shop.lock()
+        response = shop.scan("Orders", postponed=MAX_POSTPONEMENTS)
+        assert response["exitStatus"] == 1
+        assert shop.list_postponed() == []
+
+    def test_missing_queue_raises(self, shop: ShopStack) -> None:
+        shop.lock()
+        shop.world.sqs.delete_queue(QueueUrl=shop.changes)
+        with pytest.raises(DriftwardenError, match="waits for the next schedule"):
+            shop.scan("Orders")
+
+
+class TestDeploymentWrites:
+    def test_deployer_write_before_state_is_ignored(self, shop: ShopStack) -> None:
+        before = datetime.now(UTC) - timedelta(minutes=3)
+        shop.edit("Orders")
+        response = shop.scan(make_write("Orders", before, deployer=True))
+        assert "made by the last deployment" in response["skipped"]
+        assert shop.list_postponed() == []
+
+    def test_deployer_write_after_state_is_scanned(self, shop: ShopStack) -> None:
+        shop.edit("Orders")
+        after = datetime.now(UTC) + timedelta(minutes=3)
+        assert shop.scan(make_write("Orders", after, deployer=True))["exitStatus"] == 1
+
+    def test_write_by_other_principal_is_scanned(self, shop: ShopStack) -> None:
+        shop.edit("Orders")
+        before = datetime.now(UTC) - timedelta(minutes=3)
+        assert (
+            shop.scan(make_write("Orders", before), make_write("Orders", before, deployer=True))["exitStatus"]
+            == 1
+        )
+
+
+def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
+    assert "skipped" in shop.scan("Nobody")
+    response = shop.scan("Nobody", "Orders")
+    assert shop.world.report(response["report"])["lookedAt"] == ["Orders"]
+
+
+class TestConcurrentScans:
+    def test_held_lease_postpones_partial_scan(self, shop: ShopStack) -> None:
+        lease = {"scanId": "other", "startedAt": "2026-03-01T00:00:00Z", "expiresAt": "2100-01-01T00:00:00Z"}
+        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
+        assert shop.scan("Orders")["postponed"] == 1
+        response = shop.scan()
+        assert "skipped" in response
+        assert "postponed" not in response
+
+    def test_full_scan_preempts_partial_scan(self, shop: ShopStack) -> None:
+        lease = {
+            "scanId": "other",
+            "startedAt": "2026-03-01T00:00:00Z",
+            "expiresAt": "2100-01-01T00:00:00Z",
+            "part": True,
+        }
+        shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
+        assert shop.scan()["exitStatus"] == 0
+
+
+class TestResourceIndex:
+    def test_saved_by_full_scan(self, shop: ShopStack) -> None:
+        shop.scan()
+        index = ResourceIndex.model_validate_json(shop.world.body(INDEX_KEY))
+        assert (index.account, index.scanner) == (
+            ACCOUNT,
+            f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:driftwarden-shop",
+        )
+        assert [entry.logical_id for entry in index.resources] == ["Orders", "Retry"]
+
+    def test_not_saved_without_change_events(self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.delenv("CHANGES_QUEUE")
+        shop.scan()
+        assert INDEX_KEY not in shop.world.stored()
+        shop.edit("Orders")
+        assert "change events are disabled" in shop.scan("Orders")["skipped"]
+
+    def test_write_failure_does_not_fail_scan(
+        self, shop: ShopStack, deny_writes: Callable[..., None]
+    ) -> None:
+        deny_writes(prefix="names/")
+        assert shop.scan()["exitStatus"] == 0
+        assert "names/123456789012/us-east-1/Shop" in shop.world.log()
+
+
+def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
+    shop.edit("Retry")
+    shop.scan()
+    shop.world.alerts()
+    shop.world.s3.put_object(Bucket="state", Key=f"{STATE_PREFIX}/state.json", Body=b"{broken")
+    with pytest.raises(DriftwardenError):
+        shop.scan("Orders")
+    (alert,) = shop.world.alerts()
+    assert json.loads(alert["Message"])["kind"] == "failed"
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
+    assert states == {"(the scan)": "new", "Retry": "new"}
+
+
+@pytest.mark.parametrize(
+    "writes", ["Orders", [3], [{"logicalId": "Orders"}], [{"logicalId": "Orders", "at": "x"}]]
+)
+def test_malformed_writes_are_rejected(shop: ShopStack, writes: Any) -> None:
+    with pytest.raises(DriftwardenError, match="not a scan request"):
+        shop.world.invoke({"stack": "Shop", "region": "us-east-1", "touched": writes})
+
+
+def test_partial_scan_does_not_create_snapshot(shop: ShopStack) -> None:
+    shop.scan("Orders")
+    assert "memory/123456789012/us-east-1/Shop.json" not in shop.world.stored()
+    shop.scan()
+    snapshot = StackSnapshot.model_validate_json(shop.world.body("memory/123456789012/us-east-1/Shop.json"))
+    assert set(snapshot.resources) == {"Orders", "Retry"}
+
+
+def test_partial_scan_leaks_no_secret(shop: ShopStack) -> None:
+    boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
+    reference = "{{resolve:secretsmanager:db:SecretString:password}}"
+    shop.write_state(Tags=[{"Key": "login", "Value": reference}, {"Key": "note", "Value": "plain"}])
+    shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "x", "note": f"old:{SECRET}"})
+    shop.scan()
+    shop.world.sqs.tag_queue(QueueUrl=shop.urls["Orders"], Tags={"login": "y", "note": f"new:{SECRET}"})
+    response = shop.scan("Orders")
+    assert response["summary"]["drifted"] == 1
+    everything = "".join(
+        (
+            *(shop.world.body(key) for key in shop.world.stored()),
+            json.dumps(shop.world.alerts()),
+            shop.world.log(),
+            shop.world.printed(),
+            json.dumps(response),
+        )
+    )
+    assert reference in everything
+    assert "battery" not in everything

@@ -1,0 +1,388 @@
+"""Detection of changes to unrecorded properties through snapshots."""
+
+from __future__ import annotations
+
+import io
+import json
+import time
+import zipfile
+from collections.abc import Callable
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from driftwarden.core.model import ReadFailure
+from tests.handlers.test_shards import route_invokes_to_handler
+
+SNAPSHOT_KEY = "memory/123456789012/us-east-1/Shop.json"
+STATE_KEY = "cdkd/Shop/us-east-1/state.json"
+ACCOUNT = "123456789012"
+LONG_AGO = 1_738_310_000_000
+CANARY = "correct-horse/battery+staple"
+REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
+TYPE = "AWS::Lambda::Function"
+NOT_EMULATED = ("GetFunctionRecursionConfig", "GetRuntimeManagementConfig", "GetFunctionCodeSigningConfig")
+
+
+def _zip_code(text: str) -> bytes:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        archive.writestr(zipfile.ZipInfo("index.py"), text)
+    return buffer.getvalue()
+
+
+class ShopStack:
+    """A stack with a function and a queue whose template declares few properties."""
+
+    def __init__(self, world: Any) -> None:
+        self._world = world
+        world.s3.create_bucket(Bucket="state")
+        self.functions: Any = boto3.client("lambda")
+        role = boto3.client("iam").create_role(RoleName="worker", AssumeRolePolicyDocument="{}")["Role"][
+            "Arn"
+        ]
+        self.functions.create_function(
+            FunctionName="worker",
+            Runtime="python3.12",
+            Handler="index.handler",
+            Role=role,
+            Code={"ZipFile": _zip_code("1")},
+        )
+        self.url = world.sqs.create_queue(QueueName="orders")["QueueUrl"]
+        self.rows: dict[str, Any] = {
+            "Worker": {
+                "physicalId": "worker",
+                "resourceType": TYPE,
+                "properties": {"FunctionName": "worker", "Runtime": "python3.12", "Role": role},
+            },
+            "Orders": {
+                "physicalId": self.url,
+                "resourceType": "AWS::SQS::Queue",
+                "properties": {"QueueName": "orders"},
+            },
+        }
+        self.scans = 0
+
+    def write_state(self, when: int = LONG_AGO) -> None:
+        state = {
+            "version": 8,
+            "stackName": "Shop",
+            "region": "us-east-1",
+            "resources": self.rows,
+            "outputs": {},
+            "lastModified": when,
+        }
+        self._world.s3.put_object(Bucket="state", Key=STATE_KEY, Body=json.dumps(state))
+
+    def edit_code(self, text: str) -> None:
+        self.functions.update_function_code(FunctionName="worker", ZipFile=_zip_code(text))
+
+    def scan(self, **event: Any) -> dict[str, Any]:
+        """Run a scan and return its report."""
+        self.scans += 1
+        response = self._world.invoke(
+            {"stack": "Shop", "region": "us-east-1", **event}, request_id=f"request-{self.scans}"
+        )
+        document: dict[str, Any] = self._world.report(response["report"])
+        return document
+
+    def load_snapshot(self) -> dict[str, Any]:
+        document: dict[str, Any] = self._world.report(SNAPSHOT_KEY)
+        return document
+
+
+@pytest.fixture
+def shop(world: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+    monkeypatch.setenv("STATE_BUCKET", "state")
+    call = BaseClient._make_api_call
+
+    def fake_call(client: Any, operation: str, parameters: Any) -> Any:
+        if operation in NOT_EMULATED:
+            raise ClientError({"Error": {"Code": "ResourceNotFoundException"}}, operation)
+        return call(client, operation, parameters)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", fake_call)
+    # A freshly written state would otherwise count as a deployment in progress.
+    monkeypatch.setattr("driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "")
+    stack = ShopStack(world)
+    stack.write_state()
+    return stack
+
+
+def get_changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
+    return {
+        f"{entry['logicalId']}.{change['path']}": (change.get("stateValue"), change.get("awsValue"))
+        for group in ("drifted", "appeared")
+        for entry in report["report"].get(group, [])
+        for change in entry["changes"]
+    }
+
+
+def get_finding_states(report: dict[str, Any]) -> dict[str, str]:
+    return {f"{entry['logicalId']}.{entry['path']}": entry["state"] for entry in report.get("lives", [])}
+
+
+def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
+    shop.scan()
+    before = shop.load_snapshot()["resources"]["Worker"]
+    shop.edit_code("2")
+    report = shop.scan()
+    (was, now) = get_changes(report)["Worker.CodeSha256"]
+    assert was == before["values"]["CodeSha256"] != now
+    assert report["exitStatus"] == 1
+    assert report["report"]["recalled"] == [
+        {
+            "logicalId": "Worker",
+            "type": TYPE,
+            "paths": [{"path": "CodeSha256", "since": before["since"]}],
+        }
+    ]
+    (severity,) = report["report"]["severities"]
+    assert (severity["level"], severity["path"]) == ("high", "CodeSha256")
+    (alert,) = world.alerts()
+    assert "CodeSha256" in alert["Message"]
+
+
+def test_detects_change_to_undeclared_property(shop: ShopStack) -> None:
+    shop.scan()
+    shop.functions.update_function_configuration(FunctionName="worker", Handler="other.handler")
+    assert get_changes(shop.scan()) == {"Worker.Handler": ("index.handler", "other.handler")}
+
+
+def test_shards_and_full_scan_share_one_snapshot(
+    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    route_invokes_to_handler(world, monkeypatch)
+    shop.scan(shardResources=1)
+    assert shop.load_snapshot()["resources"].keys() == {"Worker", "Orders"}
+    shop.edit_code("2")
+    sharded = shop.scan(shardResources=1)
+    assert get_changes(sharded).keys() == {"Worker.CodeSha256"}
+    assert shop.scan()["report"] == sharded["report"]
+
+
+def test_unchanged_stack_sends_no_alert(world: Any, shop: ShopStack) -> None:
+    assert [shop.scan()["exitStatus"] for _ in range(3)] == [0, 0, 0]
+    assert world.alerts() == []
+
+
+def test_unchanged_snapshot_is_not_rewritten(world: Any, shop: ShopStack) -> None:
+    shop.scan()
+    first = world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["LastModified"], shop.load_snapshot()
+    world.s3.put_object(
+        Bucket="reports", Key=SNAPSHOT_KEY, Body=world.body(SNAPSHOT_KEY), Metadata={"mark": "1"}
+    )
+    shop.scan()
+    assert world.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["Metadata"] == {"mark": "1"}
+    assert shop.load_snapshot() == first[1]
+
+
+def test_empty_resource_snapshot_stays_unchanged(world: Any, shop: ShopStack) -> None:
+    boto3.client("ssm").put_parameter(Name="limit", Type="String", Value="5")
+    declared = {"Name": "limit", "Type": "String", "Value": "5", "Tier": "Standard", "DataType": "text"}
+    unset = {"AllowedPattern": "", "Description": "", "Policies": [], "Tags": {}}
+    row = {"physicalId": "limit", "resourceType": "AWS::SSM::Parameter", "properties": declared}
+    shop.rows = {"Limit": {**row, "observedProperties": declared | unset}}
+    shop.write_state()
+    shop.scan()
+    first = shop.load_snapshot()
+    assert first["resources"]["Limit"]["values"] == {}
+    time.sleep(1.1)
+    shop.scan()
+    assert shop.load_snapshot() == first
+
+
+def test_change_persists_until_restored_then_resolves_once(world: Any, shop: ShopStack) -> None:
+    shop.scan()
+    shop.edit_code("2")
+    states = [get_finding_states(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
+    world.alerts()
+    shop.edit_code("1")
+    report = shop.scan()
+    assert (states, get_finding_states(report), report["exitStatus"]) == (["new", "persisting"], {}, 0)
+    (alert,) = world.alerts()
+    assert alert["MessageAttributes"]["change"]["Value"] == "resolved"
+
+
+def test_deploy_resets_snapshot(shop: ShopStack) -> None:
+    shop.scan()
+    shop.edit_code("2")
+    shop.write_state(LONG_AGO + 1)
+    assert get_changes(shop.scan()) == {}
+    shop.edit_code("3")
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+
+
+def test_snapshot_is_not_saved_during_deploy(
+    world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(
+        "driftwarden.state.store.StateStore.describe_active_lock", lambda *_: "the stack is locked"
+    )
+    shop.scan()
+    assert SNAPSHOT_KEY not in world.stored()
+
+
+def test_attachments_from_other_stacks_are_excluded(world: Any, shop: ShopStack) -> None:
+    topic = boto3.client("sns").create_topic(Name="news")["TopicArn"]
+    shop.rows["News"] = {
+        "physicalId": topic,
+        "resourceType": "AWS::SNS::Topic",
+        "properties": {"TopicName": "news"},
+    }
+    shop.write_state()
+    shop.scan()
+    queue = f"arn:aws:sqs:us-east-1:{ACCOUNT}:of-another-stack"
+    boto3.client("sns").subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue)
+    assert get_changes(shop.scan()) == {}
+
+
+def test_upgrade_recaptures_values_but_keeps_reported_changes(world: Any, shop: ShopStack) -> None:
+    shop.scan()
+    shop.edit_code("2")
+    shop.scan()
+    snapshot = shop.load_snapshot()
+    snapshot["tool"] = "0.0.1"
+    snapshot["resources"]["Worker"]["values"]["Timeout"] = "read otherwise"
+    world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=json.dumps(snapshot))
+    shop.scan()
+    assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+
+
+def test_ignore_rules_apply_to_snapshot_changes(world: Any, shop: ShopStack) -> None:
+    rule = '[[ignore]]\nstack = "Shop"\nlogical_id = "Worker"\npath = "CodeSha256"\nreason = "hot fixes"\n'
+    world.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+    shop.scan()
+    shop.edit_code("2")
+    report = shop.scan()
+    assert (get_changes(report), report["exitStatus"]) == ({}, 0)
+    assert report["report"]["ignored"][0]["changes"][0]["path"] == "CodeSha256"
+
+
+@pytest.mark.parametrize(
+    ("undeclared", "status", "group"), [("report", 0, "appeared"), ("drift", 1, "drifted"), ("ignore", 0, "")]
+)
+def test_snapshot_changes_follow_undeclared_setting(
+    shop: ShopStack, undeclared: str, status: int, group: str
+) -> None:
+    shop.scan(undeclared=undeclared)
+    shop.edit_code("2")
+    report = shop.scan(undeclared=undeclared)
+    document = [name for name in ("appeared", "drifted") if report["report"].get(name)]
+    assert (report["exitStatus"], document) == (status, [group] if group else [])
+
+
+class TestUnavailableData:
+    def test_unavailable_snapshot_makes_findings_unknown(
+        self, world: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        shop.scan()
+        shop.edit_code("2")
+        shop.scan()
+        world.alerts()
+
+        def throttle(bucket: Any, key: str) -> Any:
+            raise bucket.build_error(
+                "GetObject", key, ClientError({"Error": {"Code": "SlowDown"}}, "GetObject")
+            )
+
+        monkeypatch.setattr("driftwarden.scan.snapshots.store.get_versioned", throttle)
+        report = shop.scan()
+        assert report["memoryLost"] is True
+        assert "were not compared with the snapshot" in report["report"]["warnings"][0]
+        assert get_finding_states(report) == {"Worker.CodeSha256": "unknown"}
+        assert world.alerts() == []
+        monkeypatch.undo()
+
+    def test_unread_resource_keeps_its_snapshot(
+        self, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        shop.scan()
+        snapshot = shop.load_snapshot()["resources"]["Worker"]
+        monkeypatch.setattr(
+            "driftwarden.scan.resource.run_read",
+            lambda _: ReadFailure(reason="denied"),
+        )
+        assert shop.scan()["exitStatus"] == 2
+        assert shop.load_snapshot()["resources"]["Worker"] == snapshot
+
+    @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 9}', b"\xff"])
+    def test_malformed_snapshot_is_recreated(self, world: Any, shop: ShopStack, body: bytes) -> None:
+        world.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=body)
+        assert shop.scan()["exitStatus"] == 0
+        shop.edit_code("2")
+        assert list(get_changes(shop.scan())) == ["Worker.CodeSha256"]
+
+
+class TestSecrets:
+    """Secrets are stored as an HMAC under a KMS data key, or omitted."""
+
+    @pytest.fixture
+    def with_key(self, world: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("MEMORY_KEY", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
+
+    @pytest.fixture
+    def planted(self, shop: ShopStack) -> Callable[[str], None]:
+        """Make the canary a secret of the stack, and return a setter for the unrecorded `Handler`."""
+        boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
+        shop.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
+        boto3.client("sqs").tag_queue(QueueUrl=shop.url, Tags={"login": CANARY})
+        shop.write_state()
+
+        def plant(text: str) -> None:
+            shop.functions.update_function_configuration(FunctionName="worker", Handler=text)
+
+        return plant
+
+    def collect_outputs(self, world: Any) -> str:
+        stored = "".join(world.body(key) for key in world.stored())
+        return "".join((stored, json.dumps(world.alerts()), world.log(), world.printed()))
+
+    @pytest.mark.usefixtures("with_key")
+    def test_changed_secret_is_detected_and_masked(
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+    ) -> None:
+        planted(f"a{CANARY}")
+        shop.scan()
+        assert shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"].startswith("sealed:")
+        assert shop.scan()["exitStatus"] == 0
+        planted(f"b{CANARY}")
+        assert get_changes(shop.scan()) == {"Worker.Handler": ("***", "***")}
+        assert "battery" not in self.collect_outputs(world)
+
+    def test_secret_is_omitted_without_kms_key(
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+    ) -> None:
+        planted(f"a{CANARY}")
+        shop.scan()
+        assert "Handler" not in shop.load_snapshot()["resources"]["Worker"]["values"]
+        planted(f"b{CANARY}")
+        assert get_changes(shop.scan()) == {}
+        assert "battery" not in self.collect_outputs(world)
+
+    @pytest.mark.usefixtures("with_key")
+    def test_missing_kms_key_preserves_snapshot(
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        planted(f"a{CANARY}")
+        shop.scan()
+        snapshot = shop.load_snapshot()
+        monkeypatch.setenv("MEMORY_KEY", "")
+        report = shop.scan()
+        assert (report["memoryLost"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
+        assert "battery" not in self.collect_outputs(world)
+
+    @pytest.mark.usefixtures("with_key")
+    def test_secret_hashes_differ_between_snapshots(
+        self, world: Any, shop: ShopStack, planted: Callable[[str], None]
+    ) -> None:
+        planted(f"a{CANARY}")
+        digests = []
+        for _ in range(2):
+            shop.scan()
+            digests.append(shop.load_snapshot()["resources"]["Worker"]["values"]["Handler"])
+            world.s3.delete_object(Bucket="reports", Key=SNAPSHOT_KEY)
+        assert digests[0] != digests[1]

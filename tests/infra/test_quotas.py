@@ -1,0 +1,169 @@
+"""Stable assignment of scanners to CloudFormation stacks, and quota checks."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import ConfigurationError
+from infra.config.models import DeploymentConfig, load_config
+from infra.stacks.quotas import check_quotas, render_with_placeholders
+from infra.stacks.scanners import assign_scanner_stacks
+from tests.infra import sizes
+from tests.infra.conftest import SynthesizedApp, synthesize
+from tests.infra.sizes import build_config
+
+ConfigWriter = Callable[[str], Path]
+
+
+def get_assignments(config: DeploymentConfig) -> dict[tuple[str, str, str], int]:
+    return {
+        watched.identity: number
+        for number, group in assign_scanner_stacks(config).items()
+        for watched in group
+    }
+
+
+@pytest.fixture(scope="module")
+def sixty_stacks(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
+    folder = tmp_path_factory.mktemp("sixty")
+    (folder / "watched-stacks.toml").write_text('[defaults]\ndeployment = "Fleet"\n' + build_config(60))
+    return synthesize(folder / "watched-stacks.toml", folder / "out")
+
+
+@pytest.mark.parametrize("position", [0, 30, 60])
+def test_adding_a_stack_anywhere_moves_no_other_scanner(write_config: ConfigWriter, position: int) -> None:
+    before = get_assignments(load_config(write_config(build_config(60))))
+    tables = build_config(60).split("[[stacks]]")[1:]
+    tables.insert(position, '\nname = "New"\nregion = "eu-west-1"\n')
+    after = get_assignments(load_config(write_config("".join(f"[[stacks]]{table}" for table in tables))))
+    assert {key: after[key] for key in before} == before
+    assert len(after) == len(before) + 1
+
+
+def test_removing_a_stack_moves_no_other_scanner(write_config: ConfigWriter) -> None:
+    before, after = (get_assignments(load_config(write_config(build_config(n)))) for n in (300, 299))
+    assert after.items() <= before.items()
+
+
+def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
+    assert len(sixty_stacks.find_resources("AWS::Lambda::Function")) == 60
+    assert len(sixty_stacks.find_resources("AWS::Scheduler::Schedule")) == 60
+    assert max(len(template["Resources"]) for template in sixty_stacks.templates.values()) < 150
+    assert sixty_stacks.validation["pluginReports"] == []
+
+
+def test_documented_sizes_are_current(sixty_stacks: SynthesizedApp) -> None:
+    documented = sizes.read_documented_sizes()
+    assert tuple(documented) == sizes.STACKS
+    assert documented[60] == pytest.approx(sizes.measure(sixty_stacks), rel=0.1), (
+        "run python -m tests.infra.sizes"
+    )
+
+
+def test_stack_names_use_deployment_name(sixty_stacks: SynthesizedApp) -> None:
+    assert all(name == "Fleet" or name.startswith("Fleet-scanners-") for name in sixty_stacks.templates)
+
+
+def test_templates_are_not_indented(sixty_stacks: SynthesizedApp) -> None:
+    assert [path.name for path in sixty_stacks.paths if "\n " in path.read_text()] == []
+
+
+def test_scanners_share_regional_read_policies(sixty_stacks: SynthesizedApp) -> None:
+    inline_sizes = [
+        len(render_with_placeholders(p["PolicyDocument"]))
+        for p in sixty_stacks.find_resources("AWS::IAM::Policy").values()
+    ]
+    assert max(inline_sizes) < 3000
+    reads = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
+    assert {"ReadEverything"} == {key[:14] for key in reads}
+    assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in reads.values()) < 6144
+
+
+def write_template(folder: Path, name: str, resources: dict[str, Any]) -> None:
+    (folder / f"{name}.template.json").write_text(json.dumps({"Resources": resources}))
+
+
+QUEUE = {"Type": "AWS::SQS::Queue", "Properties": {}}
+LARGE = {"Statement": [{"Action": [f"sqs:Action{n}" for n in range(1000)]}]}
+
+
+@pytest.mark.parametrize(
+    ("resources", "message"),
+    [
+        (
+            {f"Q{n}": QUEUE for n in range(501)},
+            "501 resources per template (CloudFormation) exceeds the quota of 500",
+        ),
+        (
+            {"Q": {**QUEUE, "Properties": {"QueueName": "x" * 1_000_000}}},
+            "bytes per template (CloudFormation) exceeds the quota of 1000000; raise scanner_stacks",
+        ),
+        (
+            {"P": {"Type": "AWS::IAM::Policy", "Properties": {"PolicyDocument": LARGE}}},
+            " characters of inline policy per role (IAM) exceeds the quota of 10240",
+        ),
+        (
+            {"P": {"Type": "AWS::IAM::ManagedPolicy", "Properties": {"PolicyDocument": LARGE}}},
+            "characters per managed policy (IAM) exceeds the quota of 6144",
+        ),
+        (
+            {
+                "F": {
+                    "Type": "AWS::Lambda::Function",
+                    "Properties": {"Environment": {"Variables": {"A": "x" * 5000}}},
+                }
+            },
+            "bytes of environment per function (Lambda) exceeds the quota of 4096",
+        ),
+        (
+            {
+                f"P{n}": {
+                    "Type": "AWS::IAM::ManagedPolicy",
+                    "Properties": {"PolicyDocument": {}, "Roles": [{"Ref": "Role"}]},
+                }
+                for n in range(11)
+            },
+            "Role: 11 managed policies per role (IAM) exceeds the quota of 10",
+        ),
+    ],
+)
+def test_error_names_exceeded_quota(tmp_path: Path, resources: dict[str, Any], message: str) -> None:
+    write_template(tmp_path, "Driftwarden-scanners-1", resources)
+    with pytest.raises(ConfigurationError) as raised:
+        check_quotas(tmp_path)
+    assert message in str(raised.value)
+    assert "Driftwarden-scanners-1: " in str(raised.value)
+
+
+def test_rejects_too_many_roles(tmp_path: Path) -> None:
+    for number in range(11):
+        write_template(
+            tmp_path,
+            f"D-scanners-{number}",
+            {f"R{n}": {"Type": "AWS::IAM::Role", "Properties": {}} for n in range(480)},
+        )
+    with pytest.raises(ConfigurationError, match="5280 roles per account"):
+        check_quotas(tmp_path)
+
+
+def test_too_many_resources_raises_configuration_error(write_config: ConfigWriter, tmp_path: Path) -> None:
+    import aws_cdk as cdk
+
+    def add_resources(stack: cdk.Stack) -> None:
+        for number in range(500):
+            cdk.CfnWaitConditionHandle(stack, f"Resource{number}")
+
+    with pytest.raises(ConfigurationError, match=r"resources per template .* exceeds the quota of 500"):
+        synthesize(write_config(build_config(1)), tmp_path / "out", add=add_resources, validated=True)
+
+
+def test_intrinsics_count_as_placeholders() -> None:
+    assert (
+        render_with_placeholders({"a": {"Fn::Join": ["", ["arn:", {"Ref": "AWS::Partition"}]]}})
+        == '{"a":"arn:' + "x" * 6 + '"}'
+    )

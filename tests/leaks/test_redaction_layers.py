@@ -1,0 +1,280 @@
+"""Each output channel redacts independently, and the leak check fails when it does not.
+
+A scan redacts its report once, and each channel redacts again. These tests disable the scan's redaction, then
+run each channel with and without its own.
+"""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+import pytest
+
+from driftwarden.compare import compare
+from driftwarden.reports.formats import FORMATS
+from driftwarden.secrets import Redactor
+from tests.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
+from tests.leaks.harness import STACK, LeakHarness, Outputs, build_client_error
+from tests.leaks.pattern_canaries import CANARY_MARKER
+
+Check = Callable[[Mapping[str, str]], None]
+
+REDACTOR_METHODS = ("redact_text", "sanitize_text", "redact", "redact_path", "redact_change", "redact_report")
+SCAN_SITE = "driftwarden/scan/stack.py:_redact_reports"
+LEAKY_REASON = f"because password={make_canary('reason')}"
+
+
+def disable_redaction(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) -> None:
+    """Disable the redactor for calls from these `file:function` sites. "*" means all outside `secrets`."""
+
+    def wrap(original: Any) -> Any:
+        def call(redactor: Redactor, value: Any) -> Any:
+            code = sys._getframe(1).f_code
+            return value if _matches_site(sites, code) else original(redactor, value)
+
+        return call
+
+    for name in REDACTOR_METHODS:
+        monkeypatch.setattr(Redactor, name, wrap(getattr(Redactor, name)))
+
+
+def _matches_site(sites: frozenset[str], code: Any) -> bool:
+    if "*" in sites:
+        return "/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
+    return any(
+        code.co_filename.endswith(file) and code.co_qualname.startswith(function)
+        for file, function in (site.split(":") for site in sites)
+    )
+
+
+@dataclass(frozen=True)
+class Invocation:
+    """An entry point to run, and the name prefixes of the outputs to check."""
+
+    execute: Callable[[LeakHarness], Outputs]
+    output_prefixes: tuple[str, ...] = ("",)
+
+
+def invoke_drift(*arguments: str) -> Invocation:
+    return Invocation(lambda harness: {"drift": harness.run_cli("drift", STACK, *arguments)})
+
+
+def invoke_scanner(*parts: str) -> Invocation:
+    """Select scanner outputs by name prefix."""
+    return Invocation(LeakHarness.run_scanner, parts)
+
+
+def invoke_gate(*parts: str, until: str = "") -> Invocation:
+    """Select approval gate outputs by name prefix, stopping after the step `until`."""
+    return Invocation(_build_gate_runner(until), parts)
+
+
+@cache
+def _build_gate_runner(last: str) -> Callable[[LeakHarness], Outputs]:
+    def execute(harness: LeakHarness) -> Outputs:
+        outputs: Outputs = {}
+        for step, step_outputs in harness.run_gate(LEAKY_REASON):
+            outputs |= step_outputs
+            if step == last:
+                break
+        return outputs
+
+    return execute
+
+
+@dataclass(frozen=True)
+class OutputChannel:
+    """An output, the call sites that redact it, the sites that redact earlier, and any fault setup."""
+
+    run: Invocation
+    sites: tuple[str, ...]
+    upstream_sites: tuple[str, ...] = (SCAN_SITE,)
+    prepare: Callable[[LeakHarness, pytest.MonkeyPatch], None] = lambda harness, patch: None
+
+
+def log_secret_from_library(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
+
+    def log_and_compare(*arguments: Any) -> Any:
+        logging.getLogger("botocore.hooks").warning("sent password=%s", make_canary("logged"))
+        return compare(*arguments)
+
+    patch.setattr("driftwarden.scan.resource.compare", log_and_compare)
+
+
+def fail_operation(operation: str, message: str) -> Callable[[LeakHarness, pytest.MonkeyPatch], None]:
+    def fail(params: Any) -> None:
+        raise build_client_error("AccessDenied", message)
+
+    def prepare(harness: LeakHarness, patch: pytest.MonkeyPatch) -> None:
+        harness.faults[operation] = fail
+
+    return prepare
+
+
+UNRESOLVED = f"not db://u:{make_canary('said')}@h"
+RESOLVED = f"not {WHOLE}, {SECURE} or {MEMBER}"
+REPORT_SITE = "reports/document.py:build_scan_report"
+PLAN_SITES = (
+    "remediation/planner.py:plan_resource",
+    "remediation/planner.py:_ResourcePlanner._redact_changes",
+    "remediation/planner.py:_ResourcePlanner._redact",
+)
+PRINT_SITE = "cli/console.py:ConsoleOutput._print"
+OUTCOME_SITES = (
+    "request_approval/events.py:OutcomeEvent.build_outcome",
+    "request_approval/events.py:format_execution_error",
+)
+APPROVAL_SITE = "request_approval/events.py:build_approval_request"
+CHANNELS = {
+    "the command line, for people": OutputChannel(invoke_drift("--verbose"), (PRINT_SITE,)),
+    "the command line, in JSON": OutputChannel(
+        invoke_drift("--json"), ("cli/console.py:ConsoleOutput.print_reports",)
+    ),
+    **{
+        f"the command line, as {name}": OutputChannel(
+            invoke_drift("--format", name, "--undeclared", "report"),
+            ("cli/commands/detect.py:_write_reports", "cli/console.py:ConsoleOutput.print_reports"),
+        )
+        for name in FORMATS
+    },
+    "a rehearsed plan": OutputChannel(invoke_drift("--revert", "--dry-run"), (PRINT_SITE, *PLAN_SITES)),
+    "accepting": OutputChannel(
+        invoke_drift("--accept", "--yes"), (PRINT_SITE, "remediation/accept.py:_iter_changes", *PLAN_SITES)
+    ),
+    "reverting": OutputChannel(
+        invoke_drift("--revert", "--yes"),
+        (PRINT_SITE, "remediation/revert.py:_RevertWorker._redact", *PLAN_SITES),
+    ),
+    "an error on the command line": OutputChannel(
+        invoke_drift(), (PRINT_SITE,), prepare=fail_operation("GetObject", UNRESOLVED)
+    ),
+    "what libraries log on the command line": OutputChannel(
+        invoke_drift("--json"), ("cli/console.py:_RedactingFormatter.format",), (), log_secret_from_library
+    ),
+    "a live value, read": OutputChannel(
+        Invocation(lambda harness: {"read": harness.run_cli("read", STACK, "Spelled0")}),
+        ("cli/console.py:ConsoleOutput.print_json",),
+        ("secrets/mask_changes.py:_redact_value",),
+    ),
+    "the stored report": OutputChannel(invoke_scanner("s3 "), (REPORT_SITE,)),
+    "the alert by mail": OutputChannel(invoke_scanner("scan: email"), (REPORT_SITE,)),
+    "the alert for programs": OutputChannel(
+        invoke_scanner("scan: sqs", "scan: https", "scan: lambda"), (REPORT_SITE,)
+    ),
+    "the stored report of a crash": OutputChannel(
+        invoke_scanner("s3 "),
+        ("reports/document.py:build_failure_report",),
+        (),
+        fail_operation("GetCallerIdentity", UNRESOLVED),
+    ),
+    "what could not be delivered": OutputChannel(
+        invoke_scanner("scan: log", "scan: answer"),
+        (
+            "notifications/publisher.py:ReportPublisher._record_error",
+            "scan_stack/run.py:_build_response",
+            "runtime/function.py:",
+        ),
+        prepare=fail_operation("Publish", RESOLVED),
+    ),
+    "the log of a function": OutputChannel(
+        invoke_scanner("scan: log"),
+        ("runtime/function.py:RedactingFormatter.serialize",),
+        (),
+        log_secret_from_library,
+    ),
+    "the plan of the gate": OutputChannel(
+        invoke_gate("s3 plans/", until="wait"), (SCAN_SITE, *PLAN_SITES), ()
+    ),
+    "the mail that asks for approval": OutputChannel(
+        invoke_gate("ask: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+    ),
+    "the stored approval": OutputChannel(invoke_gate("s3 approvals/", until="wait"), (APPROVAL_SITE,), ()),
+    "the stored decision": OutputChannel(
+        invoke_gate("s3 decisions/", until="wait"),
+        ("record_decision/inputs.py:DecisionInput.to_request",),
+        (),
+    ),
+    "the stored results": OutputChannel(
+        invoke_gate("s3 results/", until="execute"),
+        (
+            "remediation/revert.py:_RevertWorker._redact",
+            "remediation/approval/executor.py:_ResultRecorder.build_result",
+        ),
+        (),
+        fail_operation("UpdateResource", RESOLVED),
+    ),
+    "the stored outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),
+    "the mail that tells the end": OutputChannel(
+        invoke_gate("tell: email", "tell of a failure: email"), OUTCOME_SITES, ()
+    ),
+    "the end for programs": OutputChannel(
+        invoke_gate("tell: default", "tell of a failure: default"), OUTCOME_SITES, ()
+    ),
+    "the mail that tells of a stop": OutputChannel(invoke_gate("tell of a stop: email"), OUTCOME_SITES, ()),
+    "the mail that reminds of a question": OutputChannel(
+        invoke_gate("remind: email", until="wait"), (SCAN_SITE, *PLAN_SITES, APPROVAL_SITE), ()
+    ),
+    "the mail that tells what a run waits for": OutputChannel(
+        invoke_gate("wait: email", until="wait"), ("request_approval/events.py:format_execution_error",), ()
+    ),
+}
+RESOURCE_SUBSET = (
+    "Againjoined", "Clear", "Custom", "Denied", "Elsewhere0", "Encoded0", "Function", "Issued", "Joined",
+    "Keys", "Look0", "NoEcho", "Spelled0", "Tagged", "Throttled", "UsesParts",
+)  # fmt: skip
+
+
+@pytest.fixture
+def planted(harness: LeakHarness) -> LeakHarness:
+    """A subset of the planted stack that covers each kind of redaction."""
+    plant_canaries(harness)
+    harness.resources = {name: harness.resources[name] for name in RESOURCE_SUBSET}
+    harness.save()
+    return harness
+
+
+CaptureOutputs = Callable[[OutputChannel, tuple[str, ...]], Outputs]
+
+
+@pytest.fixture(scope="module")
+def output_cache() -> dict[Any, Outputs]:
+    """Cache outputs, because several channels share one invocation."""
+    return {}
+
+
+@pytest.fixture
+def capture_outputs(
+    planted: LeakHarness, monkeypatch: pytest.MonkeyPatch, output_cache: dict[Any, Outputs]
+) -> CaptureOutputs:
+    """Return a function that captures a channel's outputs with the given sites disabled."""
+
+    def capture(way: OutputChannel, disabled_sites: tuple[str, ...]) -> Outputs:
+        run = way.run.execute, way.prepare, disabled_sites
+        if run not in output_cache:
+            way.prepare(planted, monkeypatch)
+            disable_redaction(monkeypatch, frozenset(disabled_sites))
+            output_cache[run] = way.run.execute(planted)
+        return {
+            name: text for name, text in output_cache[run].items() if name.startswith(way.run.output_prefixes)
+        }
+
+    return capture
+
+
+@pytest.mark.parametrize("way", CHANNELS.values(), ids=CHANNELS)
+class TestOutputChannels:
+    def test_channel_redacts_independently(
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
+    ) -> None:
+        assert_no_leaks(capture_outputs(way, way.upstream_sites))
+
+    def test_leak_is_detected_without_channel_redaction(
+        self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, way: OutputChannel
+    ) -> None:
+        with pytest.raises(AssertionError, match=CANARY_MARKER):
+            assert_no_leaks(capture_outputs(way, (*way.upstream_sites, *way.sites)))

@@ -1,0 +1,123 @@
+"""Report factories, and a reports bucket and alerts topic in moto."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
+from types import SimpleNamespace
+from typing import Any
+
+import boto3
+import pytest
+from botocore.exceptions import ClientError
+from moto import mock_aws
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import Change, Finding, Outcome, StackRef, StackReport
+from driftwarden.reports.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
+from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets.redact import Redactor
+from tests.unit.reports.timelines import Factory, ScanTimeline
+
+REF = StackRef("Shop", "us-east-1")
+FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
+
+
+@pytest.fixture
+def redactor() -> Redactor:
+    return Redactor()
+
+
+@pytest.fixture
+def finding() -> Callable[..., Finding]:
+    def make(outcome: Outcome, logical_id: str = "Bucket", **more: Any) -> Finding:
+        kind = more.pop("resource_type", "AWS::S3::Bucket")
+        return Finding(logical_id=logical_id, resource_type=kind, outcome=outcome, **more)
+
+    return make
+
+
+@pytest.fixture
+def document(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(
+        *findings: Finding, finished: datetime = FINISHED, ref: StackRef = REF, **more: Any
+    ) -> ScanReport:
+        report = StackReport(ref=ref, findings=findings, **more)
+        return build_scan_report(report, scan=make_scan_metadata(), finished=finished, redactor=redactor)
+
+    return make
+
+
+@pytest.fixture
+def failure_report(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(error: Exception, *, finished: datetime = FINISHED, ref: StackRef = REF) -> ScanReport:
+        return build_failure_report(
+            ref, error, scan=make_scan_metadata(), finished=finished, redactor=redactor
+        )
+
+    return make
+
+
+def make_scan_metadata() -> ScanMetadata:
+    return ScanMetadata(
+        scan_id="scan-1", account="111122223333", started=datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
+    )
+
+
+@pytest.fixture
+def drifted(finding: Callable[..., Finding]) -> Finding:
+    return finding(
+        Outcome.DRIFTED,
+        changes=(Change(path=("VersioningConfiguration", "Status"), state="Enabled", aws="Suspended"),),
+    )
+
+
+@pytest.fixture
+def timeline(document: Factory) -> ScanTimeline:
+    return ScanTimeline(document, FindingHistory(stack="Shop", region="us-east-1"))
+
+
+@pytest.fixture
+def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
+    """Create a reports bucket, an alerts topic and a queue subscribed to it."""
+    for name in [name for name in os.environ if name.startswith("AWS_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "testing")
+    monkeypatch.setenv("AWS_DEFAULT_REGION", "us-east-1")
+    with mock_aws():
+        s3, sns, sqs = (boto3.client(name, region_name="us-east-1") for name in ("s3", "sns", "sqs"))
+        s3.create_bucket(Bucket="reports")
+        topic = sns.create_topic(Name="alerts")["TopicArn"]
+        queue = sqs.create_queue(QueueName="inbox")["QueueUrl"]
+        arn = sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
+        sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=arn)
+        clients = Clients()
+        yield SimpleNamespace(
+            s3=s3, sqs=sqs, queue=queue, topic=topic, clients=clients, bucket=ReportBucket(clients, "reports")
+        )
+
+
+@pytest.fixture
+def fail_operation() -> Callable[..., Any]:
+    """Return a function that makes a client operation raise a `ClientError`."""
+
+    def make(
+        client: Any, operation: str, code: str, *, status: int = 403, when: Callable[..., bool] | None = None
+    ) -> None:
+        real = getattr(client, operation)
+
+        def call(**arguments: Any) -> Any:
+            if when is not None and not when(**arguments):
+                return real(**arguments)
+            response = {
+                "Error": {"Code": code, "Message": "not today"},
+                "ResponseMetadata": {"HTTPStatusCode": status},
+            }
+            raise ClientError(response, operation)
+
+        setattr(client, operation, call)
+
+    return make

@@ -1,0 +1,193 @@
+"""Severity of IAM policy changes."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity.classify import classify_change
+from driftwarden.core.model import ABSENT, Change, SeverityLevel
+
+OWN_ACCOUNT = {
+    "Effect": "Allow",
+    "Principal": {"AWS": "111122223333"},
+    "Action": "sqs:SendMessage",
+    "Resource": "*",
+}
+
+
+def allow(actions: Any, resources: Any = "*", **extra: Any) -> dict[str, Any]:
+    return {"Effect": "Allow", "Action": actions, "Resource": resources, **extra}
+
+
+def classify(kind: str, before: list[Any], after: list[Any], name: str = "PolicyDocument") -> tuple[str, str]:
+    change = Change(path=(name, "Statement"), state=before, aws=after)
+    result = classify_change(change, f"AWS::{kind}")
+    return result.rule, result.level.value
+
+
+class TestResourcePolicy:
+    def test_wildcard_principal_is_critical(self) -> None:
+        public = {**OWN_ACCOUNT, "Principal": "*"}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [public]) == ("P-RES-PUB", "critical")
+        assert classify("S3::BucketPolicy", [], [{**public, "Action": "s3:GetObject"}]) == (
+            "P-S3-POL-R",
+            "critical",
+        )
+        assert classify("S3::BucketPolicy", [], [{**public, "Action": "s3:*"}]) == ("P-S3-POL-W", "critical")
+
+    @pytest.mark.parametrize(
+        "condition",
+        [
+            {"StringEquals": {"aws:SourceAccount": "111122223333"}},
+            {"ArnLike": {"aws:SourceArn": "arn:aws:sns:us-east-1:111122223333:*"}},
+            {"StringEquals": {"AWS:PrincipalOrgID": "o-abc"}},
+            {"IpAddress": {"aws:SourceIp": ["10.0.0.0/8"]}},
+        ],
+    )
+    def test_wildcard_with_caller_condition_is_high(self, condition: Any) -> None:
+        restricted = {**OWN_ACCOUNT, "Principal": "*", "Condition": condition}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, restricted]) == ("P-RES-X", "high")
+
+    @pytest.mark.parametrize(
+        "condition",
+        [
+            {"Bool": {"aws:SecureTransport": "true"}},
+            {"StringLike": {"aws:SourceArn": "arn:aws:sns:*:*:*"}},
+            {"StringEqualsIfExists": {"aws:SourceAccount": "111122223333"}},
+            {"StringNotEquals": {"aws:SourceAccount": "111122223333"}},
+            {"ForAllValues:StringEquals": {"aws:PrincipalOrgID": "o-abc"}},
+            {"IpAddress": {"aws:SourceIp": ["10.0.0.0/8", "0.0.0.0/0"]}},
+            {"StringEquals": {"aws:PrincipalAccount": "${aws:SourceAccount}"}},
+        ],
+    )
+    def test_wildcard_with_weak_condition_is_critical(self, condition: Any) -> None:
+        loose = {**OWN_ACCOUNT, "Principal": {"AWS": "*"}, "Condition": condition}
+        assert classify("SQS::QueuePolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, loose]) == ("P-RES-PUB", "critical")
+
+    def test_removed_source_condition_is_high(self) -> None:
+        service = {**OWN_ACCOUNT, "Principal": {"Service": "sns.amazonaws.com"}}
+        guarded = {**service, "Condition": {"ArnLike": {"aws:SourceArn": "arn:aws:sns:us-east-1:1:t"}}}
+        assert classify("SQS::QueuePolicy", [guarded], [service]) == ("P-RES-SVC", "high")
+
+    def test_cross_account_bucket_administration_is_high(self) -> None:
+        foreign = {**OWN_ACCOUNT, "Principal": {"AWS": "999988887777"}, "Action": "s3:PutBucketPolicy"}
+        assert classify("S3::BucketPolicy", [OWN_ACCOUNT], [OWN_ACCOUNT, foreign]) == ("P-S3-POL-X", "high")
+
+    def test_removed_tls_requirement_is_medium(self) -> None:
+        deny = {
+            "Effect": "Deny",
+            "Principal": "*",
+            "Action": "s3:*",
+            "Resource": "*",
+            "Condition": {"Bool": {"aws:SecureTransport": "false"}},
+        }
+        assert classify("S3::BucketPolicy", [OWN_ACCOUNT, deny], [OWN_ACCOUNT]) == ("P-S3-TLS", "medium")
+
+
+class TestIdentityPolicy:
+    @pytest.mark.parametrize(
+        ("statement", "rule", "level"),
+        [
+            (allow("*"), "A-ADMIN", "critical"),
+            (allow("*:*"), "A-ADMIN", "critical"),
+            (allow(["iam:PutRolePolicy"]), "A-ESC", "critical"),
+            (allow("iam:AttachRolePolicy", "arn:aws:iam::1:role/x"), "A-ESC", "high"),
+            (allow(["iam:PassRole", "lambda:CreateFunction", "lambda:InvokeFunction"]), "A-ESC", "critical"),
+            (allow("s3:*"), "A-DATA", "high"),
+            (allow("sqs:*"), "A-SVCWILD", "high"),
+            (allow("sqs:SendMessage", "arn:aws:sqs:us-east-1:1:q"), "A-WIDE", "high"),
+            (allow(["iam:PassRole"]), "A-WIDE", "high"),
+        ],
+    )
+    def test_added_statement_is_classified_by_its_actions(
+        self, statement: Any, rule: str, level: str
+    ) -> None:
+        assert classify("IAM::Policy", [], [statement]) == (rule, level)
+
+    def test_added_inline_admin_policy_is_critical(self) -> None:
+        inline = [{"PolicyName": "x", "PolicyDocument": {"Statement": [allow("*")]}}]
+        change = Change(path=("Policies",), state=ABSENT, aws=inline)
+        assert classify_change(change, "AWS::IAM::Role").level is SeverityLevel.CRITICAL
+
+    def test_json_string_policy_is_parsed(self) -> None:
+        text = json.dumps({"Version": "2012-10-17", "Statement": allow("*")})
+        change = Change(path=("PolicyDocument",), state="{}", aws=text)
+        assert classify_change(change, "AWS::IAM::ManagedPolicy").rule == "A-ADMIN"
+
+    def test_narrower_actions_are_low(self) -> None:
+        wide = allow(["S3:Get*", "s3:PutObject"])
+        assert classify("IAM::Policy", [wide], [allow("s3:GetObject")]) == ("A-NARROW", "low")
+        assert classify("IAM::Policy", [allow("s3:GetObject")], [wide])[1] == "high"
+
+    def test_added_condition_is_low_and_removed_condition_is_high(self) -> None:
+        unrestricted = allow("sqs:SendMessage")
+        restricted = {**unrestricted, "Condition": {"StringEquals": {"aws:SourceVpc": "vpc-1"}}}
+        assert classify("IAM::Policy", [unrestricted], [restricted]) == ("A-NARROW", "low")
+        assert classify("IAM::Policy", [restricted], [unrestricted])[1] == "high"
+
+    def test_removed_deny_is_high(self) -> None:
+        deny = {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "*"}
+        assert classify("IAM::Policy", [deny], []) == ("A-DENY", "high")
+        assert classify("IAM::Policy", [], [deny])[1] == "low"
+
+    def test_existing_escalation_path_is_not_reported(self) -> None:
+        existing = allow(["iam:PassRole", "lambda:*"])
+        assert classify("IAM::Policy", [existing], [existing, allow("sqs:ListQueues")]) == ("A-WIDE", "high")
+
+    def test_unconditional_deny_blocks_escalation(self) -> None:
+        deny = {"Effect": "Deny", "Action": "iam:*", "Resource": "*"}
+        assert classify("IAM::Policy", [deny], [deny, allow("iam:PutRolePolicy")])[0] != "A-ESC"
+
+    @pytest.mark.parametrize(
+        ("arn", "rule", "level"),
+        [
+            ("arn:aws:iam::aws:policy/AdministratorAccess", "A-ADMIN", "critical"),
+            ("arn:aws:iam::aws:policy/PowerUserAccess", "A-POWER", "high"),
+            ("arn:aws:iam::111122223333:policy/mine", "A-WIDE", "high"),
+        ],
+    )
+    def test_managed_policy_is_classified_by_name(self, arn: str, rule: str, level: str) -> None:
+        change = Change(path=("ManagedPolicyArns",), state=[], aws=[arn])
+        result = classify_change(change, "AWS::IAM::Role")
+        assert (result.rule, result.level.value) == (rule, level)
+        detached = classify_change(Change(path=("ManagedPolicyArns",), state=[arn], aws=[]), "AWS::IAM::Role")
+        assert detached.level is SeverityLevel.LOW
+
+
+TRUST_STATEMENT = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "111122223333"}}
+
+
+class TestTrustPolicy:
+    @pytest.mark.parametrize(
+        ("principal", "rule", "level"),
+        [
+            ("*", "A-TRUST-ANY", "critical"),
+            ({"AWS": "999988887777"}, "A-TRUST-ACC", "high"),
+            ({"Service": "ec2.amazonaws.com"}, "A-TRUST-ACC", "high"),
+            ({"Federated": "token.actions.githubusercontent.com"}, "A-TRUST-OIDC", "critical"),
+        ],
+    )
+    def test_added_principal_is_classified_by_kind(self, principal: Any, rule: str, level: str) -> None:
+        new = {**TRUST_STATEMENT, "Principal": principal}
+        result = classify("IAM::Role", [TRUST_STATEMENT], [TRUST_STATEMENT, new], "AssumeRolePolicyDocument")
+        assert result == (rule, level)
+
+    def test_removed_external_id_is_high(self) -> None:
+        restricted = {**TRUST_STATEMENT, "Condition": {"StringEquals": {"sts:ExternalId": "x"}}}
+        result = classify("IAM::Role", [restricted], [TRUST_STATEMENT], "AssumeRolePolicyDocument")
+        assert result == ("A-TRUST-COND", "high")
+
+    def test_wider_oidc_subject_is_critical(self) -> None:
+        def federated(sub: str) -> dict[str, Any]:
+            return {
+                **TRUST_STATEMENT,
+                "Principal": {"Federated": "token.actions.githubusercontent.com"},
+                "Condition": {"StringLike": {"token.actions.githubusercontent.com:sub": sub}},
+            }
+
+        before, after = [federated("repo:shop/api:ref:refs/heads/main")], [federated("repo:shop/*")]
+        result = classify("IAM::Role", before, after, "AssumeRolePolicyDocument")
+        assert result == ("A-TRUST-OIDC", "critical")

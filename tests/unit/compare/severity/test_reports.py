@@ -1,0 +1,199 @@
+"""Severities in stack reports, user overrides and exit codes."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity import classify_report
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.exit_codes import compute_exit_code
+from driftwarden.core.ignore_rules import parse_rules
+from driftwarden.core.model import (
+    Change,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    ResourceState,
+    SeverityLevel,
+    StackRef,
+    StackReport,
+)
+from driftwarden.reports.stack import build_stack_object
+from driftwarden.reports.text import format_report
+
+TODAY = date(2026, 3, 1)
+
+
+def build_finding(outcome: Outcome, logical_id: str, kind: str, **extra: Any) -> Finding:
+    return Finding(logical_id=logical_id, resource_type=f"AWS::{kind}", outcome=outcome, **extra)
+
+
+def build_drifted(logical_id: str, kind: str, path: str, state: Any, aws: Any) -> Finding:
+    change = Change(path=tuple(path.split(".")), state=state, aws=aws)
+    return build_finding(Outcome.DRIFTED, logical_id, kind, changes=(change,))
+
+
+TIMEOUT = build_drifted("AQueue", "SQS::Queue", "VisibilityTimeout", 30, 60)
+TRAIL = build_drifted("Trail", "CloudTrail::Trail", "IsLogging", True, False)
+ADMIN = build_finding(
+    Outcome.CLEAN,
+    "Zrole",
+    "IAM::Role",
+    appeared=(
+        Change(
+            path=("Policies",),
+            aws=[{"PolicyDocument": {"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}}],
+        ),
+    ),
+)
+UNREAD = build_finding(
+    Outcome.NOT_COMPARED, "Unread", "CloudTrail::Trail", cause=NotComparedCause.READ_FAILED
+)
+DELETED = build_finding(Outcome.DELETED, "Gone", "SQS::Queue")
+
+
+def build_report(
+    *findings: Finding, rules: str = "", records: Any = None, today: date = TODAY
+) -> StackReport:
+    result = StackReport(ref=StackRef("Shop", "eu-west-1"), findings=findings)
+    return classify_report(result, records or {}, parse_rules(rules), today)
+
+
+def test_text_report_is_ordered_by_severity() -> None:
+    lines = [line.text for line in format_report(build_report(TIMEOUT, ADMIN))]
+    assert lines.index("  CRITICAL") < lines.index(
+        "  + Zrole (AWS::IAM::Role): values that the template never declared"
+    )
+    assert lines.index("  MEDIUM") < lines.index("  ~ AQueue (AWS::SQS::Queue)")
+    assert lines.index("  CRITICAL") < lines.index("  MEDIUM")
+    assert "        critical: administrator access is granted [A-ADMIN, IAM.1, CIS AWS v5.0.0 1.15]" in lines
+
+
+def test_json_severities_are_ordered_by_level() -> None:
+    output = build_stack_object(build_report(TIMEOUT, ADMIN, DELETED, UNREAD))
+    assert [(e["logicalId"], e.get("level"), e.get("mayHide")) for e in output["severities"]] == [
+        ("Zrole", "critical", None),
+        ("Gone", "high", None),
+        ("AQueue", "medium", None),
+        ("Unread", None, "critical"),
+    ]
+    assert output["drifted"][0]["changes"] == [
+        {"path": "VisibilityTimeout", "stateValue": 30, "awsValue": 60}
+    ]
+
+
+def test_uncompared_resource_shows_potential_severity() -> None:
+    lines = [line.text for line in format_report(build_report(UNREAD))]
+    assert "        potential severity of undetected drift: critical" in lines
+
+
+@pytest.mark.parametrize(
+    ("kind", "level"),
+    [
+        ("CloudTrail::Trail", "critical"),
+        ("KMS::Key", "critical"),
+        ("SQS::Queue", "high"),
+        ("KMS::Alias", "medium"),
+        ("S3::BucketPolicy", "high"),
+    ],
+)
+def test_deletion_severity_depends_on_type(kind: str, level: str) -> None:
+    (result,) = build_report(build_finding(Outcome.DELETED, "X", kind)).findings
+    assert result.level == level
+
+
+def test_tag_used_in_policy_condition_is_high() -> None:
+    statement = {
+        "Effect": "Allow",
+        "Action": "ec2:StopInstances",
+        "Resource": "*",
+        "Condition": {"StringEquals": {"aws:ResourceTag/team": "ops"}},
+    }
+    policy = ResourceState(
+        logical_id="P",
+        resource_type="AWS::IAM::Policy",
+        physical_id="p",
+        properties={"PolicyDocument": {"Statement": [statement]}},
+    )
+    tags = build_drifted("Q", "SQS::Queue", "Tags", [{"Key": "team", "Value": "ops"}], [])
+    (result,) = build_report(tags, records={"P": policy}).findings
+    assert result.level is SeverityLevel.HIGH
+
+
+class TestOverrides:
+    RAISE = """
+[[severity]]
+type = "AWS::SQS::*"
+path = "VisibilityTimeout"
+level = "critical"
+reason = "orders are processed twice"
+"""
+
+    def test_a_level_is_raised_with_its_reason(self) -> None:
+        (result,) = build_report(TIMEOUT, rules=self.RAISE).findings
+        assert result.level is SeverityLevel.CRITICAL
+        severity = result.changes[0].severity
+        assert severity is not None
+        assert severity.reason == "behaviour may differ; critical because: orders are processed twice"
+
+    def test_builtin_rule_is_overridden_by_id(self) -> None:
+        lower = '[[severity]]\nrule = "l-trail"\nlevel = "low"\nreason = "a sandbox"\n'
+        (result,) = build_report(TRAIL, rules=lower).findings
+        assert result.level is SeverityLevel.LOW
+
+    def test_expired_override_only_warns(self) -> None:
+        old = f"{self.RAISE}expires = 2026-02-01\nowner = 'team-shop'\n"
+        result = build_report(TIMEOUT, rules=old)
+        assert result.findings[0].level is SeverityLevel.MEDIUM
+        assert "expired on 2026-02-01 and no longer applies; ask team-shop" in result.warnings[0]
+
+    @pytest.mark.parametrize(
+        ("text", "message"),
+        [
+            ('[[severity]]\ntype = "x"\nreason = "r"\nlevel = "bad"', "level must be one of critical, high"),
+            ('[[severity]]\nlevel = "low"\nreason = "r"', "path or rule is required"),
+            ('[[severity]]\ntype = "x"\nlevel = "low"', "reason must be a non-empty string"),
+            ('[[severity]]\ntype = "x"\nlevle = "low"', "unknown key 'levle'"),
+            ("severity = 3", r"under \[\[severity\]\]"),
+        ],
+    )
+    def test_invalid_override_is_rejected(self, text: str, message: str) -> None:
+        with pytest.raises(ConfigurationError, match=message):
+            parse_rules(text)
+
+    def test_ignore_and_severity_rules_share_a_file(self) -> None:
+        ignore = '[[ignore]]\ntype = "x"\npath = "y"\nreason = "tuned by hand"\n'
+        rules = parse_rules(f"{self.RAISE}{ignore}{self.RAISE}")
+        assert [(type(rule).__name__, rule.number, rule.line) for rule in rules] == [
+            ("IgnoreRule", 1, 7),
+            ("SeverityRule", 1, 2),
+            ("SeverityRule", 2, 12),
+        ]
+
+
+class TestFailOn:
+    @pytest.mark.parametrize(
+        ("findings", "fail_on", "status"),
+        [
+            ((TIMEOUT,), None, 1),
+            ((TIMEOUT,), SeverityLevel.HIGH, 0),
+            ((TIMEOUT,), SeverityLevel.MEDIUM, 1),
+            ((TIMEOUT, TRAIL), SeverityLevel.CRITICAL, 1),
+            ((DELETED,), SeverityLevel.HIGH, 1),
+            ((DELETED,), SeverityLevel.CRITICAL, 0),
+            ((ADMIN,), None, 0),
+            ((ADMIN,), SeverityLevel.HIGH, 1),
+            ((TIMEOUT, UNREAD), SeverityLevel.HIGH, 2),
+        ],
+    )
+    def test_fails_by_level(
+        self, findings: tuple[Finding, ...], fail_on: SeverityLevel | None, status: int
+    ) -> None:
+        assert compute_exit_code([build_report(*findings)], fail_on) == status
+
+    def test_unclassified_drift_fails(self) -> None:
+        unclassified = StackReport(ref=StackRef("Shop", "eu-west-1"), findings=(TIMEOUT,))
+        assert compute_exit_code([unclassified], SeverityLevel.CRITICAL) == 1

@@ -1,0 +1,223 @@
+"""Built-in severity rules for property changes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity.classify import STRICTER_REASON, classify_change, get_max_level
+from driftwarden.compare.severity.rules import RULES
+from driftwarden.core.model import ABSENT, Change, Severity, SeverityLevel
+
+PUBLIC_TCP = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0"}
+BUCKET_ARN = "arn:aws:s3:::shop/*"
+
+
+def classify(kind: str, path: tuple[Any, ...], state: Any, aws: Any, **more: Any) -> Severity:
+    return classify_change(Change(path=path, state=state, aws=aws), f"AWS::{kind}", **more)
+
+
+def get_rule_and_level(kind: str, path: tuple[Any, ...], state: Any, aws: Any) -> tuple[str, str]:
+    result = classify(kind, path, state, aws)
+    return result.rule, result.level.value
+
+
+WEAKENING_CASES = [
+    ("S3::Bucket", "VersioningConfiguration.Status", "Enabled", "Suspended", "D-VERS", "high"),
+    ("S3::Bucket", "PublicAccessBlockConfiguration.BlockPublicAcls", True, False, "P-PAB", "high"),
+    ("S3::Bucket", "AccessControl", "Private", "PublicRead", "P-S3-ACL", "critical"),
+    ("CloudTrail::Trail", "IsLogging", True, False, "L-TRAIL", "critical"),
+    ("RDS::DBInstance", "PubliclyAccessible", False, True, "P-RDS", "critical"),
+    ("RDS::DBInstance", "DeletionProtection", True, False, "D-DEL", "high"),
+    ("RDS::DBInstance", "BackupRetentionPeriod", 7, 0, "D-BACKUP", "high"),
+    ("RDS::DBInstance", "BackupRetentionPeriod", 7, 3, "D-BACKUP", "medium"),
+    ("DynamoDB::Table", "DeletionProtectionEnabled", True, False, "D-DEL", "high"),
+    ("Lambda::Url", "AuthType", "AWS_IAM", "NONE", "P-LURL", "critical"),
+    ("Lambda::Function", "Runtime", "python3.13", "python3.9", "B-CODE", "high"),
+    ("Lambda::Function", "Timeout", 3, 30, "B-TUNE", "medium"),
+    ("Lambda::Function", "Environment.Variables.MODE", "a", "b", "B-ENV", "medium"),
+    ("Lambda::Function", "Environment.Variables.DATABASE_URL", "*** (#1)", "*** (#2)", "B-ENV", "high"),
+    ("ApiGateway::Method", "AuthorizationType", "AWS_IAM", "NONE", "P-API-AUTH", "critical"),
+    ("ElasticLoadBalancingV2::LoadBalancer", "Scheme", "internal", "internet-facing", "P-LB", "high"),
+    ("ElasticLoadBalancingV2::Listener", "Protocol", "HTTPS", "HTTP", "E-TLS-OFF", "high"),
+    (
+        "ElasticLoadBalancingV2::Listener",
+        "SslPolicy",
+        "ELBSecurityPolicy-TLS13-1-2-2021-06",
+        "ELBSecurityPolicy-TLS-1-0-2015-04",
+        "E-TLS-LOW",
+        "high",
+    ),
+    ("KMS::Key", "EnableKeyRotation", True, False, "E-KMS-ROT", "medium"),
+    ("KMS::Key", "Enabled", True, False, "E-KMS-OFF", "high"),
+    ("SQS::Queue", "KmsMasterKeyId", "alias/shop", "alias/aws/sqs", "E-KEY-AWS", "high"),
+    ("Events::Rule", "State", "ENABLED", "DISABLED", "B-SCHED", "high"),
+    ("ECS::Service", "DesiredCount", 4, 0, "B-ZERO", "high"),
+    ("ECS::Service", "EnableExecuteCommand", False, True, "B-EXEC", "high"),
+    ("Cognito::UserPool", "MfaConfiguration", "ON", "OFF", "I-MFA", "high"),
+    ("CloudWatch::Alarm", "ActionsEnabled", True, False, "L-ALARM-OFF", "high"),
+    ("WAFv2::WebACL", "DefaultAction", {"Block": {}}, {"Allow": {}}, "P-WAF-RULE", "high"),
+    ("GuardDuty::Detector", "Enable", True, False, "L-GD", "critical"),
+    ("Logs::LogGroup", "RetentionInDays", 365, 1, "L-RET", "medium"),
+    ("SQS::Queue", "Tags", [{"Key": "a", "Value": "b"}], [], "C-TEXT", "low"),
+    ("EC2::SecurityGroup", "GroupDescription", "a", "b", "C-TEXT", "low"),
+    ("SQS::Queue", "VisibilityTimeout", 30, 31, "G5", "medium"),
+]
+
+
+@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), WEAKENING_CASES, ids=str)
+def test_weakened_setting_has_expected_severity(
+    kind: str, path: str, state: Any, aws: Any, rule: str, level: str
+) -> None:
+    assert get_rule_and_level(kind, tuple(path.split(".")), state, aws) == (rule, level)
+
+
+# Reversing these changes matches a rule too, so the result is not "stricter than the template".
+SYMMETRIC_RULES = ("B-CODE", "B-TUNE", "B-ENV", "C-TEXT", "G5", "B-ZERO", "E-KEY-AWS")
+REVERSIBLE_CASES = [row for row in WEAKENING_CASES if row[4] not in SYMMETRIC_RULES]
+
+
+@pytest.mark.parametrize(("kind", "path", "state", "aws", "rule", "level"), REVERSIBLE_CASES, ids=str)
+def test_reverse_change_is_low(kind: str, path: str, state: Any, aws: Any, rule: str, level: str) -> None:
+    result = classify(kind, tuple(path.split(".")), aws, state)
+    assert (result.level, result.reason) == (SeverityLevel.LOW, STRICTER_REASON)
+
+
+def test_removed_object_is_classified_by_its_fields() -> None:
+    block = {"BlockPublicAcls": True, "IgnorePublicAcls": False}
+    assert get_rule_and_level("S3::Bucket", ("PublicAccessBlockConfiguration",), block, ABSENT) == (
+        "P-PAB",
+        "high",
+    )
+    assert get_rule_and_level("S3::Bucket", ("ObjectLockConfiguration",), {"Mode": "X"}, ABSENT) == (
+        "D-LOCK",
+        "critical",
+    )
+
+
+def test_object_gets_highest_severity_of_its_fields() -> None:
+    before = {"Origins": [{"Id": "a", "DomainName": "shop.example"}], "Comment": "old"}
+    after = {"Origins": [{"Id": "a", "DomainName": "evil.example"}], "Comment": "new"}
+    result = get_rule_and_level("CloudFront::Distribution", ("DistributionConfig",), before, after)
+    assert result == ("P-CF-ORIGIN", "high")
+
+
+def test_masked_change_is_classified_by_path() -> None:
+    path = ("Environment", "Variables", "API_TOKEN")
+    assert get_rule_and_level("Lambda::Function", path, "***", "***") == ("B-ENV", "high")
+
+
+class TestSecurityGroups:
+    @pytest.mark.parametrize(
+        ("ports", "rule", "level"),
+        [
+            ((22, 22), "P-SG-ADMIN", "critical"),
+            ((0, 65535), "P-SG-ADMIN", "critical"),
+            ((3000, 4000), "P-SG-ADMIN", "critical"),
+            ((5432, 5432), "P-SG-RISK", "critical"),
+            ((6379, 6379), "P-SG-RISK", "critical"),
+            ((443, 443), "P-SG-WEB", "high"),
+            ((9999, 9999), "P-SG-OTHER", "high"),
+        ],
+    )
+    def test_public_ingress_is_classified_by_port(
+        self, ports: tuple[int, int], rule: str, level: str
+    ) -> None:
+        opened = [{**PUBLIC_TCP, "FromPort": ports[0], "ToPort": ports[1]}]
+        assert get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), [], opened) == (
+            rule,
+            level,
+        )
+
+    def test_all_protocols_over_ipv6_is_critical(self) -> None:
+        opened = [{"IpProtocol": "-1", "CidrIpv6": "::/0"}]
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), ABSENT, opened)
+        assert result == ("P-SG-ADMIN", "critical")
+
+    def test_web_port_on_already_public_group_is_medium(self) -> None:
+        existing = [{**PUBLIC_TCP, "FromPort": 80, "ToPort": 80}]
+        more = [*existing, {**PUBLIC_TCP, "FromPort": 443, "ToPort": 443}]
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), existing, more)
+        assert result == ("P-SG-WEB", "medium")
+
+    def test_a_wider_network_is_high_and_a_narrower_one_low(self) -> None:
+        wide, narrow = (
+            [{"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": c}]
+            for c in ("10.0.0.0/8", "10.1.0.0/16")
+        )
+        path = ("SecurityGroupIngress",)
+        assert get_rule_and_level("EC2::SecurityGroup", path, narrow, wide) == ("P-SG-WIDE", "high")
+        assert get_rule_and_level("EC2::SecurityGroup", path, wide, narrow) == ("P-SG-WIDE", "low")
+
+    def test_description_change_is_low(self) -> None:
+        recorded, live = ([{**PUBLIC_TCP, "FromPort": 22, "ToPort": 22, "Description": d}] for d in "ab")
+        result = get_rule_and_level("EC2::SecurityGroup", ("SecurityGroupIngress",), recorded, live)
+        assert result == ("C-TEXT", "low")
+
+    def test_standalone_rule_uses_recorded_ports(self) -> None:
+        declared = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "10.0.0.0/8"}
+        result = classify(
+            "EC2::SecurityGroupIngress", ("CidrIp",), "10.0.0.0/8", "0.0.0.0/0", declared=declared
+        )
+        assert (result.rule, result.level) == ("P-SG-ADMIN", SeverityLevel.CRITICAL)
+        assert "EC2.13" in result.controls
+
+    def test_wider_egress_is_medium(self) -> None:
+        result = get_rule_and_level(
+            "EC2::SecurityGroup", ("SecurityGroupEgress",), [], [{**PUBLIC_TCP, "FromPort": 1, "ToPort": 2}]
+        )
+        assert result == ("P-SG-OUT", "medium")
+
+
+def test_access_control_tag_is_high() -> None:
+    def tag(value: str) -> list[dict[str, str]]:
+        return [{"Key": "team", "Value": value}]
+
+    change = Change(path=("Tags",), state=tag("a"), aws=[])
+    assert classify_change(change, "AWS::SQS::Queue").level is SeverityLevel.LOW
+    result = classify_change(change, "AWS::SQS::Queue", access_tags=frozenset({"team"}))
+    assert (result.rule, result.level) == ("C-TAGABAC", SeverityLevel.HIGH)
+
+
+def test_potential_severity_is_highest_rule_of_type() -> None:
+    assert get_max_level("AWS::CloudTrail::Trail") is SeverityLevel.CRITICAL
+    assert get_max_level("AWS::KMS::Alias").is_at_least(SeverityLevel.HIGH)
+
+
+def test_malformed_values_are_classified() -> None:
+    deep: Any = "x"
+    for _ in range(500):
+        deep = {"a": [deep]}
+    for value in (None, 5, [], {}, "", [[None]], {"Statement": "no"}, {"Effect": 3}, deep):
+        for kind in ("S3::Bucket", "IAM::Role", "EC2::SecurityGroup", "Foo::Bar", ""):
+            for path in (("SecurityGroupIngress",), ("ManagedPolicyArns",), ("Tags", 0), ()):
+                assert classify(kind, path, ABSENT, value).level in SeverityLevel
+                assert classify(kind, path, value, ABSENT).level in SeverityLevel
+
+
+def test_rule_and_control_ids_are_well_formed() -> None:
+    assert all(rule.id == rule.id.upper() and rule.reason for rule in RULES)
+    for rule in RULES:
+        assert all("." in control for control in rule.severity.controls)
+
+
+@pytest.mark.parametrize(
+    ("kind", "path", "state", "aws", "controls"),
+    [
+        ("Lambda::Function", ("Environment", "Variables", "MODE"), "a", "b", ()),
+        (
+            "CodeBuild::Project",
+            ("Environment", "EnvironmentVariables"),
+            [],
+            [{"Name": "A"}],
+            ("CodeBuild.2",),
+        ),
+        ("DocDB::DBCluster", ("DeletionProtection",), True, False, ("DocumentDB.5",)),
+        ("RDS::DBInstance", ("PubliclyAccessible",), False, True, ("RDS.2", "CIS AWS v5.0.0 2.2.3")),
+    ],
+)
+def test_controls_are_filtered_by_service(
+    kind: str, path: tuple[Any, ...], state: Any, aws: Any, controls: tuple[str, ...]
+) -> None:
+    assert classify(kind, path, state, aws).controls == controls

@@ -1,0 +1,96 @@
+"""Declared properties that AWS does not return are reported as not compared."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.unreturned import NOT_RETURNED_REASON, find_unreturned
+from driftwarden.core.model import ResourceState
+from tests.unit.compare.conftest import Diff
+
+
+def get_reasons(kind: str, declared: Any, live: Any, captured: Any = None) -> dict[tuple[Any, ...], str]:
+    record = ResourceState(
+        logical_id="R",
+        resource_type=f"AWS::{kind}",
+        physical_id="r",
+        properties=declared,
+        observed=captured,
+    )
+    return {entry.path: entry.reason for entry in find_unreturned(record, live)}
+
+
+@pytest.mark.parametrize("captured", [None, {"DBInstanceIdentifier": "r"}])
+def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
+    declared = {"AutomaticBackupReplicationRetentionPeriod": 7}
+    result = get_reasons("RDS::DBInstance", declared, {"DBInstanceIdentifier": "r"}, captured)
+    assert result == {
+        ("AutomaticBackupReplicationRetentionPeriod",): "returned only in the backup's destination region"
+    }
+
+
+def test_list_field_is_listed_with_its_index() -> None:
+    queries = [{"Id": "a"}, {"Id": "b", "Label": "requests"}]
+    declared = {"MetricMathAnomalyDetector": {"MetricDataQueries": queries}}
+    assert list(get_reasons("CloudWatch::AnomalyDetector", declared, {}, declared)) == [
+        ("MetricMathAnomalyDetector", "MetricDataQueries", 1, "Label")
+    ]
+
+
+def test_property_missing_from_baseline_and_response_is_listed() -> None:
+    assert get_reasons(
+        "SQS::Queue", {"DelaySeconds": 5, "QueueName": "q"}, {"QueueName": "q"}, {"QueueName": "q"}
+    ) == {("DelaySeconds",): NOT_RETURNED_REASON}
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared"),
+    [
+        ("RDS::DBInstance", {"MasterUserPassword": "***", "DBSnapshotIdentifier": "s"}),
+        ("Lambda::Function", {"Code": {"S3Bucket": "b", "S3Key": "k"}}),
+        ("SQS::Queue", {"FifoQueue": False, "Tags": [], "DelaySeconds": 0}),
+        ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}),
+    ],
+)
+def test_write_only_and_empty_properties_are_not_listed(kind: str, declared: Any) -> None:
+    assert get_reasons(kind, declared, {"Name": "n"}, {"Name": "n"}) == {}
+
+
+def test_returned_or_observed_property_is_not_listed() -> None:
+    declared = {"DelaySeconds": 5}
+    assert get_reasons("SQS::Queue", declared, {"DelaySeconds": 9}, {}) == {}
+    assert get_reasons("SQS::Queue", declared, {}, {"DelaySeconds": 5}) == {}
+
+
+@pytest.mark.parametrize(("live", "drifted"), [({"Days": 1}, False), ({"Days": 2}, True), (None, True)])
+def test_unobserved_field_is_compared_with_template_even_if_null(
+    diff: Diff, live: Any, drifted: bool
+) -> None:
+    def lock(**members: Any) -> dict[str, Any]:
+        return {"ObjectLockConfiguration": {"Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", **members}}}}
+
+    result = diff(
+        "AWS::S3::Bucket", lock(DefaultEventHold={"Days": 1}), lock(DefaultEventHold=live), observed=lock()
+    )
+    assert bool(result.changes) is drifted
+
+
+@pytest.mark.parametrize("captured", [None, {"UserName": "ann"}])
+@pytest.mark.parametrize(
+    ("reset", "live", "drifted"),
+    [
+        (True, {"PasswordResetRequired": True}, False),
+        (True, {"PasswordResetRequired": False}, False),  # the user has chosen a password
+        (False, {"PasswordResetRequired": True}, True),  # an administrator reset the password
+        (True, "no password", True),
+        (False, "no password", True),
+    ],
+)
+def test_login_profile_is_compared_without_its_password(
+    diff: Diff, captured: Any, reset: bool, live: Any, drifted: bool
+) -> None:
+    template = {"UserName": "ann", "LoginProfile": {"Password": "x", "PasswordResetRequired": reset}}
+    result = diff("AWS::IAM::User", template, {"UserName": "ann", "LoginProfile": live}, observed=captured)
+    assert bool(result.changes) is drifted

@@ -1,0 +1,111 @@
+"""Fixtures for a stack with all sinks enabled."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import Finding
+from driftwarden.notifications.dispatcher import SinkDispatcher
+from driftwarden.notifications.publisher import PublishResult, ReportPublisher
+from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
+from driftwarden.notifications.sinks.security_hub import SecurityHubSink
+from driftwarden.secrets.redact import Redactor
+from tests.support.report_fixtures import (
+    document,
+    drifted,
+    fail_operation,
+    failure_report,
+    finding,
+    redactor,
+    timeline,
+    world,
+)
+from tests.unit.reports.timelines import START
+
+__all__ = [
+    "document",
+    "drifted",
+    "fail_operation",
+    "failure_report",
+    "finding",
+    "redactor",
+    "timeline",
+    "world",
+]
+
+REGION = "us-east-1"
+ACCOUNT = "123456789012"
+BUS = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/drift"
+
+
+@dataclass
+class SinkHarness:
+    """Publishes one scan per call, an hour apart by default."""
+
+    world: SimpleNamespace
+    document: Callable[..., Any]
+    publisher: ReportPublisher
+    dispatcher: SinkDispatcher
+    now: datetime = START
+
+    def __call__(
+        self, *findings: Finding, after: timedelta = timedelta(hours=1), **more: Any
+    ) -> PublishResult:
+        self.now += after
+        return self.publisher.publish(
+            self.document(*findings, finished=self.now, **more), None, self.dispatcher
+        )
+
+    def get_hub_findings(self) -> list[dict[str, Any]]:
+        items: list[dict[str, Any]] = self.world.clients.retrying_client("securityhub").get_findings()[
+            "Findings"
+        ]
+        return items
+
+    def drain_queue(self, name: str) -> list[Any]:
+        url = self.world.sqs.get_queue_url(QueueName=name)["QueueUrl"]
+        items = []
+        while messages := self.world.sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10).get(
+            "Messages"
+        ):
+            for message in messages:
+                self.world.sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+                items.append(json.loads(message["Body"]))
+        return items
+
+    def receive_alerts(self) -> list[dict[str, Any]]:
+        return [json.loads(envelope["Message"]) for envelope in self.drain_queue("inbox")]
+
+
+@pytest.fixture
+def scan(world: SimpleNamespace, document: Callable[..., Any], redactor: Redactor) -> SinkHarness:
+    """Enable Security Hub, an event bus routed to the queue `events`, and a topic routed to `chat`."""
+    sqs, events = world.sqs, world.clients.retrying_client("events")
+    sns = world.clients.retrying_client("sns")
+    arns = {}
+    for name in ("events", "chat"):
+        url = sqs.create_queue(QueueName=name)["QueueUrl"]
+        attributes = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])["Attributes"]
+        arns[name] = attributes["QueueArn"]
+    events.create_event_bus(Name="drift")
+    pattern = json.dumps({"source": ["driftwarden"]})
+    events.put_rule(Name="all", EventBusName="drift", EventPattern=pattern)
+    events.put_targets(Rule="all", EventBusName="drift", Targets=[{"Id": "1", "Arn": arns["events"]}])
+    chat = sns.create_topic(Name="chat")["TopicArn"]
+    sns.subscribe(TopicArn=chat, Protocol="sqs", Endpoint=arns["chat"])
+    dispatcher = SinkDispatcher(
+        clients=world.clients,
+        topic_arn=world.topic,
+        redactor=redactor,
+        sinks=(SecurityHubSink(world.clients, REGION), EventBridgeSink(world.clients, BUS)),
+        chat_topic=chat,
+    )
+    publisher = ReportPublisher(world.clients, world.bucket, world.topic, redactor)
+    return SinkHarness(world=world, document=document, publisher=publisher, dispatcher=dispatcher)

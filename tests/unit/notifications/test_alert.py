@@ -1,0 +1,377 @@
+"""Alert content, escaping and size limits."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from datetime import date
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.severity import classify_report
+from driftwarden.core.errors import StateNotFound
+from driftwarden.core.model import (
+    Change,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    SecretText,
+    StackRef,
+    StackReport,
+    UnreturnedProperty,
+)
+from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, AlertContext, build_alert
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.secrets.redact import Redactor
+
+Factory = Callable[..., Any]
+SNS_LIMIT = 262_144
+LOCATION = ReportLocation(
+    bucket="reports", key="reports/111122223333/us-east-1/Shop/x.json", region="eu-west-1"
+)
+STORED = AlertContext(location=LOCATION)
+
+
+def _require_alert(document: ScanReport, context: AlertContext = STORED) -> Alert:
+    notification = build_alert(document, context)
+    assert notification is not None
+    return notification
+
+
+def _measure_size(notification: Alert) -> int:
+    """Return the size that SNS counts: message, subject, and attribute names, types and values."""
+    attributes = sum(
+        len(name) + len(value.encode()) + len("String") for name, value in notification.attributes.items()
+    )
+    return len(notification.to_sns_message().encode()) + len(notification.subject) + attributes
+
+
+def _make_changes(count: int, value: Any = "x") -> tuple[Change, ...]:
+    return tuple(Change(path=("P", number), state=value, aws=value) for number in range(count))
+
+
+def test_clean_scan_has_no_alert(document: Factory, finding: Factory) -> None:
+    assert build_alert(document(finding(Outcome.CLEAN), finding(Outcome.NOT_SUPPORTED)), STORED) is None
+
+
+def test_unresolvable_token_has_no_alert(document: Factory, finding: Factory) -> None:
+    unresolved = finding(Outcome.NOT_COMPARED, cause=NotComparedCause.UNRESOLVED_TOKEN)
+    assert build_alert(document(unresolved), STORED) is None
+
+
+class TestDrift:
+    """Exit status 1."""
+
+    @pytest.fixture
+    def notification(self, document: Factory, finding: Factory, drifted: Finding) -> Alert:
+        return _require_alert(
+            document(drifted, finding(Outcome.DELETED, "Table", resource_type="AWS::SNS::Topic"))
+        )
+
+    def test_subject_includes_counts(self, notification: Alert) -> None:
+        assert notification.subject == "[drift] Shop us-east-1: 1 drifted, 1 deleted"
+
+    def test_the_attributes_serve_filter_policies(self, notification: Alert) -> None:
+        assert notification.attributes == {
+            "stack": "Shop",
+            "region": "us-east-1",
+            "account": "111122223333",
+            "exitStatus": "1",
+            "kind": "drift",
+            "repeat": "false",
+        }
+
+    @pytest.mark.parametrize(
+        "line",
+        [
+            "Stack Shop in us-east-1 (account 111122223333): 1 drifted, 1 deleted.",
+            "  Bucket (AWS::S3::Bucket)",
+            '    VersioningConfiguration.Status: "Enabled" -> "Suspended"',
+            "  Table (AWS::SNS::Topic)",
+            "  - To recreate a deleted resource, deploy the stack again.",
+            "  s3://reports/reports/111122223333/us-east-1/Shop/x.json",
+            "  https://eu-west-1.console.aws.amazon.com/s3/object/reports?region=eu-west-1"
+            "&prefix=reports%2F111122223333%2Fus-east-1%2FShop%2Fx.json",
+        ],
+    )
+    def test_text_includes_changes_links_and_next_steps(self, notification: Alert, line: str) -> None:
+        assert line in notification.text.splitlines()
+
+    def test_next_steps_offer_accept_and_revert(self, notification: Alert) -> None:
+        assert "driftwarden drift Shop --stack-region us-east-1 --accept" in notification.text
+        assert "driftwarden drift Shop --stack-region us-east-1 --revert" in notification.text
+        assert '{"stack": "Shop", "region": "us-east-1", "reason": "why"}' in notification.text
+
+    def test_json_body_is_compact(self, notification: Alert) -> None:
+        payload = json.loads(notification.json)
+        assert payload["kind"] == "drift"
+        assert payload["changes"] == [
+            {
+                "logicalId": "Bucket",
+                "type": "AWS::S3::Bucket",
+                "path": "VersioningConfiguration.Status",
+                "from": "Enabled",
+                "to": "Suspended",
+            }
+        ]
+        assert payload["deleted"] == [{"logicalId": "Table", "type": "AWS::SNS::Topic"}]
+        assert payload["report"]["uri"] == LOCATION.uri
+        assert "\n" not in notification.json
+
+    def test_body_depends_on_protocol(self, notification: Alert) -> None:
+        message = json.loads(notification.to_sns_message())
+        assert message["default"] == message["email"] == notification.text
+        assert {message[name] for name in ("sqs", "lambda", "http", "https")} == {notification.json}
+
+
+def test_absent_side_is_labelled(document: Factory, finding: Factory) -> None:
+    notification = _require_alert(
+        document(finding(Outcome.DRIFTED, changes=(Change(path=("Policy",), aws=None),)))
+    )
+    assert "    Policy: (nothing) -> null" in notification.text.splitlines()
+    assert "from" not in json.loads(notification.json)["changes"][0]
+
+
+class TestIncomplete:
+    """Exit status 2."""
+
+    @pytest.fixture
+    def notification(self, document: Factory, finding: Factory) -> Alert:
+        reason = "sqs:GetQueueAttributes was denied (AccessDenied); grant sqs:GetQueueAttributes"
+        failed = finding(Outcome.NOT_COMPARED, "Queue", cause=NotComparedCause.READ_FAILED, reason=reason)
+        return _require_alert(document(failed, finding(Outcome.CLEAN, "C")))
+
+    def test_kind_is_incomplete(self, notification: Alert) -> None:
+        assert notification.subject == "[incomplete] Shop us-east-1: 1 not compared"
+        assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("incomplete", "2")
+
+    def test_names_permission_and_warns_of_possible_drift(self, notification: Alert) -> None:
+        assert "grant sqs:GetQueueAttributes" in notification.text
+        assert "not compared may have drifted" in notification.text
+        assert "1 of 2 resources fully checked." in notification.text
+
+    def test_it_offers_no_revert(self, notification: Alert) -> None:
+        assert "--revert" not in notification.text
+
+    @pytest.mark.parametrize(
+        "cause", [cause for cause in NotComparedCause if cause is not NotComparedCause.UNRESOLVED_TOKEN]
+    )
+    def test_every_cause_has_a_next_step(
+        self, document: Factory, finding: Factory, cause: NotComparedCause
+    ) -> None:
+        notification = _require_alert(document(finding(Outcome.NOT_COMPARED, cause=cause)))
+        assert len(json.loads(notification.json)["nextSteps"]) == 1
+
+
+class TestFailed:
+    """The scan crashed."""
+
+    @pytest.fixture
+    def notification(self, failure_report: Factory) -> Alert:
+        return _require_alert(failure_report(StateNotFound("There is no state for Shop. Deploy it first.")))
+
+    def test_the_subject_names_the_error(self, notification: Alert) -> None:
+        assert notification.subject == "[failed] Shop us-east-1: StateNotFound"
+        assert (notification.attributes["kind"], notification.attributes["exitStatus"]) == ("failed", "1")
+
+    def test_text_has_error_and_unknown_status(self, notification: Alert) -> None:
+        assert "StateNotFound: There is no state for Shop. Deploy it first." in notification.text
+        assert "drift status of this stack is unknown" in notification.text
+        assert "WHAT CHANGED" not in notification.text
+
+
+def test_reminder_is_marked_in_all_parts(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(
+        document(drifted), AlertContext(location=LOCATION, unchanged_since="2025-01-01T00:00:00Z")
+    )
+    assert notification.subject.endswith("(unchanged)")
+    assert "Unchanged since 2025-01-01T00:00:00Z: this repeats an earlier alert." in notification.text
+    assert notification.attributes["repeat"] == "true"
+    assert json.loads(notification.json)["unchangedSince"] == "2025-01-01T00:00:00Z"
+
+
+def test_includes_storage_error(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(document(drifted), AlertContext(storage_error="PutObject was denied"))
+    assert "  The report could not be stored: PutObject was denied" in notification.text.splitlines()
+    assert json.loads(notification.json)["report"] == {"problem": "PutObject was denied"}
+
+
+@pytest.mark.parametrize("name", ["Shop~Payments", "S" * 300, "Größe\u202e\n\x1b[31m", "x; rm -rf ~"])
+def test_the_subject_is_printable_ascii_of_at_most_100_characters(
+    document: Factory, drifted: Finding, name: str
+) -> None:
+    subject = _require_alert(document(drifted, ref=StackRef(name, "ap-southeast-2"))).subject
+    assert len(subject) <= MAX_SUBJECT_LENGTH
+    assert subject.isascii()
+    assert subject.isprintable()
+    assert subject.endswith("ap-southeast-2: 1 drifted")
+
+
+def test_a_stack_name_cannot_forge_a_line_or_a_command(document: Factory, drifted: Finding) -> None:
+    notification = _require_alert(
+        document(drifted, ref=StackRef("Shop\nNEXT STEP\r\u2028; rm -rf ~", "us-east-1"))
+    )
+    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "driftwarden drift 'Shop" in notification.text
+
+
+def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, finding: Factory) -> None:
+    bad = "x\nNEXT STEP\u2028\x1b]8;;http://evil\x07"
+    notification = _require_alert(
+        document(
+            finding(
+                Outcome.DRIFTED,
+                bad,
+                resource_type=bad,
+                changes=(Change(path=(bad,), state=bad, aws={bad: bad}),),
+                cause=NotComparedCause.READ_FAILED,
+                reason=bad,
+            ),
+            finding(Outcome.DELETED, bad),
+        )
+    )
+    assert notification.text.splitlines().count("NEXT STEP") == 1
+    assert "\x1b" not in notification.text + notification.json
+
+
+LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
+
+
+@pytest.mark.parametrize(
+    ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
+)
+def test_fits_sns_limit_and_counts_omissions(
+    document: Factory, finding: Factory, value: Any, count: int
+) -> None:
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=_make_changes(count, value))))
+    assert _measure_size(notification) < SNS_LIMIT
+    payload = json.loads(notification.json)
+    assert len(payload["changes"]) + payload["omitted"].get("changes", 0) == count
+    if omitted := payload["omitted"].get("changes"):
+        assert f"... and {omitted:,} more changes" in notification.text
+
+
+def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding: Factory) -> None:
+    many = [
+        finding(outcome, f"{number}" + '\\"\u202e' * 400, resource_type="\U000e0001" * 400, **more)
+        for number in range(1_000)
+        for outcome, more in (
+            (Outcome.DRIFTED, {"changes": _make_changes(2, '"\\' * 200)}),
+            (Outcome.DELETED, {}),
+            (Outcome.NOT_COMPARED, {"cause": NotComparedCause.READ_FAILED, "reason": '"\\' * 2_000}),
+        )
+    ]
+    notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000)))
+    assert _measure_size(notification) < SNS_LIMIT
+    assert "more deleted resources" in notification.text
+
+
+def test_huge_error_message_fits(failure_report: Factory) -> None:
+    assert _measure_size(_require_alert(failure_report(ValueError('"\\\n' * 1_000_000)))) < SNS_LIMIT
+
+
+def test_long_values_are_excerpted_at_first_difference(document: Factory, finding: Factory) -> None:
+    same = "s" * 5_000
+    change = Change(path=("Body",), state=f"{same}-before", aws=f"{same}-after")
+    entry = json.loads(_require_alert(document(finding(Outcome.DRIFTED, changes=(change,)))).json)["changes"][
+        0
+    ]
+    assert entry["shortened"] is True
+    assert "-before" in entry["from"]
+    assert "-after" in entry["to"]
+    assert len(entry["from"]) < 250
+
+
+def test_long_lists_show_only_added_and_removed_elements(document: Factory, finding: Factory) -> None:
+    kept = [{"Port": port, "Description": "kept as it was"} for port in range(10)]
+    opened = {"Port": 22, "Cidr": "0.0.0.0/0"}
+    change = Change(path=("Ingress",), state=kept, aws=[*kept[1:], opened])
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    entry = json.loads(notification.json)["changes"][0]
+    assert "from" not in entry
+    assert [json.loads(text) for text in entry["added"]] == [opened]
+    assert [json.loads(text) for text in entry["removed"]] == [kept[0]]
+    assert '+ {"Port":22,"Cidr":"0.0.0.0/0"}' in notification.text
+
+
+def test_many_new_elements_are_counted(document: Factory, finding: Factory) -> None:
+    change = Change(path=("Tags",), state=[], aws=[{"Key": f"key-{n}", "Value": "v" * 30} for n in range(40)])
+    notification = _require_alert(document(finding(Outcome.DRIFTED, changes=(change,))))
+    entry = json.loads(notification.json)["changes"][0]
+    assert len(entry["added"]) + entry["addedMore"] == 40
+    assert "+ and 35 more" in notification.text
+
+
+def test_secrets_are_redacted(redactor: Redactor, document: Factory, finding: Factory) -> None:
+    secret = "correct-horse-battery"
+    redactor.add(secret)
+    notification = _require_alert(
+        document(
+            finding(
+                Outcome.DRIFTED,
+                changes=(
+                    Change(path=("A", secret), state=f"see {secret}", aws=[secret]),
+                    Change(path=("B",), state=SecretText("p1n"), aws="x"),
+                ),
+                cause=NotComparedCause.READ_FAILED,
+                reason=f"password {secret} refused",
+            )
+        ),
+    )
+    everything = (
+        notification.to_sns_message() + notification.subject + "".join(notification.attributes.values())
+    )
+    assert secret not in everything
+    assert "p1n" not in everything
+
+
+class TestSeverity:
+    def make_alert(self, document: Callable[..., ScanReport], finding: Callable[..., Finding]) -> Alert:
+        report = StackReport(
+            ref=StackRef("Shop", "us-east-1"),
+            findings=(
+                finding(
+                    Outcome.DRIFTED,
+                    "A",
+                    resource_type="AWS::SQS::Queue",
+                    changes=(Change(path=("VisibilityTimeout",), state=1, aws=2),),
+                ),
+                finding(Outcome.DELETED, "B", resource_type="AWS::CloudTrail::Trail"),
+                finding(Outcome.NOT_COMPARED, "C", resource_type="AWS::RDS::DBInstance"),
+            ),
+        )
+        classified = classify_report(report, {}, (), date(2026, 3, 1))
+        notification = build_alert(document(*classified.findings), AlertContext())
+        assert notification is not None
+        return notification
+
+    def test_highest_severity_is_an_attribute(
+        self, document: Callable[..., ScanReport], finding: Callable[..., Finding]
+    ) -> None:
+        notification = self.make_alert(document, finding)
+        assert notification.attributes["severity"] == "critical"
+        assert json.loads(notification.json)["levels"] == {"critical": 1, "medium": 1}
+
+    def test_text_includes_severity_and_reason(
+        self, document: Callable[..., ScanReport], finding: Callable[..., Finding]
+    ) -> None:
+        text = self.make_alert(document, finding).text
+        assert "Highest severity: CRITICAL (1 critical, 1 medium)." in text
+        assert "    CRITICAL: API activity is no longer logged [L-TRAIL, CloudTrail.1]" in text
+        assert "      MEDIUM: behaviour may differ [G5]" in text
+        assert "    Potential severity of undetected drift: critical." in text
+
+
+def test_unreturned_properties_are_listed_but_trigger_no_alert(
+    document: Factory, drifted: Finding, finding: Factory
+) -> None:
+    unreturned = UnreturnedProperty(path=("Backups",), reason="returned in the other region only")
+    partly = finding(Outcome.CLEAN, "Database", unanswered=(unreturned,))
+    notification = _require_alert(document(drifted, partly))
+    assert "Database (AWS::S3::Bucket) Backups: returned in the other region only" in notification.text
+    alone = document(partly)
+    assert alone.exit_status == 0
+    assert alone.summary.checked == 0
+    assert alone.report.partly_compared[0].paths[0].path == "Backups"

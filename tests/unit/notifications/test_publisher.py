@@ -1,0 +1,334 @@
+"""Publishing reports and alerts, including deduplication and partial failures."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import Change, Finding, Outcome, Severity, SeverityLevel
+from driftwarden.notifications.alert.text import format_alert_text
+from driftwarden.notifications.publisher import PublishResult, ReportPublisher
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history import store as history_store
+from driftwarden.reports.storage.keys import build_html_key
+from driftwarden.scan.attribution.events import Attribution, WriteEvent
+from driftwarden.secrets.redact import Redactor
+
+Factory = Callable[..., Any]
+FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
+NEXT_DAY = datetime(2025, 2, 1, tzinfo=UTC)
+
+
+@pytest.fixture
+def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
+    return ReportPublisher(world.clients, world.bucket, world.topic, redactor).publish
+
+
+def _receive_alerts(world: SimpleNamespace) -> list[dict[str, Any]]:
+    response = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
+    return [json.loads(json.loads(message["Body"])["Message"]) for message in response.get("Messages", [])]
+
+
+def _is_report(**arguments: Any) -> bool:
+    return bool(arguments["Key"].startswith("reports/"))
+
+
+def _is_latest(**arguments: Any) -> bool:
+    return bool(arguments["Key"].startswith("latest/"))
+
+
+def test_drift_stores_reports_and_alerts_with_link(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    delivery = deliver(document(drifted))
+    assert delivery.alerted is True
+    assert not delivery.failed
+    (alert,) = _receive_alerts(world)
+    assert alert["report"]["uri"] == f"s3://reports/{delivery.location.key}"
+    latest = world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
+        "Body"
+    ].read()
+    report = json.loads(latest)
+    assert report.pop("lives")[0]["state"] == "new"
+    assert report == json.loads(document(drifted).to_json_bytes())
+    page = world.s3.get_object(Bucket="reports", Key=build_html_key(delivery.location.key))
+    assert page["ContentType"] == "text/html; charset=utf-8"
+    assert b"VersioningConfiguration.Status" in page["Body"].read()
+
+
+def test_a_clean_scan_leaves_reports_and_no_alert(
+    world: SimpleNamespace, document: Factory, deliver: Factory
+) -> None:
+    delivery = deliver(document())
+    assert (delivery.alerted, delivery.failed, delivery.problems) == (None, False, ())
+    assert _receive_alerts(world) == []
+    stored = {content["Key"] for content in world.s3.list_objects_v2(Bucket="reports")["Contents"]}
+    assert delivery.location.key in stored
+    assert build_html_key(delivery.location.key) not in stored
+
+
+def test_unchanged_drift_alerts_only_on_reminder(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    deliveries = [
+        deliver(document(drifted, finished=FINISHED + timedelta(days=days))) for days in (0, 1, 2, 7, 8)
+    ]
+    alerts = _receive_alerts(world)
+    assert [delivery.alerted for delivery in deliveries] == [True, None, None, True, None]
+    assert [delivery.repeat for delivery in deliveries] == [False, True, True, True, True]
+    assert [(alert["repeat"], alert["change"]) for alert in alerts] == [(False, "new"), (True, "persisting")]
+    assert alerts[1]["unchangedSince"] == "2025-01-31T08:16:30Z"
+
+
+def test_resolution_alerts_once(
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    for findings in ((drifted,), (finding(Outcome.CLEAN),), (finding(Outcome.CLEAN),)):
+        deliver(document(*findings))
+    first, last = _receive_alerts(world)
+    assert (first["kind"], last["kind"], last["change"], last["exitStatus"]) == (
+        "drift",
+        "resolved",
+        "resolved",
+        0,
+    )
+    assert [(closed["logicalId"], closed["state"]) for closed in last["over"]] == [("Bucket", "resolved")]
+
+
+def test_concurrent_history_writes_are_merged(
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
+    real = world.bucket.client.put_object
+    done: list[bool] = []
+
+    def put(**arguments: Any) -> Any:
+        if arguments["Key"].startswith("findings/") and not done:
+            done.append(True)
+            deliver(document(drifted, other))
+        return real(**arguments)
+
+    world.bucket.client.put_object = put
+    assert deliver(document(drifted, other)).problems == ()
+    history = history_store.load_history(world.bucket, document().stack_id).history
+    assert [(tracked.logical_id, tracked.count) for tracked in history.open_findings] == [
+        ("Bucket", 2),
+        ("Other", 2),
+    ]
+
+
+def test_malformed_history_makes_findings_new(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    deliver(document(drifted))
+    world.s3.put_object(Bucket="reports", Key="findings/111122223333/us-east-1/Shop.json", Body=b"{broken")
+    assert deliver(document(drifted)).alerted is True
+    assert deliver(document(drifted)).alerted is None
+
+
+def test_different_drift_alerts_again(
+    world: SimpleNamespace, document: Factory, finding: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    other = finding(Outcome.DRIFTED, changes=(Change(path=("P",), aws="other"),))
+    for item in (drifted, other, drifted):
+        deliver(document(item))
+    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False, False, False]
+
+
+def test_recurring_drift_alerts_again(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory
+) -> None:
+    for findings in ((drifted,), (), (drifted,)):
+        deliver(document(*findings))
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
+        ("drift", False),
+        ("resolved", False),
+        ("drift", False),
+    ]
+
+
+def test_repeated_failure_is_deduplicated(
+    world: SimpleNamespace, failure_report: Factory, deliver: Factory
+) -> None:
+    deliver(failure_report(KeyError("request 1")))
+    assert deliver(failure_report(KeyError("request 2"))).repeat
+    deliver(failure_report(KeyError("request 3"), finished=NEXT_DAY + timedelta(days=1)))
+    assert [(alert["kind"], alert["repeat"]) for alert in _receive_alerts(world)] == [
+        ("failed", False),
+        ("failed", True),
+    ]
+
+
+def test_alert_is_sent_when_storage_fails(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+) -> None:
+    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_report)
+    delivery = deliver(document(drifted))
+    assert (delivery.location, delivery.alerted, delivery.failed) == (None, True, False)
+    assert "PutObject" in _receive_alerts(world)[0]["report"]["problem"]
+
+
+def test_report_is_stored_when_alert_fails(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+) -> None:
+    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
+    delivery = deliver(document(drifted))
+    assert delivery.location is not None
+    assert (delivery.alerted, delivery.failed) == (False, True)
+    assert "AuthorizationError" in delivery.problems[0]
+
+
+def test_failed_alert_is_retried_as_new(
+    world: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    client = world.clients.retrying_client("sns", "us-east-1")
+    with monkeypatch.context() as patched:
+        patched.setattr(client, "publish", client.publish)
+        fail_operation(client, "publish", "InternalError", status=500)
+        deliver(document(drifted))
+    deliver(document(drifted))
+    assert [alert["repeat"] for alert in _receive_alerts(world)] == [False]
+
+
+def test_storage_failure_without_alert_fails_publish(
+    document: Factory, deliver: Factory, fail_operation: Factory, world: SimpleNamespace
+) -> None:
+    fail_operation(world.bucket.client, "put_object", "AccessDenied")
+    assert deliver(document()).failed
+
+
+def test_storage_and_alert_errors_are_both_reported(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+) -> None:
+    fail_operation(world.bucket.client, "put_object", "AccessDenied")
+    fail_operation(world.clients.retrying_client("sns", "us-east-1"), "publish", "AuthorizationError")
+    delivery = deliver(document(drifted))
+    assert delivery.failed
+    assert [word in " ".join(delivery.problems) for word in ("PutObject", "Publish")] == [True, True]
+
+
+def test_latest_and_history_failures_do_not_block_alert(
+    world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, fail_operation: Factory
+) -> None:
+    fail_operation(world.bucket.client, "put_object", "AccessDenied", when=_is_latest)
+    fail_operation(world.bucket.client, "get_object", "503", status=503)
+    delivery = deliver(document(drifted))
+    assert delivery.location is not None
+    assert (delivery.alerted, delivery.failed, len(delivery.problems)) == (True, False, 2)
+
+
+def test_errors_are_redacted_and_escaped(
+    world: SimpleNamespace,
+    document: Factory,
+    drifted: Finding,
+    deliver: Factory,
+    fail_operation: Factory,
+    redactor: Redactor,
+) -> None:
+    redactor.add("rotten-key-9f2")
+    fail_operation(world.bucket.client, "put_object", "Denied\n\x1b[31m rotten-key-9f2")
+    delivery = deliver(document(drifted))
+    (alert,) = _receive_alerts(world)
+    for text in (*delivery.problems, alert["report"]["problem"]):
+        assert "***" in text
+        assert "rotten" not in text
+        assert text.isprintable()
+
+
+SECRET = "correct-horse/battery+staple"
+
+
+class TestAttribution:
+    @pytest.fixture
+    def drifted(self, drifted: Finding) -> Finding:
+        overwritten = Severity(level=SeverityLevel.HIGH, reason="overwritten data is lost", rule="D-VERS")
+        (change,) = drifted.changes
+        return replace(drifted, changes=(replace(change, severity=overwritten),))
+
+    @pytest.fixture
+    def lookups(self) -> list[list[str]]:
+        return []
+
+    @pytest.fixture
+    def trail(self, lookups: list[list[str]]) -> Callable[..., Any]:
+        def make_lookup(person: str = "ann") -> Callable[[Sequence[str], datetime], dict[str, Attribution]]:
+            write_event = WriteEvent(
+                event_id="e-1",
+                time="2025-01-31T08:00:00Z",
+                name="PutBucketVersioning",
+                source="s3.amazonaws.com",
+                region="us-east-1",
+                person=person,
+                role="Admin",
+                tool="console",
+            )
+
+            def attribute(logical_ids: Sequence[str], now: datetime) -> dict[str, Attribution]:
+                lookups.append([*logical_ids])
+                return {
+                    name: Attribution(event=write_event, certainty="exact") for name in logical_ids if person
+                }
+
+            return attribute
+
+        return make_lookup
+
+    def test_alert_and_report_include_actor(
+        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
+    ) -> None:
+        delivery = deliver(document(drifted), trail())
+        (alert,) = _receive_alerts(world)
+        assert alert["severities"][0]["who"]["person"] == "ann"
+        assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in format_alert_text(alert)
+        stored = world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
+        assert json.loads(stored)["lives"][0]["who"]["event"] == "PutBucketVersioning"
+
+    def test_late_event_updates_finding_without_alert(
+        self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
+    ) -> None:
+        deliver(document(drifted), trail(person=""))
+        assert len(_receive_alerts(world)) == 1
+        later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
+        assert _receive_alerts(world) == []
+        stored = world.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
+        assert json.loads(stored)["lives"][0]["who"]["person"] == "ann"
+
+    def test_attributed_finding_is_not_looked_up_again(
+        self,
+        document: Factory,
+        drifted: Finding,
+        deliver: Factory,
+        trail: Factory,
+        lookups: list[list[str]],
+    ) -> None:
+        deliver(document(drifted), trail())
+        deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
+        deliver(document(drifted, finished=FINISHED + timedelta(hours=3)), trail())
+        assert lookups == [["Bucket"], [], []]
+
+    def test_actor_name_is_redacted(
+        self,
+        world: SimpleNamespace,
+        document: Factory,
+        drifted: Finding,
+        deliver: Factory,
+        trail: Factory,
+        redactor: Redactor,
+    ) -> None:
+        redactor.add(SECRET)
+        deliver(document(drifted), trail(person=f"ann {SECRET}"))
+        (alert,) = _receive_alerts(world)
+        assert alert["severities"][0]["who"]["person"] == "ann ***"
+        for row in world.s3.list_objects_v2(Bucket="reports")["Contents"]:
+            assert SECRET.encode() not in world.s3.get_object(Bucket="reports", Key=row["Key"])["Body"].read()

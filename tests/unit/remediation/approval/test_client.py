@@ -1,0 +1,172 @@
+"""Tests for ApprovalClient."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from io import BytesIO
+from types import SimpleNamespace
+from typing import Any
+
+import boto3
+import pytest
+from botocore.awsrequest import AWSResponse
+from botocore.exceptions import ConnectionClosedError
+
+from driftwarden.core.errors import ConfigurationError, GateError
+from driftwarden.remediation.approval.client import ApprovalClient, GateResources
+
+MACHINES = {
+    name: f"arn:aws:states:eu-central-1:1:stateMachine:Driftwarden-{name}"
+    for name in ("revert", "run", "decide")
+}
+
+KEYS = {"aws_access_key_id": "x", "aws_secret_access_key": "x"}
+
+
+class RawResponse(BytesIO):
+    """A response body with urllib3's interface."""
+
+    def stream(self, *_: Any, **__: Any) -> Iterator[bytes]:
+        yield self.read()
+
+
+class FakeService:
+    """Fake Step Functions and STS client that records its requests."""
+
+    def __init__(self, **execution: Any) -> None:
+        self.execution = execution
+        self.started: list[tuple[str, dict[str, Any]]] = []
+        self.names: list[str] = []
+        self.poll_count = 0
+
+    def start_execution(self, *, stateMachineArn: str, name: str, input: str) -> dict[str, str]:
+        self.started.append((stateMachineArn, json.loads(input)))
+        self.names.append(name)
+        return {"executionArn": "arn:run"}
+
+    def describe_execution(self, *, executionArn: str) -> dict[str, Any]:
+        self.poll_count += 1
+        return {"status": "RUNNING"} if self.poll_count < 3 else self.execution
+
+    def get_caller_identity(self) -> dict[str, str]:
+        return {"Arn": "arn:aws:iam::1:user/ann"}
+
+
+@pytest.fixture
+def make_client() -> Callable[[FakeService], ApprovalClient]:
+    def make(service: FakeService) -> ApprovalClient:
+        clients: Any = type("Clients", (), {"retrying_client": lambda self, name, region=None: service})()
+        return ApprovalClient(
+            clients=clients,
+            gate_resources=GateResources(reports="reports", **MACHINES),
+            sleep=lambda seconds: None,
+        )
+
+    return make
+
+
+def test_request_starts_revert_and_returns_plan(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    service = FakeService(status="SUCCEEDED", output=json.dumps({"plan": {"planId": "p"}}))
+    assert make_client(service).request("Shop", "eu-central-1", "undo") == {"planId": "p"}
+    assert service.started == [
+        (
+            MACHINES["revert"],
+            {
+                "stack": "Shop",
+                "region": "eu-central-1",
+                "reason": "undo",
+                "requestedBy": "arn:aws:iam::1:user/ann",
+            },
+        )
+    ]
+
+
+@pytest.mark.parametrize("resources", [None, ["Orders"]])
+def test_decision_includes_caller(
+    make_client: Callable[[FakeService], ApprovalClient], resources: list[str] | None
+) -> None:
+    service = FakeService(status="SUCCEEDED", output=json.dumps({"decision": "approve"}))
+    make_client(service).decide("p", "approve", reason="fine", resources=resources)
+    ((machine, execution_input),) = service.started
+    assert machine == MACHINES["decide"]
+    assert execution_input.get("resources") == resources
+    assert ("resources" in execution_input) is (resources is not None)
+    assert execution_input["decidedBy"] == "arn:aws:iam::1:user/ann"
+
+
+def test_lambda_error_message_is_reported(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    cause = json.dumps({"errorType": "AlreadyDecided", "errorMessage": "That decision stands."})
+    service = FakeService(status="FAILED", error="AlreadyDecided", cause=cause)
+    with pytest.raises(GateError, match=r"^That decision stands\. \(execution arn:run\)$"):
+        make_client(service).decide("p", "reject", reason="no")
+
+
+def test_failure_without_cause_reports_status(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    service = FakeService(status="ABORTED")
+    with pytest.raises(GateError, match="ABORTED"):
+        make_client(service).decide("p", "reject", reason="no")
+
+
+@pytest.mark.parametrize(
+    ("outputs", "message"),
+    [
+        ([], "has no approval gate"),
+        ([{"OutputKey": "ReportsBucket", "OutputValue": "r"}], "RevertStateMachineArn"),
+    ],
+)
+def test_deployment_without_gate_is_an_error(outputs: Any, message: str) -> None:
+    stack = {"Stacks": [{"Outputs": outputs}]}
+    service = type("CloudFormation", (), {"describe_stacks": lambda self, **_: stack})()
+    clients: Any = type("Clients", (), {"retrying_client": lambda self, name, region=None: service})()
+    with pytest.raises(ConfigurationError, match=message):
+        ApprovalClient.from_deployment(clients, "Driftwarden")
+
+
+def test_cancel_sends_plan_id_and_reason(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    service = FakeService(status="SUCCEEDED", output=json.dumps({"decision": "cancel"}))
+    assert make_client(service).cancel("p", "not needed") == {"decision": "cancel"}
+    caller = "arn:aws:iam::1:user/ann"
+    execution_input = {"cancel": "p", "reason": "not needed", "requestedBy": caller}
+    assert service.started == [(MACHINES["revert"], execution_input)]
+
+
+@pytest.mark.parametrize("digest", [None, "p"])
+def test_digest_is_sent_only_if_given(
+    make_client: Callable[[FakeService], ApprovalClient], digest: str | None
+) -> None:
+    service = FakeService(status="SUCCEEDED", output="{}")
+    make_client(service).decide("p", "approve", reason="read it", digest=digest)
+    ((_, execution_input),) = service.started
+    assert execution_input.get("digest") == digest
+    assert ("digest" in execution_input) is (digest is not None)
+
+
+def test_retried_start_reuses_execution_name() -> None:
+    client = boto3.client("stepfunctions", region_name="eu-central-1", **KEYS)
+    sent: list[dict[str, Any]] = []
+
+    def lost(request: Any, **_: Any) -> Any:
+        sent.append(json.loads(request.body))
+        if len(sent) == 1:
+            raise ConnectionClosedError(endpoint_url=request.url)
+        payload = {"executionArn": "arn:run", "startDate": 1} if len(sent) == 2 else {"status": "SUCCEEDED"}
+        response = json.dumps({"output": json.dumps({"plan": {}}), **payload}).encode()
+        return AWSResponse(request.url, 200, {}, RawResponse(response))
+
+    client.meta.events.register("before-send.sfn", lost)
+    service = FakeService()
+    clients: Any = SimpleNamespace(
+        retrying_client=lambda name, region=None: client if name != "sts" else service
+    )
+    ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES)).request(
+        "Shop", "eu-central-1", "x"
+    )
+    assert sent[0]["name"] == sent[1]["name"]
+
+
+def test_requests_get_distinct_execution_names(make_client: Callable[[FakeService], ApprovalClient]) -> None:
+    service = FakeService(status="SUCCEEDED", output=json.dumps({"plan": {}}))
+    for _ in range(2):
+        make_client(service).request("Shop", "eu-central-1", "undo")
+    assert len(set(service.names)) == 2

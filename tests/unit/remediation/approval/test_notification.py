@@ -1,0 +1,235 @@
+"""Tests for the content and size of gate notifications."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from driftwarden.remediation.approval.documents import PlanDocument, RunOutcome, RunStatus
+from driftwarden.remediation.approval.notification import (
+    MAX_BYTES,
+    NotificationLinks,
+    build_approval_notification,
+    build_outcome_notification,
+    build_reminder_notification,
+    count_hidden_warnings,
+)
+from driftwarden.remediation.approval.rules import build_plan_document
+from driftwarden.remediation.plan_models import RevertStatus
+from tests.unit.remediation.approval.conftest import EXECUTION, NOW, make_refusal, make_resource
+
+Make = Callable[..., Any]
+SNS_LIMIT = 262_144
+
+
+@pytest.fixture
+def outcome(plan: PlanDocument, decision: Any, verification: Make) -> Callable[..., RunOutcome]:
+    def make(ending: RunStatus, results: Any = (), **overrides: Any) -> RunOutcome:
+        defaults = {
+            "schema_version": 1,
+            "stack": "Shop",
+            "region": "eu-central-1",
+            "plan_id": plan.plan_id,
+            "number": 1,
+            "execution": EXECUTION,
+            "ended_at": "2025-01-31T08:30:00Z",
+            "requested_by": None,
+            "reason": "undo",
+            "decision": decision,
+            "verification": None,
+            "error": None,
+        }
+        return RunOutcome.model_validate(
+            {**defaults, "ending": ending, "results": list(results), **overrides}
+        )
+
+    return make
+
+
+class TestApprovalNotification:
+    def test_text_includes_request_changes_and_instructions(
+        self, approval: Make, plan: PlanDocument, links: NotificationLinks
+    ) -> None:
+        text = build_approval_notification(approval(), plan, links).text
+        for part in (
+            "stack Shop in eu-central-1 (account 111122223333)",
+            "Requested by: arn:aws:iam::111122223333:user/ann (self-reported)",
+            "Reason: undo",
+            "Decide by 2025-02-01T08:15:00Z",
+            "Orders (AWS::SQS::Queue, https://sqs/orders)",
+            "VisibilityTimeout: 120 -> 30",
+            "Events (AWS::SNS::Topic), deleted: the resource was deleted",
+            json.dumps({"planId": plan.plan_id, "decision": "approve", "reason": "..."}),
+            f"#/statemachines/view/{links.decide}",
+            "s3://reports/plans/Shop/p.json",
+        ):
+            assert part in text
+
+    def test_warnings_and_unchanged_values_are_listed(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        payload = make_resource(
+            "Orders", warnings=["messages are lost"], preserved=["AmazonECSManaged"], kept=["P"]
+        )
+        plan = build_plan_document(content(resources=[payload]), now=NOW)
+        text = build_approval_notification(approval(plan_id=plan.plan_id), plan, links).text
+        assert "WARNING: messages are lost" in text
+        assert "tags that AWS services wrote: AmazonECSManaged" in text
+        assert "masked or cannot be resolved: P" in text
+
+    def test_long_list_shows_changed_elements(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        same = [{"Port": number} for number in range(40)]
+        change = {"path": "Rules", "from": [*same, {"Port": 666}], "to": same}
+        plan = build_plan_document(content(resources=[make_resource("Orders", changes=[change])]), now=NOW)
+        assert '- {"Port":666}' in build_approval_notification(approval(), plan, links).text
+
+    def test_task_token_is_excluded(
+        self, approval: Make, plan: PlanDocument, links: NotificationLinks
+    ) -> None:
+        notification = build_approval_notification(approval(), plan, links)
+        assert "the-task-token" not in notification.to_sns_message() + notification.subject
+
+    def test_a_hostile_name_cannot_forge_lines(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        evil = "Orders\n\nWHAT WILL CHANGE\n  nothing\u202e"
+        plan = build_plan_document(content(resources=[make_resource(evil)]), now=NOW)
+        notification = build_approval_notification(approval(reason="fine\nApproved by: boss"), plan, links)
+        assert "\u202e" not in notification.text
+        assert notification.text.count("WHAT WILL CHANGE (live") == 1
+        assert not [line for line in notification.text.splitlines() if line.startswith("Approved by")]
+
+    def test_huge_plan_is_truncated_to_fit(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "é" * 900} for n in range(60)]
+        plan = build_plan_document(
+            content(
+                resources=[
+                    make_resource(f"R{n}", changes=long, warnings=["w" * 900] * 30) for n in range(300)
+                ],
+                refused=[make_refusal(f"X{n}", reason="r" * 2000) for n in range(300)],
+            ),
+            now=NOW,
+        )
+        notification = build_approval_notification(approval(reason="z" * 2000), plan, links)
+        assert len(notification.to_sns_message().encode()) < SNS_LIMIT
+        assert "see the plan" in notification.text
+        assert json.loads(notification.json)["decide"]["approve"]["planId"] == plan.plan_id
+
+    def test_three_hundred_resources_are_all_shown(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        plan = build_plan_document(content(resources=[make_resource(f"R{n}") for n in range(300)]), now=NOW)
+        notification = build_approval_notification(approval(), plan, links)
+        assert len(json.loads(notification.json)["resources"]) == 300
+        assert "R299 (AWS::SQS::Queue" in notification.text
+
+    def test_resources_fill_the_size_limit(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        changes = [{"path": f"P{n}", "from": "x" * 90, "to": "y" * 90} for n in range(10)]
+        plan = build_plan_document(
+            content(resources=[make_resource(f"R{n}", changes=changes) for n in range(300)]), now=NOW
+        )
+        notification = build_approval_notification(approval(), plan, links)
+        size = len(notification.to_sns_message().encode())
+        shown = len(json.loads(notification.json)["resources"])
+        assert size < SNS_LIMIT
+        assert size + size / shown > MAX_BYTES
+
+    def test_warnings_take_priority(self, approval: Make, content: Make, links: NotificationLinks) -> None:
+        long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
+        without_warnings = [make_resource(f"A{n:03}", changes=long) for n in range(300)]
+        with_warnings = [
+            make_resource(f"Z{n:03}", changes=long, warnings=[f"Z{n:03} is emptied"]) for n in range(40)
+        ]
+        plan = build_plan_document(content(resources=[*without_warnings, *with_warnings]), now=NOW)
+        notification = build_approval_notification(approval(), plan, links)
+        payload = json.loads(notification.json)
+        assert [warning["warning"] for warning in payload["warnings"]] == [
+            f"Z{n:03} is emptied" for n in range(40)
+        ]
+        assert notification.text.index("Z039 is emptied") < notification.text.index("WHAT WILL CHANGE")
+        assert payload["resources"][0]["logicalId"] == "Z000"
+        assert count_hidden_warnings(notification) == 0
+
+    def test_omitted_items_are_counted_by_kind(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
+        kinds = ["AWS::SQS::Queue", "AWS::SNS::Topic"]
+        resources = [make_resource(f"R{n}", changes=long, type=kinds[n % 2]) for n in range(400)]
+        refused = [make_refusal(f"X{n}", reason="r" * 900) for n in range(400)]
+        plan = build_plan_document(content(resources=resources, refused=refused), now=NOW)
+        notification = build_approval_notification(approval(), plan, links)
+        payload = json.loads(notification.json)
+        assert sum(payload["hidden"]["resources"].values()) == 400 - len(payload["resources"])
+        assert set(payload["hidden"]["resources"]) == set(kinds)
+        assert payload["hidden"]["refused"] == {"deleted": 400 - len(payload["refused"])}
+        assert "AWS::SNS::Topic)" in notification.text
+
+    def test_excess_warnings_are_counted(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        warned = [make_resource(f"R{n}", warnings=["w" * 900] * 30) for n in range(300)]
+        plan = build_plan_document(content(resources=warned), now=NOW)
+        notification = build_approval_notification(approval(), plan, links)
+        payload = json.loads(notification.json)
+        assert count_hidden_warnings(notification) == 9000 - len(payload["warnings"])
+        assert len(notification.to_sns_message().encode()) > MAX_BYTES * 0.99
+        assert 'adding "digest"' in notification.text
+
+    def test_reminder_has_its_own_kind(
+        self, approval: Make, plan: PlanDocument, links: NotificationLinks
+    ) -> None:
+        notification = build_reminder_notification(approval(), plan, links)
+        assert notification.attributes["kind"] == json.loads(notification.json)["kind"] == "approvalReminder"
+        assert notification.subject.endswith("2 resources still to approve")
+
+    def test_the_subject_is_short_ascii(
+        self, approval: Make, content: Make, links: NotificationLinks
+    ) -> None:
+        plan = build_plan_document(content(stack="Größe" * 60), now=NOW)
+        subject = build_approval_notification(approval(), plan, links).subject
+        assert len(subject) <= 100
+        assert subject.isascii()
+        assert subject.endswith("eu-central-1: 2 resources to approve")
+
+
+class TestOutcomeNotification:
+    @pytest.mark.parametrize("ending", list(RunStatus))
+    def test_every_status_has_subject_text_and_kind(
+        self, outcome: Make, links: NotificationLinks, ending: RunStatus
+    ) -> None:
+        notification = build_outcome_notification(outcome(ending, error="StateNotFound: none"), links)
+        assert notification.attributes["kind"] == ending.value
+        assert notification.subject.startswith("[revert] Shop eu-central-1: ")
+        assert "s3://reports/plans/Shop/p.json" in notification.text
+
+    def test_failures_are_listed_first(self, outcome: Make, result: Make, links: NotificationLinks) -> None:
+        results = [result("Orders"), result("Returns", RevertStatus.FAILED, reason="grant sqs:X")]
+        notification = build_outcome_notification(outcome(RunStatus.PARTIALLY_REVERTED, results), links)
+        assert [r["logicalId"] for r in json.loads(notification.json)["results"]] == ["Returns", "Orders"]
+        assert "Returns (AWS::SQS::Queue): failed: grant sqs:X" in notification.text
+        assert "request a new revert" in notification.text
+
+    def test_a_huge_outcome_fits(self, outcome: Make, result: Make, links: NotificationLinks) -> None:
+        changes = [{"path": "P", "from": "x" * 9000}] * 50
+        results = [
+            result(f"R{n}", RevertStatus.FAILED, reason="r" * 5000, remaining=changes) for n in range(500)
+        ]
+        notification = build_outcome_notification(outcome(RunStatus.PARTIALLY_REVERTED, results), links)
+        assert len(notification.to_sns_message().encode()) < SNS_LIMIT
+
+    def test_run_without_plan_has_no_plan_id_attribute(self, outcome: Make, links: NotificationLinks) -> None:
+        notification = build_outcome_notification(
+            outcome(RunStatus.FAILED, plan_id=None, number=None, decision=None, error="E: x"), links
+        )
+        assert "planId" not in notification.attributes
+        assert "E: x" in notification.text

@@ -1,0 +1,154 @@
+"""Tests that session policies allow only the approved updates on the approved resources."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import GateError
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.approval.session_policy import ArnScope, build_grants, build_sessions
+from driftwarden.remediation.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
+from driftwarden.resources.registry import list_types
+
+SCOPE = ArnScope(partition="aws", region="eu-central-1", account="111122223333")
+
+
+def make_resource(resource_type: str, physical_id: str, **overrides: Any) -> ResourceState:
+    return ResourceState(
+        logical_id=overrides.pop("logical_id", "R"),
+        resource_type=f"AWS::{resource_type}",
+        physical_id=physical_id,
+        properties=overrides.pop("properties", {}),
+        **overrides,
+    )
+
+
+def get_granted_arns(resource: ResourceState, action: str) -> tuple[str, ...]:
+    return build_grants(resource, SCOPE).get(action, ())
+
+
+@pytest.mark.parametrize(
+    ("resource", "action", "expected"),
+    [
+        (
+            make_resource("SQS::Queue", "https://sqs.eu-central-1.amazonaws.com/111122223333/orders"),
+            "sqs:SetQueueAttributes",
+            "arn:aws:sqs:eu-central-1:111122223333:orders",
+        ),
+        (make_resource("S3::Bucket", "shop-files"), "s3:PutBucketVersioning", "arn:aws:s3:::shop-files"),
+        (
+            make_resource("IAM::Role", "worker", properties={"Path": "/shop/"}),
+            "iam:UpdateAssumeRolePolicy",
+            "arn:aws:iam::111122223333:role/shop/worker",
+        ),
+        (
+            make_resource(
+                "IAM::Role", "worker", attributes={"Arn": "arn:aws:iam::111122223333:role/deep/er/worker"}
+            ),
+            "iam:PutRolePolicy",
+            "arn:aws:iam::111122223333:role/deep/er/worker",
+        ),
+        (
+            make_resource("Lambda::Function", "work"),
+            "lambda:UpdateFunctionConfiguration",
+            "arn:aws:lambda:eu-central-1:111122223333:function:work",
+        ),
+        (
+            make_resource("SSM::Parameter", "/shop/limit"),
+            "ssm:PutParameter",
+            "arn:aws:ssm:eu-central-1:111122223333:parameter/shop/limit",
+        ),
+        (
+            make_resource("KMS::Alias", "alias/shop"),
+            "kms:UpdateAlias",
+            "arn:aws:kms:eu-central-1:111122223333:alias/shop",
+        ),
+        (
+            make_resource("EC2::Subnet", "subnet-1", properties={"VpcId": "vpc-1"}),
+            "ec2:CreateTags",
+            "arn:aws:ec2:eu-central-1:111122223333:subnet/subnet-1",
+        ),
+        (
+            make_resource("EFS::MountTarget", "fsmt-1", properties={"FileSystemId": "fs-1"}),
+            "elasticfilesystem:ModifyMountTargetSecurityGroups",
+            "arn:aws:elasticfilesystem:eu-central-1:111122223333:file-system/fs-1",
+        ),
+        (
+            make_resource("RDS::DBSubnetGroup", "nets"),
+            "rds:AddTagsToResource",
+            "arn:aws:rds:eu-central-1:111122223333:subgrp:nets",
+        ),
+    ],
+)
+def test_arn_is_derived_from_state(resource: ResourceState, action: str, expected: str) -> None:
+    assert expected in get_granted_arns(resource, action)
+    assert "*" not in get_granted_arns(resource, action)
+
+
+def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
+    resource = make_resource(
+        "IAM::Policy", "rights", properties={"Roles": ["worker"]}, observed={"Roles": ["other"]}
+    )
+    role = "arn:aws:iam::111122223333:role"
+    assert get_granted_arns(resource, "iam:PutRolePolicy") == (f"{role}/other", f"{role}/worker")
+    assert get_granted_arns(resource, "iam:PutUserPolicy") == ()
+
+
+def test_arn_of_other_resource_is_not_granted() -> None:
+    load_balancer = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:loadbalancer/app/a/1"
+    listener = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:listener/app/a/1/2"
+    resource = make_resource(
+        "ElasticLoadBalancingV2::Listener", listener, attributes={"LoadBalancerArn": load_balancer}
+    )
+    assert get_granted_arns(resource, "elasticloadbalancing:AddTags") == (listener,)
+
+
+@pytest.mark.parametrize("name", ["*", "a*b", "wh?t", "${aws:username}", "a:b", "a/b", "policy/x"])
+def test_a_name_cannot_widen_what_is_granted(name: str) -> None:
+    (granted,) = get_granted_arns(make_resource("S3::Bucket", name), "s3:PutBucketVersioning")
+    bare = granted.replace("${*}", "").replace("${?}", "").replace("${$}", "")
+    assert not set(bare) & set("*?$")
+
+
+def test_wildcard_arn_in_state_is_ignored() -> None:
+    resource = make_resource("SNS::Topic", "arn:aws:sns:eu-central-1:111122223333:*")
+    assert get_granted_arns(resource, "sns:SetTopicAttributes") == ()
+
+
+def test_pass_role_is_limited_to_referenced_roles() -> None:
+    role = "arn:aws:iam::111122223333:role/worker"
+    resource = make_resource("Lambda::Function", "work", properties={"Role": role})
+    assert build_grants(resource, SCOPE, ["iam:PassRole"])["iam:PassRole"] == (role,)
+
+
+@pytest.mark.parametrize("spec", [item for item in list_types() if item.writes], ids=lambda spec: spec.name)
+def test_policy_of_every_type_fits_limit(spec: Any) -> None:
+    resource = ResourceState(logical_id="R", resource_type=spec.name, physical_id="x" * 120, properties={})
+    (session,) = build_sessions([resource], SCOPE)
+    assert len(session.policy) <= MAX_SESSION_POLICY_CHARS
+    assert {a for s in json.loads(session.policy)["Statement"] for a in _to_list(s["Action"])} <= set(
+        list_write_actions([spec.name])
+    )
+
+
+def test_resources_are_packed_into_few_sessions() -> None:
+    resources = [
+        make_resource("SQS::Queue", f"https://sqs/1/queue-{n}", logical_id=f"Q{n}") for n in range(60)
+    ]
+    result = build_sessions(resources, SCOPE)
+    assert [name for session in result for name in session.logical_ids] == [f"Q{n}" for n in range(60)]
+    assert 1 < len(result) < 6
+    assert all(len(session.policy) <= MAX_SESSION_POLICY_CHARS for session in result)
+
+
+def test_oversized_policy_is_rejected() -> None:
+    extra = [f"glue:Action{n}" for n in range(200)]
+    with pytest.raises(GateError, match="the limit is 2048"):
+        build_sessions([make_resource("Glue::Job", "job")], SCOPE, extra_actions=extra)
+
+
+def _to_list(value: Any) -> list[str]:
+    return value if isinstance(value, list) else [value]

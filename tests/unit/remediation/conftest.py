@@ -1,0 +1,100 @@
+"""Fixtures that run a type's writes against stubbed clients and record the requests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+from botocore.validate import ParamValidator
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.writes import apply_update
+from driftwarden.resources.registry import find_service_reader
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.cli import use_fake_credentials
+
+Requests = list[tuple[str, dict[str, Any]]]
+RunUpdate = Callable[..., Requests]
+
+CLIENTS = Clients(region="eu-central-1")
+"""Shared by all tests, because every request is stubbed."""
+
+NO_DELAYS = RevertTimeouts(retry_delays=(0, 0), poll_delays=(0,) * 5, verify_delays=(0,))
+
+
+@pytest.fixture
+def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]:
+    """Return (recorded requests, stubs by operation). A stub is a response, an error or a list of them."""
+    use_fake_credentials(monkeypatch)
+    recorded: Requests = []
+    responses: dict[str, Any] = {}
+
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> Any:
+        shape = client.meta.service_model.operation_model(operation).input_shape
+        if shape is not None:
+            report = ParamValidator().validate(params, shape)
+            assert not report.has_errors(), f"{operation}: {report.generate_report()}"
+        recorded.append((operation, params))
+        response = responses.get(operation, {})
+        if isinstance(response, list):
+            response = response.pop(0) if response else {}
+        if isinstance(response, str):
+            raise ClientError({"Error": {"Code": response, "Message": "no"}}, operation)
+        if isinstance(response, Exception):
+            raise response
+        return response
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+    return recorded, responses
+
+
+@pytest.fixture
+def run_update(requests: tuple[Requests, dict[str, Any]]) -> RunUpdate:
+    """Return a function that runs a type's writes and returns the requests.
+
+    `live` has all live properties and `desired` the drifted ones. `responses` stubs operations. Other
+    keywords, such as `main`, are the responses of the preceding read.
+    """
+    recorded, table = requests
+
+    def run(
+        kind: str | ResourceType,
+        physical_id: str,
+        *,
+        live: Mapping[str, Any],
+        desired: Mapping[str, Any],
+        properties: Mapping[str, Any] | None = None,
+        responses: Mapping[str, Any] | None = None,
+        **read_responses: Any,
+    ) -> Requests:
+        spec = find_service_reader(kind) if isinstance(kind, str) else kind
+        assert spec is not None
+        record = ResourceState(
+            logical_id="Subject",
+            resource_type=spec.name,
+            physical_id=physical_id,
+            properties=properties or {},
+        )
+        access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+        reading = ReadContext(spec, record, access, {})
+        reading.responses.update(read_responses)
+        table.update(responses or {})
+        update = UpdateContext(
+            reading,
+            clients=access.clients,
+            desired={**live, **desired},
+            live=live,
+            drifted=frozenset(desired),
+            timeouts=NO_DELAYS,
+        )
+        apply_update(update)
+        return list(recorded)
+
+    return run

@@ -1,0 +1,416 @@
+"""Revert planning: steps, refusals and live digests."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import Clients
+from driftwarden.compare import ComparisonContext
+from driftwarden.core.model import (
+    Change,
+    Finding,
+    IgnoredChange,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ResourceState,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.remediation.digest import compute_live_digest
+from driftwarden.remediation.plan_models import PlannedChange, PlannedResource, RefusalKind, RefusedResource
+from driftwarden.remediation.planner import ResolvedStep, plan_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, UndeclaredMode
+from driftwarden.secrets import OfflineResolver, mask_changes, resolve_baseline
+
+REF = StackRef("Shop", "eu-west-1")
+
+
+def make_scanner(
+    record: ResourceState, siblings: Sequence[ResourceState], undeclared: UndeclaredMode
+) -> ResourceScanner:
+    records = {item.logical_id: item for item in (record, *siblings)}
+    origin = StateOrigin(bucket="b", key="k", etag="e")
+    return ResourceScanner(
+        state=StackState(ref=REF, version=8, records=records, origin=origin),
+        access=ReadAccess(region=REF.region, clients=Clients(region=REF.region), rate_limiter=RateLimiter()),
+        resolver=OfflineResolver(),
+        context=ComparisonContext(
+            region=REF.region, account_id="111122223333", stack=REF.name, siblings=records
+        ),
+        undeclared=undeclared,
+    )
+
+
+def plan_subject(
+    resource_type: str,
+    live: Properties,
+    *,
+    observed: Properties | None = None,
+    template: Properties | None = None,
+    siblings: Sequence[ResourceState] = (),
+    leaves: tuple[Path, ...] = (),
+    undeclared: UndeclaredMode = "report",
+    ignored: Sequence[Path] = (),
+    **fields: Any,
+) -> ResolvedStep | RefusedResource | None:
+    record = ResourceState(
+        logical_id="Subject",
+        resource_type=resource_type,
+        physical_id="subject",
+        properties=template if template is not None else observed or {},
+        observed=observed,
+        no_echo_leaves=leaves,
+        **fields,
+    )
+    scanner = make_scanner(record, siblings, undeclared)
+    baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+    changes = mask_changes(scanner.compare(record, baseline.values, live).changes, baseline, record)
+    quiet = Outcome.CLEAN if baseline.cause is None else Outcome.NOT_COMPARED
+    finding = Finding(
+        logical_id="Subject",
+        resource_type=resource_type,
+        outcome=Outcome.DRIFTED if changes else quiet,
+        changes=changes,
+        cause=baseline.cause,
+        ignored=tuple(IgnoredChange(change=Change(path=path), reason="known") for path in ignored),
+    )
+    return plan_resource(
+        ResourceScanResult(record=record, finding=finding, resolved_baseline=baseline, live=live),
+        scanner,
+        finding,
+    )
+
+
+def expect_step(planned: ResolvedStep | RefusedResource | None) -> PlannedResource:
+    assert isinstance(planned, ResolvedStep), planned
+    return planned.step
+
+
+def expect_refusal(planned: ResolvedStep | RefusedResource | None) -> RefusedResource:
+    assert isinstance(planned, RefusedResource), planned
+    return planned
+
+
+def list_refusals(planned: ResolvedStep | RefusedResource | None) -> tuple[RefusedResource, ...]:
+    """Refusals of the whole resource or of single properties."""
+    return planned.refusals if isinstance(planned, ResolvedStep) else (expect_refusal(planned),)
+
+
+def test_clean_resource_has_no_step() -> None:
+    assert plan_subject("AWS::SQS::Queue", {"DelaySeconds": 1}, observed={"DelaySeconds": 1}) is None
+
+
+def test_a_step_goes_from_the_live_value_to_the_recorded_one() -> None:
+    planned = expect_step(plan_subject("AWS::SQS::Queue", {"DelaySeconds": 9}, observed={"DelaySeconds": 1}))
+    assert planned.properties == ("DelaySeconds",)
+    assert planned.changes == (PlannedChange.from_change(Change(path=("DelaySeconds",), state=1, aws=9)),)
+
+
+@pytest.mark.parametrize(
+    ("kind", "observed", "live", "name"),
+    [
+        (
+            "AWS::SQS::Queue",
+            {"QueueName": "a", "DelaySeconds": 1},
+            {"QueueName": "b", "DelaySeconds": 2},
+            "QueueName",
+        ),
+        ("AWS::Athena::WorkGroup", {"Name": "a"}, {"Name": "b"}, "Name"),
+    ],
+)
+def test_a_create_only_property_is_refused(
+    kind: str, observed: Properties, live: Properties, name: str
+) -> None:
+    (planned,) = list_refusals(plan_subject(kind, live, observed=observed))
+    assert planned.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+    assert planned.reason == f"{name} can only be set when the resource is created"
+    assert [change.path for change in planned.changes] == [name]
+
+
+def test_create_only_property_does_not_block_others() -> None:
+    planned = plan_subject(
+        "AWS::SQS::Queue",
+        {"QueueName": "b", "DelaySeconds": 2},
+        observed={"QueueName": "a", "DelaySeconds": 1},
+    )
+    assert expect_step(planned).properties == ("DelaySeconds",)
+    assert isinstance(planned, ResolvedStep)
+    assert planned.desired.values == {"QueueName": "b", "DelaySeconds": 1}
+
+
+def test_property_coupled_to_a_refused_one_is_refused() -> None:
+    live = {"Type": "String", "Value": "b", "Tier": "Advanced"}
+    planned = list_refusals(
+        plan_subject(
+            "AWS::SSM::Parameter", live, observed={"Type": "String", "Value": "a", "Tier": "Standard"}
+        )
+    )
+    assert [item.kind for item in planned] == [RefusalKind.REFUSED]
+    assert "Value: PutParameter sends it together with Tier, which is refused" in planned[0].reason, planned
+
+
+def test_a_property_that_no_write_covers_refuses_the_resource_before_any_request() -> None:
+    planned = expect_refusal(
+        plan_subject("AWS::SQS::QueuePolicy", {"Other": "b"}, observed={"Other": "a", "PolicyDocument": {}})
+    )
+    assert (planned.kind, planned.reason) == (
+        RefusalKind.UPDATE_NOT_SUPPORTED,
+        "AWS offers no update of Other in place",
+    )
+
+
+def test_a_type_without_writes_is_not_updatable() -> None:
+    planned = expect_refusal(
+        plan_subject("AWS::Lambda::LayerVersion", {"Other": "b"}, observed={"Other": "a"})
+    )
+    assert planned.kind is RefusalKind.UPDATE_NOT_SUPPORTED
+
+
+def test_cloud_control_only_type_is_planned() -> None:
+    planned = expect_step(
+        plan_subject("AWS::Athena::WorkGroup", {"State": "DISABLED"}, observed={"State": "ENABLED"})
+    )
+    assert planned.properties == ("State",)
+
+
+def test_resource_provisioned_by_cloud_control_uses_cloud_control() -> None:
+    planned = expect_step(
+        plan_subject("AWS::SQS::Queue", {"Unheard": "b"}, observed={"Unheard": "a"}, provisioned_by="cc-api")
+    )
+    assert planned.properties == ("Unheard",)
+
+
+def test_refused_property_does_not_block_others() -> None:
+    planned = plan_subject(
+        "AWS::SNS::Topic",
+        {"Subscription": [], "DisplayName": "b"},
+        observed={"Subscription": [{"Protocol": "sqs", "Endpoint": "e"}], "DisplayName": "a"},
+    )
+    assert expect_step(planned).properties == ("DisplayName",)
+    (refused,) = list_refusals(planned)
+    assert refused.kind is RefusalKind.REFUSED
+    assert refused.reason.startswith("Subscription: ")
+    assert [change.path for change in refused.changes] == ["Subscription"]
+
+
+def make_scaled_service(count: int) -> tuple[dict[str, Any], list[ResourceState]]:
+    target = ResourceState(
+        logical_id="Target",
+        resource_type="AWS::ApplicationAutoScaling::ScalableTarget",
+        physical_id="t",
+        properties={
+            "ResourceId": "service/main/subject",
+            "ScalableDimension": "ecs:service:DesiredCount",
+            "MinCapacity": 2,
+            "MaxCapacity": 10,
+        },
+    )
+    return {"Cluster": "main", "ServiceName": "subject", "DesiredCount": count}, [target]
+
+
+def test_count_outside_the_scaling_range_is_refused() -> None:
+    live, siblings = make_scaled_service(0)
+    planned = expect_refusal(
+        plan_subject("AWS::ECS::Service", live, observed={**live, "DesiredCount": 4}, siblings=siblings)
+    )
+    assert planned.kind is RefusalKind.REFUSED
+    assert "DesiredCount is set by scaling" in planned.reason
+
+
+def test_count_within_the_scaling_range_is_not_written() -> None:
+    live, siblings = make_scaled_service(7)
+    observed = {**live, "DesiredCount": 4}
+    assert plan_subject("AWS::ECS::Service", live, observed=observed, siblings=siblings) is None
+
+
+def test_masked_path_without_a_live_value_is_refused() -> None:
+    planned = expect_refusal(
+        plan_subject(
+            "AWS::Lambda::Function",
+            {"Environment": {"Variables": {"MODE": "b"}}},
+            observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}},
+        )
+    )
+    assert planned.kind is RefusalKind.UNRESOLVABLE
+    assert "Environment.Variables.KEY is recorded only as a mask" in planned.reason
+
+
+def test_masked_path_alone_creates_no_step() -> None:
+    planned = expect_refusal(
+        plan_subject(
+            "AWS::Lambda::Function",
+            {"Environment": {"Variables": {"KEY": "real"}}},
+            observed={"Environment": {"Variables": {"KEY": "***"}}},
+        )
+    )
+    assert planned.kind is RefusalKind.LEFT_ALONE
+    assert "real" not in repr(planned)
+
+
+def test_no_revert_takes_an_iceberg_table_back_to_an_older_commit() -> None:
+    def table(commit: str, **fields: str) -> dict[str, Any]:
+        return {
+            "TableInput": {**fields, "Parameters": {"table_type": "ICEBERG", "metadata_location": commit}}
+        }
+
+    captured, live = table("s3://b/1", Description="a"), table("s3://b/2", Description="b")
+    planned = expect_refusal(plan_subject("AWS::Glue::Table", live, observed=captured))
+    assert "lose every commit since the deploy" in planned.reason
+    template = {"TableInput": {"Description": "a"}}
+    with_template = plan_subject("AWS::Glue::Table", live, observed=captured, template=template)
+    assert isinstance(with_template, ResolvedStep)
+    assert with_template.desired.values == table("s3://b/2", Description="a")
+
+
+def test_unrecoverable_secret_does_not_block_other_properties() -> None:
+    planned = plan_subject(
+        "AWS::Lambda::Function",
+        {"Environment": {"Variables": {"MODE": "b"}}, "MemorySize": 512},
+        observed={"Environment": {"Variables": {"KEY": "***", "MODE": "a"}}, "MemorySize": 128},
+    )
+    assert isinstance(planned, ResolvedStep)
+    assert planned.step.properties == ("MemorySize",)
+    assert planned.refusals
+    assert planned.refusals[0].kind is RefusalKind.UNRESOLVABLE
+    assert {change.path_segments[0] for change in planned.refusals[0].changes} == {"Environment"}
+
+
+@pytest.mark.parametrize(
+    "token", ["{{resolve:ssm-secure:/p}}", "{{resolve:ssm-secure:/p}} {{resolve:ssm:/q}}"]
+)
+def test_string_with_an_unresolved_token_is_kept(token: str) -> None:
+    planned = expect_step(
+        plan_subject(
+            "AWS::Lambda::Function",
+            {"Environment": {"Variables": {"URL": "x?p=live", "MODE": "b"}}},
+            observed={"Environment": {"Variables": {"URL": f"x?p={token}", "MODE": "a"}}},
+        )
+    )
+    assert planned.kept == ("Environment.Variables.URL",)
+
+
+def test_live_only_values_create_no_step() -> None:
+    tags = [{"Key": "team", "Value": "shop"}]
+    planned = expect_refusal(
+        plan_subject(
+            "AWS::SQS::Queue", {"Tags": [*tags, {"Key": "hand", "Value": "1"}]}, template={"Tags": tags}
+        )
+    )
+    assert planned.kind is RefusalKind.LEFT_ALONE
+    assert planned.left_alone == ("Tags[hand]",)
+
+
+@pytest.mark.parametrize("first", [True, False], ids=["before the recorded", "after the recorded"])
+def test_order_of_live_only_elements_creates_no_step(first: bool) -> None:
+    team, manual = {"Key": "team", "Value": "shop"}, {"Key": "hand", "Value": "1"}
+    live = {"Tags": [manual, team] if first else [team, manual]}
+    planned = expect_refusal(plan_subject("AWS::SQS::Queue", live, template={"Tags": [team]}))
+    assert (planned.kind, planned.left_alone) == (RefusalKind.LEFT_ALONE, ("Tags[hand]",))
+
+
+def test_step_keeps_values_added_to_an_empty_capture() -> None:
+    planned = plan_subject(
+        "AWS::SQS::Queue",
+        {"Tags": [{"Key": "hand", "Value": "1"}], "DelaySeconds": 1},
+        observed={"Tags": [], "DelaySeconds": 1},
+        template={"DelaySeconds": 1},
+        undeclared="drift",
+    )
+    assert planned is None
+
+
+def test_step_keeps_properties_missing_from_the_baseline() -> None:
+    planned = plan_subject(
+        "AWS::SQS::Queue",
+        {"Tags": [{"Key": "hand", "Value": "1"}], "DelaySeconds": 1},
+        observed={"DelaySeconds": 1},
+        undeclared="drift",
+    )
+    assert planned is None
+
+
+def test_ignored_change_is_not_reverted() -> None:
+    planned = expect_step(
+        plan_subject(
+            "AWS::SQS::Queue",
+            {"DelaySeconds": 2, "VisibilityTimeout": 2},
+            observed={"DelaySeconds": 1, "VisibilityTimeout": 1},
+            ignored=[("DelaySeconds",)],
+        )
+    )
+    assert planned.properties == ("VisibilityTimeout",)
+    assert [change.path for change in planned.changes] == ["VisibilityTimeout"]
+
+
+def digest_live(
+    live: Properties, observed: Mapping[str, Any] | None = None, kind: str = "AWS::SQS::Queue"
+) -> str:
+    record = ResourceState(
+        logical_id="Subject",
+        resource_type=kind,
+        physical_id="s",
+        properties=observed or {},
+        observed=observed,
+    )
+    scanner = make_scanner(record, (), "report")
+    baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+    return compute_live_digest(record, baseline, live, scanner.context)
+
+
+def test_digest_changes_with_live_values() -> None:
+    assert digest_live({"A": 1, "B": {"C": [1, 2]}}) != digest_live({"A": 1, "B": {"C": [1, 3]}})
+    assert digest_live({"A": 1}) != digest_live({"A": 1, "B": 2})
+
+
+def test_digest_ignores_order() -> None:
+    assert digest_live({"A": [{"x": 1, "y": 2}, {"x": 3}]}) == digest_live(
+        {"A": [{"x": 3}, {"y": 2, "x": 1}]}
+    )
+
+
+def test_digest_ignores_read_only_properties() -> None:
+    kind = "AWS::Athena::WorkGroup"
+    assert digest_live({"State": "a", "CreationTime": "1"}, kind=kind) == digest_live(
+        {"State": "a", "CreationTime": "2"}, kind=kind
+    )
+
+
+def test_digest_is_independent_of_secret_values() -> None:
+    observed = {"Environment": {"Variables": {"API_TOKEN": "x", "P": "{{resolve:ssm-secure:/p}}"}}}
+
+    def one(token: str, other: str) -> str:
+        live = {"Environment": {"Variables": {"API_TOKEN": token, "P": other}}}
+        return digest_live(live, observed, "AWS::Lambda::Function")
+
+    assert one("first-token", "first-value") == one("second-token", "second-value")
+
+
+def test_a_refused_reference_makes_the_resource_unresolvable() -> None:
+    record = ResourceState(
+        logical_id="Subject", resource_type="AWS::SQS::Queue", physical_id="s", properties={"DelaySeconds": 1}
+    )
+    scanner = make_scanner(record, (), "report")
+    baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+    baseline = replace(baseline, cause=NotComparedCause.REFUSED, reason="no permission")
+    finding = Finding(logical_id="Subject", resource_type=record.resource_type, outcome=Outcome.DRIFTED)
+    scan_result = ResourceScanResult(
+        record=record, finding=finding, resolved_baseline=baseline, live={"DelaySeconds": 2}
+    )
+    planned = expect_refusal(plan_resource(scan_result, scanner, finding))
+    assert (planned.kind, planned.reason) == (RefusalKind.UNRESOLVABLE, "no permission")
+
+
+def test_malformed_value_refuses_the_resource() -> None:
+    refusal = plan_subject("AWS::Logs::LogGroup", {"RetentionInDays": 7}, observed={"RetentionInDays": ["x"]})
+    assert isinstance(refusal, RefusedResource)
+    assert refusal.kind is RefusalKind.REFUSED
+    assert "shape" in refusal.reason

@@ -1,0 +1,218 @@
+"""Values that are never removed: sibling-owned, service-written, autoscaled, or storing data."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import Finding, Outcome, ResourceState
+from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.plan_models import PlannedRemoval
+from driftwarden.remediation.removal import ResolvedRemoval, plan_removal
+from driftwarden.resources.registry import list_types
+from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.secrets import resolve_baseline
+from tests.support.siblings import SIBLING_CASES, SiblingCase
+from tests.unit.remediation.test_plan import make_scanner
+
+
+def plan_subject_removal(
+    resource_type: str,
+    live: dict[str, Any],
+    *,
+    observed: dict[str, Any] | None = None,
+    template: dict[str, Any] | None = None,
+    siblings: Sequence[ResourceState] = (),
+) -> ResolvedRemoval | None:
+    record = ResourceState(
+        logical_id="Subject",
+        resource_type=resource_type,
+        physical_id="subject",
+        properties=template or {},
+        observed=observed,
+    )
+    scanner = make_scanner(record, siblings, "report")
+    bound = resolve_baseline(record, scanner.state, scanner.resolver)
+    finding = Finding(logical_id="Subject", resource_type=resource_type, outcome=Outcome.CLEAN)
+    scan_result = ResourceScanResult(record=record, finding=finding, resolved_baseline=bound, live=live)
+    return plan_removal(scan_result, scanner, finding)
+
+
+def list_removals(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:
+    """Return the planned removals by dotted path."""
+    planned = plan_subject_removal(resource_type, live, **state)
+    return {item.path: item for item in planned.removal.items} if planned else {}
+
+
+def make_sibling(owned: SiblingCase) -> ResourceState:
+    return ResourceState(
+        logical_id="Neighbour",
+        resource_type=owned.owner,
+        physical_id="neighbour",
+        properties=owned.properties,
+    )
+
+
+@pytest.mark.parametrize("baseline", ["captured empty", "template only"])
+@pytest.mark.parametrize("case", SIBLING_CASES)
+def test_sibling_owned_value_is_not_removable(case: str, baseline: str) -> None:
+    owned = SIBLING_CASES[case]
+    observed = owned.build_observed() if baseline == "captured empty" else None
+    owner = (make_sibling(owned),)
+    assert list_removals(owned.subject, owned.wrap(owned.live), observed=observed, siblings=owner) == {}
+    if owned.manual_element is not None and baseline == "captured empty":
+        planned = list_removals(
+            owned.subject, owned.wrap(owned.live_with_manual), observed=observed, siblings=owner
+        )
+        assert [item.from_ for item in planned.values()] == [owned.reported_value]
+
+
+def test_every_sibling_owned_property_has_a_case() -> None:
+    declarations = {
+        (spec.name, path) for spec in list_types() for path, prop in spec.properties.items() if prop.owned_by
+    }
+    by_aws = {("AWS::WAFv2::WebACL", "Rules")}
+    assert declarations == by_aws | {(owned.subject, owned.path) for owned in SIBLING_CASES.values()}
+
+
+def test_shield_rule_is_not_removable() -> None:
+    shield_rule = {"Name": "theirs", "Priority": 10_000_000, "OverrideAction": {"Count": {}}}
+    user_rule = {"Name": "mine", "Priority": 1, "OverrideAction": {"Count": {}}}
+    assert list_removals("AWS::WAFv2::WebACL", {"Rules": [shield_rule]}, observed={"Rules": []}) == {}
+    (item,) = list_removals(
+        "AWS::WAFv2::WebACL", {"Rules": [shield_rule, user_rule]}, observed={"Rules": []}
+    ).values()
+    assert item.from_ == [user_rule]
+
+
+@pytest.mark.parametrize(
+    "case", [w for w, owned in SIBLING_CASES.items() if owned.manual_element is not None]
+)
+def test_removal_keeps_sibling_owned_elements(case: str) -> None:
+    owned = SIBLING_CASES[case]
+    resolved = plan_subject_removal(
+        owned.subject,
+        owned.wrap(owned.live_with_manual),
+        observed=owned.build_observed(),
+        siblings=(make_sibling(owned),),
+    )
+    assert resolved is not None
+    (item,) = resolved.removal.items
+    remaining = resolved.apply(
+        DesiredProperties(values=owned.wrap(owned.live_with_manual)), [item.path_segments]
+    )
+    assert remaining.values == owned.wrap(owned.live)
+
+
+# case: (type, observed baseline, live properties, refusal reason)
+DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str]] = {
+    "an index": (
+        "AWS::DynamoDB::Table",
+        {"GlobalSecondaryIndexes": []},
+        {"GlobalSecondaryIndexes": [{"IndexName": "by-day", "KeySchema": [], "Projection": {}}]},
+        "indexes not in the baseline are deleted; queries on them fail",
+    ),
+    "restore points": (
+        "AWS::DynamoDB::Table",
+        {"PointInTimeRecoverySpecification": {}},
+        {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}},
+        "point-in-time recovery is disabled",
+    ),
+    "a replica of a secret": (
+        "AWS::SecretsManager::Secret",
+        {"ReplicaRegions": []},
+        {"ReplicaRegions": [{"Region": "eu-west-2"}]},
+        "replicas that are not in the baseline are deleted, even if they are in use",
+    ),
+    "backups": (
+        "AWS::RDS::DBInstance",
+        {},
+        {"BackupRetentionPeriod": 35},
+        "older automated backups are deleted",
+    ),
+    "snapshots": (
+        "AWS::ElastiCache::CacheCluster",
+        None,
+        {"SnapshotRetentionLimit": 9},
+        "older automatic snapshots are deleted",
+    ),
+    "records of a stream": (
+        "AWS::Kinesis::Stream",
+        {},
+        {"RetentionPeriodHours": 168},
+        "records older than the retention period are deleted",
+    ),
+    "messages": (
+        "AWS::SQS::Queue",
+        {},
+        {"MessageRetentionPeriod": 1_209_600},
+        "messages older than the retention period are deleted within 15 minutes",
+    ),
+}
+
+
+@pytest.mark.parametrize("case", DATA_LOSS_CASES)
+def test_removal_that_loses_data_is_refused(case: str) -> None:
+    resource_type, captured, live, reason = DATA_LOSS_CASES[case]
+    (item,) = list_removals(resource_type, live, observed=captured).values()
+    assert (item.cannot, item.how) == (f"it holds data: {reason}", "")
+
+
+def test_every_declared_data_loss_has_a_case() -> None:
+    declarations = {
+        prop.warn.text
+        for spec in list_types()
+        for prop in spec.properties.values()
+        if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data
+    }
+    assert declarations - {"older restore points are lost"} == {
+        reason for *_, reason in DATA_LOSS_CASES.values()
+    }
+
+
+def test_a_retention_below_the_default_is_removed_because_nothing_is_lost() -> None:
+    (item,) = list_removals("AWS::SQS::Queue", {"MessageRetentionPeriod": 60}, observed={}).values()
+    assert (item.cannot, item.how) == ("", "SetQueueAttributes with 345600 (the unset value)")
+
+
+def test_service_tags_are_not_removable() -> None:
+    aws = {"Key": "aws:autoscaling:groupName", "Value": "web"}
+    assert list_removals("AWS::SQS::Queue", {"Tags": [aws]}, observed={"Tags": []}) == {}
+
+
+def test_a_policy_that_log_delivery_wrote_is_never_removed() -> None:
+    statement = {"Sid": "AWSLogDeliveryWrite1", "Effect": "Allow", "Action": "s3:PutObject", "Resource": "*"}
+    live = {"RepositoryPolicyText": {"Version": "2012-10-17", "Statement": [statement]}}
+    (item,) = list_removals("AWS::ECR::Repository", live, observed={}).values()
+    assert item.cannot == "an AWS service wrote this policy"
+
+
+def test_a_count_that_scaling_set_is_never_removed() -> None:
+    target = ResourceState(
+        logical_id="Target",
+        resource_type="AWS::ApplicationAutoScaling::ScalableTarget",
+        physical_id="service/jobs/ledger|ecs:service:DesiredCount|ecs",
+        properties={
+            "ServiceNamespace": "ecs",
+            "ScalableDimension": "ecs:service:DesiredCount",
+            "ResourceId": "service/jobs/ledger",
+            "MinCapacity": 2,
+            "MaxCapacity": 8,
+        },
+    )
+    service = {"ServiceName": "ledger", "Cluster": "jobs"}
+    live = {**service, "DesiredCount": 5}
+    assert (
+        list_removals("AWS::ECS::Service", live, observed=service, template=service, siblings=(target,)) == {}
+    )
+
+
+@pytest.mark.parametrize(("targets", "default"), [("instance", 30), ("lambda", 35)])
+def test_removal_uses_the_resource_specific_default(targets: str, default: int) -> None:
+    group = {"TargetType": targets}
+    live = group | {"HealthCheckIntervalSeconds": 77}
+    planned = list_removals("AWS::ElasticLoadBalancingV2::TargetGroup", live, template=group)
+    assert planned["HealthCheckIntervalSeconds"].how == f"set to the documented default, {default}"

@@ -1,0 +1,119 @@
+"""Conditional revert warnings appear only for the changes that they describe."""
+
+from __future__ import annotations
+
+from itertools import product
+from typing import Any, Final
+
+import pytest
+
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.resources.spec.warnings import RevertWarning, always
+
+CONDITIONAL: Final = {
+    f"{spec.name} {path}": prop.warn
+    for spec in list_types()
+    for path, prop in spec.properties.items()
+    if isinstance(prop.warn, RevertWarning) and prop.warn.when is not always
+}
+VALUES: Final[tuple[Any, ...]] = (
+    ABSENT,
+    "",
+    [],
+    {},
+    True,
+    False,
+    0,
+    1,
+    7,
+    "a",
+    "NONE",
+    {"Enabled": True},
+    {"Enabled": False},
+)
+OFF: Final = {"Key": "deletion_protection.enabled", "Value": "false"}
+ON: Final = {**OFF, "Value": "true"}
+
+
+def make_idle_timeout(seconds: int) -> dict[str, str]:
+    return {"Key": "idle_timeout.timeout_seconds", "Value": str(seconds)}
+
+
+def warns(prop: str, recorded: Any, live: Any) -> bool:
+    name, _, path = prop.partition(" ")
+    spec = get_declaration(name)
+    assert spec is not None
+    warning = spec.properties[path].warn
+    assert isinstance(warning, RevertWarning)
+    return warning.is_triggered_by(recorded, live)
+
+
+def evaluate_pairs(warning: RevertWarning) -> dict[tuple[int, int], bool]:
+    """Evaluate a warning for each pair of sample values that it accepts."""
+    results = {}
+    for (n, desired), (m, live) in product(enumerate(VALUES), repeat=2):
+        try:
+            results[n, m] = warning.is_triggered_by(desired, live)
+        except (AttributeError, KeyError, TypeError, ValueError):
+            continue  # The sample has the wrong shape for this property.
+    return results
+
+
+@pytest.mark.parametrize("prop", sorted(CONDITIONAL))
+def test_conditional_warning_does_not_apply_to_every_change(prop: str) -> None:
+    results = evaluate_pairs(CONDITIONAL[prop])
+    assert not any(raised for (desired, live), raised in results.items() if desired == live)
+    assert not all(raised for (desired, live), raised in results.items() if desired != live)
+
+
+@pytest.mark.parametrize(
+    ("prop", "recorded", "live"),
+    [
+        (
+            "AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes",
+            [OFF, make_idle_timeout(60)],
+            [OFF, make_idle_timeout(9)],
+        ),
+        ("AWS::ElasticLoadBalancingV2::LoadBalancer Subnets", ["a", "b"], ["a"]),
+        ("AWS::ElasticLoadBalancingV2::TargetGroup Targets", [{"Id": "a"}, {"Id": "b"}], [{"Id": "a"}]),
+        ("AWS::AutoScaling::AutoScalingGroup TargetGroupARNs", ["a", "b"], ["b"]),
+        ("AWS::Route53::HostedZone VPCs", [{"VPCId": "a"}, {"VPCId": "b"}], [{"VPCId": "a"}]),
+        ("AWS::RDS::DBInstance EnableCloudwatchLogsExports", ["audit", "error"], ["audit"]),
+        ("AWS::DynamoDB::Table DeletionProtectionEnabled", False, ABSENT),
+        ("AWS::DynamoDB::Table TimeToLiveSpecification", {"Enabled": False}, {"Enabled": True}),
+        ("AWS::Cognito::UserPool MfaConfiguration", "OPTIONAL", "OFF"),
+        ("AWS::Events::Rule State", "ENABLED", "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"),
+        ("AWS::RDS::DBCluster BacktrackWindow", 3600, ABSENT),
+        ("AWS::IAM::Role PermissionsBoundary", "", ABSENT),
+        ("AWS::CodeBuild::Project Triggers", {"Webhook": False}, ABSENT),
+        ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 900}, {"IdleTimeout": 600}),
+    ],
+)
+def test_harmless_change_has_no_warning(prop: str, recorded: Any, live: Any) -> None:
+    assert not warns(prop, recorded, live)
+
+
+@pytest.mark.parametrize(
+    ("prop", "recorded", "live"),
+    [
+        (
+            "AWS::ElasticLoadBalancingV2::LoadBalancer LoadBalancerAttributes",
+            [OFF, make_idle_timeout(60)],
+            [ON, make_idle_timeout(60)],
+        ),
+        ("AWS::ElasticLoadBalancingV2::LoadBalancer Subnets", ["a"], ["a", "b"]),
+        ("AWS::RDS::DBInstance EnableCloudwatchLogsExports", ["audit"], ["audit", "error"]),
+        ("AWS::DynamoDB::Table DeletionProtectionEnabled", False, True),
+        ("AWS::DynamoDB::Table TimeToLiveSpecification", {"Enabled": True}, {"Enabled": False}),
+        ("AWS::Cognito::UserPool MfaConfiguration", "OPTIONAL", "ON"),
+        ("AWS::Lambda::Function ReservedConcurrentExecutions", 5, 0),
+        ("AWS::Lambda::Function ReservedConcurrentExecutions", 0, 5),
+        ("AWS::ECR::Repository LifecyclePolicy", {"LifecyclePolicyText": "a"}, {"LifecyclePolicyText": "b"}),
+        ("AWS::IAM::Role PermissionsBoundary", ABSENT, "arn:aws:iam::aws:policy/PowerUserAccess"),
+        ("AWS::CodeBuild::Project Triggers", {"Webhook": False}, {"Webhook": True}),
+        ("AWS::EMR::Cluster AutoTerminationPolicy", {"IdleTimeout": 600}, ABSENT),
+    ],
+)
+def test_risky_change_has_a_warning(prop: str, recorded: Any, live: Any) -> None:
+    assert warns(prop, recorded, live)

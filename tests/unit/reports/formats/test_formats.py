@@ -1,0 +1,253 @@
+"""Schema conformance and escaping for every output format."""
+
+from __future__ import annotations
+
+import csv
+import io
+import json
+import re
+import xml.etree.ElementTree as ET
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import pytest
+from botocore.loaders import Loader
+from botocore.model import ServiceModel
+from botocore.validate import ParamValidator
+from ocsf_json_schema import get_ocsf_schema
+from ocsf_json_schema.embedded import OcsfJsonSchemaEmbedded
+
+from driftwarden.reports.formats import FORMATS, ReportView
+from driftwarden.reports.formats.csv import COLUMNS
+from driftwarden.reports.formats.ocsf import VERSION
+
+SARIF = json.loads(Path(__file__).with_name("schemas").joinpath("sarif-2.1.0.json").read_text())
+
+
+@pytest.fixture(scope="module")
+def schemas() -> OcsfJsonSchemaEmbedded:
+    return OcsfJsonSchemaEmbedded(get_ocsf_schema(version=VERSION))
+
+
+@pytest.fixture(scope="module")
+def request_shape() -> Any:
+    model = ServiceModel(Loader().load_service_model("securityhub", "service-2"))
+    return model.operation_model("BatchImportFindings").input_shape
+
+
+@pytest.fixture(params=["scan", "hostile", "clean"])
+def any_scan(request: pytest.FixtureRequest) -> ReportView:
+    scan: ReportView = request.getfixturevalue(request.param)
+    return scan
+
+
+def render(name: str, *scans: ReportView) -> str:
+    return FORMATS[name](scans).decode()
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_control_characters_are_escaped(name: str, hostile: ReportView) -> None:
+    text = render(name, hostile).removeprefix("\ufeff")
+    assert not [c for c in text if (c < " " and c not in "\r\n") or c in "\u202e\x7f"]
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_several_stacks_are_in_one_document(name: str, scan: ReportView, hostile: ReportView) -> None:
+    text = render(name, scan, hostile)
+    assert "Orders" in text
+    assert "calc" in text
+
+
+def test_long_lists_show_only_added_and_removed_elements(scan: ReportView) -> None:
+    rules = [{"CidrIp": f"10.0.{number}.0/24", "FromPort": 443} for number in range(20)]
+    row = replace(
+        scan.rows[0], sides={"stateValue": rules, "awsValue": [*rules[1:], {"CidrIp": "0.0.0.0/0"}]}
+    )
+    assert row.difference == '- {"CidrIp":"10.0.0.0/24","FromPort":443} + {"CidrIp":"0.0.0.0/0"}'
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_renders_without_stacks(name: str) -> None:
+    assert isinstance(render(name), str)
+
+
+class TestJsonLines:
+    def test_one_line_per_finding_by_severity(self, scan: ReportView) -> None:
+        lines = [json.loads(line) for line in render("jsonl", scan).splitlines()]
+        assert [(e["kind"], e["logicalId"], e.get("path"), e.get("severity")) for e in lines] == [
+            ("undeclared", "Url", "AuthType", "critical"),
+            ("deleted", "Topic", "", "high"),
+            ("drifted", "Orders", "VisibilityTimeout", "medium"),
+            ("drifted", "Orders", "Tags", "low"),
+            ("notCompared", "Db", None, None),
+        ]
+        assert (lines[2]["stateValue"], lines[2]["awsValue"]) == (30, 120)
+        assert "awsValue" not in lines[3]
+
+    def test_finding_keys_are_unique_and_stable(
+        self, scan: ReportView, make_large_view: Callable[[int], ReportView]
+    ) -> None:
+        keys = [row.key for row in scan.rows]
+        assert len(set(keys)) == len(keys)
+        assert [row.key for row in make_large_view(3).rows] == [row.key for row in make_large_view(3).rows]
+
+
+class TestCsv:
+    def test_one_row_per_finding(self, scan: ReportView) -> None:
+        rows = list(csv.DictReader(io.StringIO(render("csv", scan).removeprefix("\ufeff"), newline="")))
+        assert tuple(rows[0]) == COLUMNS
+        assert [row["logicalId"] for row in rows] == ["Url", "Topic", "Orders", "Orders"]
+        assert rows[2]["stateValue"] == "30"
+
+    def test_no_cell_is_a_formula(self, hostile: ReportView) -> None:
+        text = render("csv", hostile).removeprefix("\ufeff")
+        rows = list(csv.reader(io.StringIO(text, newline="")))
+        assert all(len(row) == len(COLUMNS) for row in rows)
+        assert not [cell for row in rows for cell in row if cell[:1] in set("=+-@\t\r\n")]
+        assert any(cell.startswith("'=cmd") for row in rows for cell in row)
+
+
+class TestMarkdown:
+    def test_one_row_per_finding_by_severity(self, scan: ReportView) -> None:
+        title, _, *table = render("markdown", scan).partition("\n\nWarnings")[0].splitlines()
+        assert title == "### Driftwarden: 4 findings in 1 stack"
+        cells = [line.split(" | ") for line in table[2:]]
+        assert [row[2] for row in cells] == ["`Url`", "`Topic`", "`Orders`", "`Orders`"]
+        assert cells[1][3] == "was deleted in AWS but is still in state"
+        assert cells[2][3] == "`VisibilityTimeout` differs from the recorded state: `30 -> 120`"
+
+    def test_uncompared_resources_are_listed(self, scan: ReportView, clean: ReportView) -> None:
+        assert "- `Shop` (eu-west-1): `Db` (`AWS::RDS::DBInstance`), readFailed" in render("markdown", scan)
+        assert render("markdown", clean) == "### Driftwarden: no drift in 1 stack\n"
+        unread = replace(clean, stack={**clean.stack, "notCompared": scan.stack["notCompared"]})
+        assert "no drift in the compared resources of 1 stack" in render("markdown", unread)
+
+    def test_hostile_text_stays_in_its_cell_and_is_code(self, hostile: ReportView) -> None:
+        for line in render("markdown", hostile).splitlines():
+            outside = re.sub(r"(`+)(?!`).*?(?<!`)\1(?!`)", "", line)
+            assert not set(outside) & set("<>@[=")
+            if line.startswith("| "):
+                assert len(re.findall(r"(?<!\\)\|", line)) == 6
+
+    def test_backticks_do_not_close_code_span(self, scan: ReportView) -> None:
+        row = replace(scan.rows[0], logical_id="`a``b`")
+        scan.rows[:] = [row]
+        assert "| ``` `a``b` ``` |" in render("markdown", scan)
+
+    def test_fits_github_comment_limit(self, make_large_view: Callable[[int], ReportView]) -> None:
+        text = render("markdown", make_large_view(2000))
+        assert len(text) < 65_536
+        assert "more are omitted" in text
+
+
+class TestJunit:
+    def test_each_resource_is_a_case_with_its_outcome(self, scan: ReportView) -> None:
+        (suite,) = ET.fromstring(render("junit", scan))  # noqa: S314 - our own
+        outcomes = {case.get("name"): [child.tag for child in case] for case in suite}
+        assert outcomes == {
+            "Custom": ["skipped"],
+            "Db": ["error"],
+            "Odd": ["skipped"],
+            "Orders": ["failure"],
+            "Quiet": [],
+            "Topic": ["failure"],
+            "Tuned": ["skipped"],
+            "Url": ["failure"],
+        }
+        counted = {name: suite.get(name) for name in ("tests", "failures", "errors", "skipped")}
+        assert counted == {"tests": "8", "failures": "3", "errors": "1", "skipped": "3"}
+
+    def test_failure_includes_difference(self, scan: ReportView) -> None:
+        root = ET.fromstring(render("junit", scan))  # noqa: S314 - our own
+        (failure,) = root.findall(".//testcase[@name='Orders']/failure")
+        assert failure.get("type") == "medium"
+        assert "30 -> 120" in (failure.text or "")
+
+    def test_hostile_text_is_escaped(self, hostile: ReportView) -> None:
+        root = ET.fromstring(render("junit", hostile))  # noqa: S314 - our own
+        tags = {element.tag for element in root.iter()}
+        assert tags == {"testsuites", "testsuite", "testcase", "failure", "error", "skipped"}
+
+
+class TestSarif:
+    def test_matches_schema(self, any_scan: ReportView) -> None:
+        jsonschema.validate(json.loads(render("sarif", any_scan)), SARIF)
+
+    def test_results_include_rule_level_and_location(self, scan: ReportView) -> None:
+        (run,) = json.loads(render("sarif", scan))["runs"]
+        results = run["results"]
+        assert [(r["ruleId"], r["level"]) for r in results] == [
+            ("P-LURL", "error"),
+            ("G3", "error"),
+            ("G5", "warning"),
+            ("C-TEXT", "note"),
+        ]
+        rules = {rule["id"] for rule in run["tool"]["driver"]["rules"]}
+        assert rules == {r["ruleId"] for r in results}
+        uri = results[0]["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
+        assert uri == "cdkd/Shop/eu-west-1/state.json"
+
+    def test_uncompared_resources_become_notifications(self, scan: ReportView) -> None:
+        (run,) = json.loads(render("sarif", scan))["runs"]
+        notes = [n["message"]["text"] for n in run["invocations"][0]["toolExecutionNotifications"]]
+        assert any("Db (AWS::RDS::DBInstance) was not" in note for note in notes)
+
+    def test_excess_results_are_omitted_with_notification(
+        self, make_large_view: Callable[[int], ReportView], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("driftwarden.reports.formats.sarif.MAX_RESULTS", 5)
+        (run,) = json.loads(render("sarif", make_large_view(8)))["runs"]
+        assert len(run["results"]) == 5
+        notes = run["invocations"][0]["toolExecutionNotifications"]
+        assert notes[0]["message"]["text"] == "3 lower-severity findings are omitted"
+
+
+class TestOcsf:
+    @pytest.mark.parametrize(
+        ("name", "kind"), [("ocsf", "detection_finding"), ("ocsf-compliance", "compliance_finding")]
+    )
+    def test_matches_schema(
+        self, schemas: OcsfJsonSchemaEmbedded, scan: ReportView, hostile: ReportView, name: str, kind: str
+    ) -> None:
+        # Skip validating the third-party schema itself, which takes seconds.
+        schema = schemas.get_class_schema(kind, ["cloud"])
+        validator = jsonschema.validators.validator_for(schema)(schema)
+        events = json.loads(render(name, scan, hostile))
+        assert len(events) == 6
+        for event in events:
+            validator.validate(event)
+
+    def test_levels_keys_and_times(self, scan: ReportView) -> None:
+        events = json.loads(render("ocsf", scan))
+        assert [event["severity_id"] for event in events] == [5, 4, 3, 2]
+        assert events[0]["finding_info"]["uid"] == scan.rows[0].key
+        assert events[0]["time"] == 1772352900000
+        assert events[0]["type_uid"] == 200401
+
+
+class TestAsff:
+    def test_request_is_valid_for_security_hub(self, any_scan: ReportView, request_shape: Any) -> None:
+        request = json.loads(render("asff", any_scan))
+        if not any_scan.rows:
+            assert request == {"Findings": []}
+            return
+        report = ParamValidator().validate(request, request_shape)
+        assert not report.has_errors(), report.generate_report()
+        for finding in request["Findings"]:
+            assert len(finding["Title"]) <= 256
+            assert len(finding["Description"]) <= 1024
+            assert len(finding["Id"]) <= 512
+            assert all(len(v) <= 2048 for v in finding["ProductFields"].values())
+            assert len(json.dumps(finding)) < 240_000
+            # These fields belong to Security Hub users.
+            assert not {"Note", "Workflow", "VerificationState", "UserDefinedFields"} & finding.keys()
+
+    def test_uses_stable_id_and_default_product(self, scan: ReportView) -> None:
+        finding = json.loads(render("asff", scan))["Findings"][0]
+        assert finding["Id"] == f"driftwarden/{scan.rows[0].key}"
+        product_arn = "arn:aws:securityhub:eu-west-1:111122223333:product/111122223333/default"
+        assert finding["ProductArn"] == product_arn
+        assert finding["Severity"]["Label"] == "CRITICAL"

@@ -1,0 +1,135 @@
+"""Content, ordering and HTML rendering of the fleet report."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+
+import jsonschema
+import pytest
+
+from driftwarden.core.errors import StateUnreadable
+from driftwarden.core.model import SeverityLevel, StackId, StackRef
+from driftwarden.fleet import page as fleet_pages
+from driftwarden.fleet.page import render_fleet_page
+from driftwarden.fleet.report import (
+    FleetReport,
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+    build_fleet_report,
+    build_row_from_history,
+    build_row_from_report,
+    build_unscanned_row,
+    render_schema,
+)
+from tests.unit.reports.html_assertions import (
+    ParsedPage,
+    assert_accessible,
+    assert_self_contained,
+    assert_strict_csp,
+)
+from tests.unit.reports.timelines import (
+    HOUR,
+    START,
+    Factory,
+    ScanTimeline,
+    make_clean,
+    make_critical,
+    make_drifted,
+    make_unread,
+)
+
+NOW = START + timedelta(days=1)
+HOSTILE_TEXT = "x\x1b[31m</script><img src=x onerror=alert(1)>"
+
+
+def _make_row(stack: str, level: SeverityLevel | None = None, **more: object) -> StackRow:
+    levels = {level: 1} if level else {}
+    return StackRow.model_validate(
+        {"account": "1", "region": "r", "stack": stack, "level": level, "levels": levels, **more}
+    )
+
+
+@pytest.fixture
+def report(timeline: ScanTimeline, document: Factory, failure_report: Factory) -> FleetReport:
+    """Build a report with drifted, clean, failed and unscanned stacks, plus discovery gaps."""
+    timeline.scan(make_drifted(), make_critical())
+    last = document(make_drifted(), make_critical(), make_clean(), finished=timeline.now)
+    failed = failure_report(
+        StateUnreadable(f"{HOSTILE_TEXT} is no state"), ref=StackRef("Broken", "us-east-1")
+    )
+    return build_fleet_report(
+        [
+            build_row_from_report(failed, now=NOW, owner=HOSTILE_TEXT),
+            _make_row("Fine", resources=3, checked=3, scannedAt="2026-03-01T00:00:00Z"),
+            build_row_from_history(timeline.history, last, now=NOW, owner="team-shop"),
+            build_unscanned_row(StackId("2", "eu-west-1", "Lost"), "the role cannot be assumed"),
+        ],
+        now=NOW,
+        unread=[UnreadableSource(place="fleet shops", reason=HOSTILE_TEXT)],
+        unwatched=[UnwatchedItem(kind="account", account="444455556666", name="sandbox")],
+    )
+
+
+def test_stacks_sort_by_severity_with_unscanned_before_clean(
+    report: FleetReport,
+) -> None:
+    assert [row.stack for row in report.stacks] == ["Shop", "Broken", "Lost", "Fine"]
+    assert report.totals.by_level == {"critical": 1, "high": 2, "medium": 0, "low": 0, "good": 1}
+    assert (report.totals.not_scanned, report.totals.unowned) == (2, 2)
+
+
+def test_row_has_severity_age_coverage_and_owner(report: FleetReport) -> None:
+    shop = report.stacks[0]
+    assert (shop.level, shop.levels, shop.owner) == (
+        SeverityLevel.CRITICAL,
+        {"critical": 1, "medium": 1},
+        "team-shop",
+    )
+    assert shop.oldest_finding == "2026-03-01T01:00:00Z"
+    assert (shop.checked, shop.resources, shop.exit_status) == (3, 3, 1)
+
+
+def test_incomplete_scan_is_not_good(document: Factory) -> None:
+    row = build_row_from_report(document(make_clean(), make_unread("Db"), finished=START), now=NOW)
+    assert (row.level, row.exit_status, row.checked, row.resources) == (SeverityLevel.HIGH, 2, 1, 2)
+
+
+def test_oldest_finding_time_survives_changes(timeline: ScanTimeline) -> None:
+    timeline.scan(make_drifted())
+    timeline.scan(make_drifted(aws=90), after=5 * HOUR)
+    assert build_row_from_history(timeline.history, None, now=NOW).oldest_finding == "2026-03-01T01:00:00Z"
+
+
+def test_report_matches_schema(report: FleetReport) -> None:
+    stored = json.loads(report.to_json_bytes())
+    jsonschema.validate(stored, json.loads(render_schema()))
+    assert FleetReport.model_validate_json(report.to_json_bytes()) == report
+
+
+class TestHtmlPage:
+    def test_is_self_contained_and_accessible(self, report: FleetReport) -> None:
+        page = ParsedPage(render_fleet_page(report).decode())
+        assert_strict_csp(page)
+        assert_self_contained(page)
+        assert_accessible(page)
+
+    def test_hostile_text_is_escaped(self, report: FleetReport) -> None:
+        text = render_fleet_page(report).decode()
+        assert text.count("&lt;img src=x") == 3
+        assert "<img" not in text
+        assert "\x1b" not in text
+
+    def test_lists_coverage_gaps(self, report: FleetReport) -> None:
+        text = render_fleet_page(report).decode()
+        assert "account <b>sandbox</b>" in text
+        assert "the role cannot be assumed" in text
+        assert "<b>2</b> without owner" in text
+
+    def test_counts_omitted_stacks(self, report: FleetReport, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(fleet_pages, "MAX_ROWS", 2)
+        assert (
+            "2 more stacks are in the JSON document, 1 of them with findings"
+            in render_fleet_page(report).decode()
+        )

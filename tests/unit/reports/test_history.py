@@ -1,0 +1,218 @@
+"""Finding lifecycle and alert policy across scans."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import Finding, IgnoredChange, NotComparedCause, Outcome, SeverityLevel
+from driftwarden.reports.history.lifecycle import MAX_TRACKED_FINDINGS, FindingHistory, FindingState
+from tests.unit.reports.timelines import (
+    HOUR,
+    Factory,
+    ScanTimeline,
+    get_logical_ids,
+    make_clean,
+    make_critical,
+    make_drifted,
+    make_unread,
+)
+
+
+class TestAlertPolicy:
+    def test_new_finding_alerts_once(self, timeline: ScanTimeline) -> None:
+        assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
+        for _ in range(5):
+            assert not timeline.scan(make_drifted()).is_alert_due
+        (tracked,) = timeline.history.lives
+        assert (tracked.state, tracked.count, tracked.first_seen) == (
+            FindingState.PERSISTING,
+            6,
+            "2026-03-01T01:00:00Z",
+        )
+
+    def test_changed_value_alerts_again(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        changes = timeline.scan(make_drifted(aws=90))
+        assert (get_logical_ids(changes.changed), changes.change) == (["Queue"], "changed")
+
+    def test_only_additional_finding_is_new(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        changes = timeline.scan(make_drifted(), make_critical())
+        assert (get_logical_ids(changes.new), changes.change) == (["Url"], "new")
+
+    def test_increased_severity_alerts(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        (tracked,) = timeline.history.lives
+        lower = tracked.model_copy(update={"level": SeverityLevel.LOW})
+        timeline.history = timeline.history.model_copy(update={"lives": [lower]})
+        assert get_logical_ids(timeline.scan(make_drifted()).raised) == ["Queue"]
+
+    def test_failed_alert_is_retried(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), alert_fails=True)
+        assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
+
+    def test_lost_history_makes_findings_new(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        timeline.history = FindingHistory(stack="Shop", region="us-east-1")
+        assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
+
+    def test_changed_mask_hash_is_not_a_change(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(aws="*** (#1f3a)"))
+        assert not timeline.scan(make_drifted(aws="*** (#9c0e)")).is_alert_due
+
+
+class TestReminders:
+    @pytest.mark.parametrize(
+        ("finding", "before_due", "until_due"),
+        [
+            (make_critical(), timedelta(hours=3), timedelta(hours=1)),
+            (make_drifted(path="PubliclyAccessible", aws=True), timedelta(days=6), timedelta(days=1)),
+        ],
+        ids=["critical: four hours", "medium: a week"],
+    )
+    def test_interval_depends_on_severity(
+        self, timeline: ScanTimeline, finding: Finding, before_due: timedelta, until_due: timedelta
+    ) -> None:
+        timeline.scan(finding)
+        assert not timeline.scan(finding, after=before_due).is_alert_due
+        changes = timeline.scan(finding, after=until_due)
+        assert (len(changes.reminders), changes.change) == (1, "persisting")
+        assert not timeline.scan(finding).is_alert_due
+
+    def test_critical_reminder_is_independent_of_other_findings(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_critical())
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=4 * HOUR).reminders) == [
+            "Url"
+        ]
+
+
+class TestResolution:
+    def test_alerts_once(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        changes = timeline.scan(make_clean())
+        assert (get_logical_ids(changes.over), changes.change) == (["Queue"], "resolved")
+        assert timeline.states == {"Queue.VisibilityTimeout": "resolved"}
+        assert not timeline.scan(make_clean()).is_alert_due
+
+    def test_failed_alert_is_retried(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        timeline.scan(make_clean(), alert_fails=True)
+        assert get_logical_ids(timeline.scan(make_clean()).over) == ["Queue"]
+
+    def test_no_alert_if_finding_was_never_alerted(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), alert_fails=True)
+        assert not timeline.scan(make_clean()).is_alert_due
+
+    @pytest.mark.parametrize("cause", NotComparedCause)
+    def test_uncompared_resource_is_unknown(self, timeline: ScanTimeline, cause: NotComparedCause) -> None:
+        timeline.scan(make_drifted())
+        changes = timeline.scan(make_unread(cause=cause))
+        assert not changes.over
+        assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+        assert not timeline.scan(make_drifted()).unnotified
+        assert timeline.states["Queue.VisibilityTimeout"] == "persisting"
+
+    @pytest.mark.parametrize("outcome", [Outcome.NOT_SUPPORTED, Outcome.SKIPPED])
+    def test_unsupported_or_skipped_resource_is_unknown(
+        self, timeline: ScanTimeline, outcome: Outcome
+    ) -> None:
+        timeline.scan(make_drifted())
+        timeline.scan(Finding(logical_id="Queue", resource_type="AWS::SQS::Queue", outcome=outcome))
+        assert timeline.states == {"Queue.VisibilityTimeout": "unknown"}
+
+    def test_partly_compared_resource_is_unknown(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_drifted("Other"))
+        timeline.scan(
+            make_drifted("Other"), make_drifted(path="DelaySeconds", cause=NotComparedCause.REFUSED)
+        )
+        assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+
+    def test_masked_path_is_unknown(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        timeline.scan(make_clean(masked=(("VisibilityTimeout",),)))
+        assert timeline.states == {"Queue.VisibilityTimeout": "unknown"}
+
+    def test_failed_scan_makes_findings_unknown(
+        self, timeline: ScanTimeline, failure_report: Factory
+    ) -> None:
+        timeline.scan(make_drifted())
+        changes = timeline.apply(failure_report(KeyError("x"), finished=timeline.now + HOUR))
+        assert get_logical_ids(changes.new) == ["(the scan)"]
+        assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+        changes = timeline.scan(make_drifted(), after=2 * HOUR)
+        assert get_logical_ids(changes.over) == ["(the scan)"]
+
+    def test_resource_removed_from_state_is_closed(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        assert get_logical_ids(timeline.scan(make_clean("Other")).over) == ["Queue"]
+
+    def test_changed_state_means_accepted(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        timeline.scan(make_clean(), etag="e2")
+        assert timeline.states == {"Queue.VisibilityTimeout": "accepted"}
+
+    def test_ignore_rule_closes_without_alert(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        hidden = IgnoredChange(change=make_drifted().changes[0], reason="tuned by hand")
+        assert not timeline.scan(make_clean(ignored=(hidden,))).is_alert_due
+        assert timeline.states == {"Queue.VisibilityTimeout": "ignored"}
+        assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
+
+
+def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> None:
+    assert get_logical_ids(timeline.scan(make_unread()).new) == ["(what was compared)"]
+    assert not timeline.scan(make_unread()).is_alert_due
+    assert get_logical_ids(timeline.scan(make_clean()).over) == ["(what was compared)"]
+
+
+def test_flapping_suppresses_alerts_until_stable(timeline: ScanTimeline) -> None:
+    timeline.scan(make_drifted())
+    results = [timeline.scan(make_clean() if n % 2 == 0 else make_drifted()) for n in range(8)]
+    assert [bool(changes.flapping) for changes in results] == [n == 2 for n in range(8)]
+    assert [changes.is_alert_due for changes in results[3:]] == [False] * 5
+    assert not timeline.scan(make_drifted(), after=timedelta(hours=20)).is_alert_due
+    timeline.scan(make_drifted(), after=timedelta(hours=12))
+    assert get_logical_ids(timeline.scan(make_drifted(aws=90)).changed) == ["Queue"]
+
+
+class TestDuringDeployment:
+    def test_defers_noncritical_findings(self, timeline: ScanTimeline) -> None:
+        during: Any = {"during_deployment": "the stack is locked"}
+        changes = timeline.scan(make_drifted(), make_critical(), **during)
+        assert (get_logical_ids(changes.new), get_logical_ids(changes.held)) == (["Url"], ["Queue"])
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).new) == ["Queue"]
+
+    def test_transient_drift_sends_no_alert(self, timeline: ScanTimeline) -> None:
+        assert not timeline.scan(make_drifted(), during_deployment="the stack is locked").is_alert_due
+        assert not timeline.scan(make_clean()).is_alert_due
+
+    def test_deferral_ends_after_two_hours(self, timeline: ScanTimeline) -> None:
+        locked: Any = {"during_deployment": "the stack is locked"}
+        assert not any(timeline.scan(make_drifted(), **locked).is_alert_due for _ in range(3))
+        assert timeline.scan(make_drifted(), **locked).is_alert_due
+
+
+def test_history_is_capped_and_keeps_open_findings(timeline: ScanTimeline) -> None:
+    many = [make_drifted(f"Q{n}") for n in range(MAX_TRACKED_FINDINGS + 10)]
+    timeline.scan(*many)
+    assert len(timeline.history.lives) == MAX_TRACKED_FINDINGS
+    timeline.scan(make_drifted("Later"))
+    assert timeline.history.lives[0].logical_id == "Later"
+    assert len(timeline.history.lives) == MAX_TRACKED_FINDINGS
+
+
+def test_daily_severity_covers_thirty_days(timeline: ScanTimeline) -> None:
+    timeline.scan(make_critical())
+    timeline.scan(make_clean("Url"))
+    for _ in range(40):
+        timeline.scan(make_clean("Url"), after=timedelta(days=1))
+    assert len(timeline.history.days) == 30
+    assert set(timeline.history.days.values()) == {"good"}
+
+
+def test_values_are_not_stored(timeline: ScanTimeline) -> None:
+    timeline.scan(make_drifted(aws="the-live-value"))
+    assert b"the-live-value" not in timeline.history.to_json_bytes()

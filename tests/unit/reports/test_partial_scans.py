@@ -1,0 +1,236 @@
+"""The effect of partial scans on finding history and alerts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from datetime import timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import Finding, Outcome
+from driftwarden.fleet.report import build_row_from_history
+from driftwarden.notifications.publisher import PublishResult, ReportPublisher
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history import store as history_store
+from driftwarden.secrets.redact import Redactor
+from tests.unit.reports.timelines import (
+    HOUR,
+    START,
+    Factory,
+    ScanTimeline,
+    get_logical_ids,
+    make_clean,
+    make_critical,
+    make_drifted,
+    make_unread,
+)
+
+QUEUE = ("Queue",)
+
+
+class TestFindingsOutOfScope:
+    def test_are_unchanged(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_critical(), make_drifted("Other"))
+        before = {tracked.key: tracked for tracked in timeline.history.lives if tracked.logical_id != "Queue"}
+        timeline.scan(make_clean(), scope=QUEUE)
+        after = {tracked.key: tracked for tracked in timeline.history.lives if tracked.logical_id != "Queue"}
+        assert after == before
+
+    def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_critical())
+        assert not timeline.scan(make_drifted(), scope=QUEUE, after=5 * HOUR).is_alert_due
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).reminders) == ["Url"]
+
+    def test_are_not_marked_notified(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted("Other"), alert_fails=True)
+        assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
+        assert get_logical_ids(timeline.scan(make_drifted(), make_drifted("Other")).new) == ["Other"]
+
+    def test_keep_their_reminder_time(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_critical())
+        timeline.scan(make_drifted(), scope=QUEUE, after=3 * HOUR)
+        assert get_logical_ids(timeline.scan(make_drifted(), make_critical(), after=HOUR).reminders) == [
+            "Url"
+        ]
+
+    def test_keep_their_deferral_deadline(self, timeline: ScanTimeline) -> None:
+        locked: Any = {"during_deployment": "the stack is locked"}
+        timeline.scan(make_drifted("Other"), **locked)
+        timeline.scan(make_clean(), scope=QUEUE)
+        assert not timeline.scan(make_drifted("Other"), **locked).is_alert_due
+        assert get_logical_ids(timeline.scan(make_drifted("Other"), **locked).new) == ["Other"]
+
+    def test_use_state_etag_of_last_full_scan(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), make_drifted("Other"))
+        timeline.scan(make_clean(), scope=QUEUE, etag="e2")
+        assert timeline.states["Queue.VisibilityTimeout"] == "accepted"
+        timeline.scan(make_clean(), make_clean("Other"), etag="e2")
+        assert timeline.states["Other.VisibilityTimeout"] == "accepted"
+
+
+class TestFindingsInScope:
+    def test_alert_on_open_change_and_close(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_clean(), make_drifted("Other"))
+        assert get_logical_ids(timeline.scan(make_drifted(), scope=QUEUE).new) == ["Queue"]
+        assert get_logical_ids(timeline.scan(make_drifted(aws=90), scope=QUEUE).changed) == ["Queue"]
+        assert get_logical_ids(timeline.scan(make_clean(), scope=QUEUE).over) == ["Queue"]
+
+    def test_are_not_repeated_by_next_full_scan(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted(), scope=QUEUE)
+        assert not timeline.scan(make_drifted()).is_alert_due
+
+    def test_become_unknown_after_failed_read(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_drifted())
+        assert get_logical_ids(timeline.scan(make_unread(), scope=QUEUE).new) == ["(what was compared)"]
+        assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+        assert not timeline.scan(make_unread(), scope=QUEUE).is_alert_due
+        assert not timeline.scan(make_unread()).is_alert_due
+
+    def test_coverage_gap_stays_open_until_full_scan(self, timeline: ScanTimeline) -> None:
+        timeline.scan(make_clean(), make_unread("Other"))
+        assert not timeline.scan(make_clean(), scope=QUEUE).is_alert_due
+        assert not timeline.scan(make_unread(), scope=QUEUE).is_alert_due
+        assert get_logical_ids(timeline.scan(make_clean(), make_clean("Other")).over) == [
+            "(what was compared)"
+        ]
+
+    def test_scan_failure_stays_open_until_full_scan(
+        self, timeline: ScanTimeline, failure_report: Factory
+    ) -> None:
+        timeline.scan(make_drifted(), make_drifted("Other"))
+        crash = failure_report(KeyError("x"), finished=timeline.now + HOUR)
+        changes = timeline.apply(crash.model_copy(update={"looked_at": ["Queue"]}))
+        assert get_logical_ids(changes.new) == ["(the scan)"]
+        assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
+        assert timeline.states["Other.VisibilityTimeout"] == "new"
+        assert not timeline.scan(make_drifted(), scope=QUEUE, after=2 * HOUR).over
+        assert get_logical_ids(timeline.scan(make_drifted(), make_drifted("Other")).over) == ["(the scan)"]
+
+
+def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
+    timeline.scan(make_clean())
+    full_scan_time = timeline.history.scanned_at
+    timeline.scan(make_clean(), scope=QUEUE)
+    assert (timeline.history.scanned_at, timeline.history.updated_at > full_scan_time) == (
+        full_scan_time,
+        True,
+    )
+    assert (
+        build_row_from_history(timeline.history, None, now=START + timedelta(days=1)).scanned_at
+        == full_scan_time
+    )
+
+
+@pytest.fixture
+def deliver(world: SimpleNamespace, redactor: Redactor) -> Callable[[ScanReport], PublishResult]:
+    return ReportPublisher(world.clients, world.bucket, world.topic, redactor).publish
+
+
+@pytest.fixture
+def partial_report(document: Factory) -> Callable[..., ScanReport]:
+    def make(*findings: Finding, **more: Any) -> ScanReport:
+        scanned_ids = [finding.logical_id for finding in findings]
+        scan_report: ScanReport = document(*findings, **more)
+        return scan_report.model_copy(update={"looked_at": scanned_ids})
+
+    return make
+
+
+def _receive_envelopes(world: SimpleNamespace) -> list[dict[str, Any]]:
+    response = world.sqs.receive_message(QueueUrl=world.queue, MaxNumberOfMessages=10)
+    return [json.loads(message["Body"]) for message in response.get("Messages", [])]
+
+
+def test_partial_scan_does_not_replace_latest_report(
+    world: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    finding: Factory,
+    drifted: Finding,
+    deliver: Factory,
+) -> None:
+    deliver(document(finding(Outcome.CLEAN), finding(Outcome.CLEAN, "Other")))
+    latest = world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")[
+        "Body"
+    ].read()
+    delivery = deliver(partial_report(drifted))
+    assert (
+        world.s3.get_object(Bucket="reports", Key="latest/111122223333/us-east-1/Shop.json")["Body"].read()
+        == latest
+    )
+    report = json.loads(world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read())
+    assert report["lookedAt"] == ["Bucket"]
+    assert [tracked["logicalId"] for tracked in report["lives"]] == ["Bucket"]
+
+
+def test_alert_lists_scope_and_other_open_findings(
+    world: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    finding: Factory,
+    drifted: Finding,
+    deliver: Factory,
+) -> None:
+    other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
+    deliver(document(finding(Outcome.CLEAN), other))
+    deliver(partial_report(drifted))
+    _, envelope = _receive_envelopes(world)
+    alert = json.loads(envelope["Message"])
+    assert (alert["kind"], alert["change"], alert["lookedAt"], alert["openElsewhere"]) == (
+        "drift",
+        "new",
+        ["Bucket"],
+        1,
+    )
+
+
+def test_stack_stays_drifted_while_other_findings_are_open(
+    world: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    finding: Factory,
+    drifted: Finding,
+    deliver: Factory,
+) -> None:
+    other = finding(Outcome.DRIFTED, "Other", changes=drifted.changes)
+    deliver(document(drifted, other))
+    deliver(partial_report(finding(Outcome.CLEAN)))
+    _, envelope = _receive_envelopes(world)
+    alert = json.loads(envelope["Message"])
+    assert (alert["kind"], alert["change"], alert["exitStatus"]) == ("drift", "resolved", 1)
+    assert envelope["MessageAttributes"]["kind"]["Value"] == "drift"
+    assert [closed["logicalId"] for closed in alert["over"]] == ["Bucket"]
+
+
+def test_closing_last_finding_resolves_stack(
+    world: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    finding: Factory,
+    drifted: Finding,
+    deliver: Factory,
+) -> None:
+    deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
+    deliver(partial_report(finding(Outcome.CLEAN)))
+    _, envelope = _receive_envelopes(world)
+    alert = json.loads(envelope["Message"])
+    assert (alert["kind"], alert["exitStatus"]) == ("resolved", 0)
+    assert "The rest of the stack was not scanned" in alert["meaning"]
+
+
+def test_unchanged_partial_scan_sends_no_alert(
+    world: SimpleNamespace,
+    document: Factory,
+    partial_report: Factory,
+    finding: Factory,
+    drifted: Finding,
+    deliver: Factory,
+) -> None:
+    deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
+    delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
+    assert (delivery.alerted, delivery.repeat, delivery.failed) == (None, False, False)
+    (tracked,) = history_store.load_history(world.bucket, document().stack_id).history.lives
+    assert (tracked.state.value, tracked.count) == ("new", 1)

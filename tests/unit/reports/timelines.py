@@ -1,0 +1,89 @@
+"""Helpers for testing finding history over a sequence of scans."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from driftwarden.compare.severity.classify import classify_change
+from driftwarden.core.model import Change, Finding, NotComparedCause, Outcome, StateOrigin
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.history.alert_policy import (
+    AlertableChanges,
+    find_alertable_changes,
+    mark_not_notified,
+    mark_notified,
+)
+from driftwarden.reports.history.lifecycle import FindingHistory, apply_scan
+
+Factory = Callable[..., Any]
+START = datetime(2026, 3, 1, tzinfo=UTC)
+HOUR = timedelta(hours=1)
+
+
+@dataclass
+class ScanTimeline:
+    """Applies successive scans to one stack's finding history."""
+
+    document: Factory
+    history: FindingHistory
+    now: datetime = START
+
+    def scan(
+        self,
+        *findings: Finding,
+        after: timedelta = HOUR,
+        alert_fails: bool = False,
+        scope: tuple[str, ...] = (),
+        **more: Any,
+    ) -> AlertableChanges:
+        """Apply a scan, limited to `scope` if given, and return its alertable changes."""
+        self.now += after
+        etag = more.pop("etag", "e1")
+        origin = StateOrigin(bucket="state", key="k", etag=etag)
+        document: ScanReport = self.document(*findings, finished=self.now, origin=origin, **more)
+        if scope:
+            document = document.model_copy(update={"looked_at": list(scope)})
+        return self.apply(document, alert_fails=alert_fails)
+
+    def apply(self, document: ScanReport, *, alert_fails: bool = False) -> AlertableChanges:
+        before, after = self.history, apply_scan(self.history, document)
+        changes = find_alertable_changes(
+            before, after, deploying=bool(document.during_deployment), is_partial=document.is_partial
+        )
+        mark_outcome = mark_not_notified if alert_fails or not changes.is_alert_due else mark_notified
+        self.history = FindingHistory.model_validate_json(mark_outcome(after, changes).to_json_bytes())
+        return changes
+
+    @property
+    def states(self) -> dict[str, str]:
+        return {f"{finding.logical_id}.{finding.path}": finding.state.value for finding in self.history.lives}
+
+
+def make_drifted(name: str = "Queue", aws: Any = 60, path: str = "VisibilityTimeout", **more: Any) -> Finding:
+    kind = more.pop("kind", "AWS::SQS::Queue")
+    change = Change(path=(path,), state=30, aws=aws)
+    classified = Change(path=(path,), state=30, aws=aws, severity=classify_change(change, kind))
+    return Finding(
+        logical_id=name, resource_type=kind, outcome=Outcome.DRIFTED, changes=(classified,), **more
+    )
+
+
+def make_critical(aws: Any = "NONE") -> Finding:
+    return make_drifted("Url", aws, "AuthType", kind="AWS::Lambda::Url")
+
+
+def make_clean(name: str = "Queue", **more: Any) -> Finding:
+    return Finding(logical_id=name, resource_type="AWS::SQS::Queue", outcome=Outcome.CLEAN, **more)
+
+
+def make_unread(name: str = "Queue", cause: NotComparedCause = NotComparedCause.READ_FAILED) -> Finding:
+    return Finding(
+        logical_id=name, resource_type="AWS::SQS::Queue", outcome=Outcome.NOT_COMPARED, cause=cause
+    )
+
+
+def get_logical_ids(findings: Any) -> list[str]:
+    return [finding.logical_id for finding in findings]

@@ -1,0 +1,273 @@
+"""Attribution of changes to CloudTrail events."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+from botocore.exceptions import ClientError, EndpointConnectionError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import (
+    Change,
+    Finding,
+    Outcome,
+    ResourceState,
+    StackRef,
+    StackReport,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.scan.attribution.attributor import MAX_RESOURCES, Attributor
+from driftwarden.scan.attribution.events import find_attribution, get_event_region, get_event_source
+from driftwarden.scan.attribution.lookup import MAX_CALLS, look_up_attribution
+
+URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
+QUEUE = "AWS::SQS::Queue"
+TIMEOUT = (Change(path=("VisibilityTimeout",), state=30, aws=120),)
+NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
+SSO = {
+    "type": "AssumedRole",
+    "arn": "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_0a1b2c/ann@shop.example",
+    "sessionContext": {"sessionIssuer": {"type": "Role", "userName": "AWSReservedSSO_Admin_0a1b2c"}},
+}
+
+
+def make_event(**more: Any) -> dict[str, Any]:
+    return {
+        "eventID": "e-1",
+        "eventTime": "2026-03-01T11:00:00Z",
+        "eventName": "SetQueueAttributes",
+        "eventSource": "sqs.amazonaws.com",
+        "awsRegion": "us-east-1",
+        "userIdentity": SSO,
+        "userAgent": "aws-cli/2.15 Python/3.11",
+        "requestParameters": {"queueUrl": URL, "attributes": {"VisibilityTimeout": "120"}},
+        "readOnly": False,
+        **more,
+    }
+
+
+def attribute(*records: dict[str, Any], changes: tuple[Change, ...] = TIMEOUT) -> Any:
+    return find_attribution([*records], changes, URL, QUEUE)
+
+
+class TestCertainty:
+    @pytest.mark.parametrize(
+        ("attributes", "certainty"),
+        [
+            ({"VisibilityTimeout": "120"}, "exact"),
+            ({"VisibilityTimeout": "90"}, "operation"),
+            ({"DelaySeconds": "5"}, "resource only"),
+        ],
+    )
+    def test_depends_on_request_parameters(self, attributes: dict[str, str], certainty: str) -> None:
+        parameters = {"queueUrl": URL, "attributes": attributes}
+        assert attribute(make_event(requestParameters=parameters)).certainty == certainty
+
+    def test_prefers_most_certain_then_newest_event(self) -> None:
+        late = make_event(
+            eventID="late",
+            eventTime="2026-03-01T11:30:00Z",
+            eventName="TagQueue",
+            requestParameters={"queueUrl": URL, "tags": {}},
+        )
+        again = make_event(eventID="again", eventTime="2026-03-01T11:10:00Z")
+        assert attribute(make_event(), again, late).event.event_id == "again"
+
+    def test_delete_event_explains_deletion(self) -> None:
+        deletion = make_event(eventName="DeleteQueue", requestParameters={"queueUrl": URL})
+        assert attribute(deletion, changes=()).certainty == "operation"
+
+    @pytest.mark.parametrize(
+        "more",
+        [
+            {"readOnly": True},
+            {"readOnly": "true"},
+            {"errorCode": "AccessDenied"},
+            {"eventSource": "sns.amazonaws.com"},
+            {"requestParameters": {"queueUrl": f"{URL}-2"}},
+            {"requestParameters": {"queueUrl": "https://elsewhere/orders-old"}},
+            {"requestParameters": None},
+        ],
+        ids=str,
+    )
+    def test_unrelated_events_are_ignored(self, more: dict[str, Any]) -> None:
+        assert attribute(make_event(**more)) is None
+
+
+@pytest.mark.parametrize(
+    ("identity", "person"),
+    [
+        (SSO, "ann@shop.example"),
+        ({"type": "IAMUser", "userName": "ann", "arn": "arn:aws:iam::1:user/ann"}, "ann"),
+        ({"type": "Root", "arn": "arn:aws:iam::1:root"}, "the account's root user"),
+        (
+            {"type": "AWSService", "invokedBy": "autoscaling.amazonaws.com"},
+            "AWS service autoscaling.amazonaws.com",
+        ),
+        ({"type": "AWSAccount", "accountId": "999988887777"}, "account 999988887777"),
+        ({**SSO, "sessionContext": {"sourceIdentity": "ann"}}, "ann"),
+        ({"type": "IdentityCenterUser", "onBehalfOf": {"userId": "u-1"}}, "Identity Center user u-1"),
+        (
+            {
+                "type": "WebIdentityUser",
+                "userName": "repo:shop/api",
+                "sessionContext": {"webIdFederationData": {"federatedProvider": "token.actions"}},
+            },
+            "repo:shop/api (token.actions)",
+        ),
+        ({}, "unknown principal"),
+        (None, "unknown principal"),
+    ],
+    ids=str,
+)
+def test_person_is_most_specific_identity(identity: Any, person: str) -> None:
+    assert attribute(make_event(userIdentity=identity)).event.person == person
+
+
+@pytest.mark.parametrize(
+    ("more", "tool"),
+    [
+        ({}, "AWS CLI"),
+        ({"sessionCredentialFromConsole": "true"}, "console"),
+        ({"userAgent": "Boto3/1.40 md/Botocore#1.40"}, "SDK for Python"),
+        ({"userAgent": "APN/1.0 HashiCorp/1.0 Terraform/1.9"}, "Terraform"),
+        ({"userAgent": "cloudformation.amazonaws.com"}, "CloudFormation"),
+        ({"userAgent": ""}, "unknown"),
+    ],
+)
+def test_tool_is_derived_from_user_agent(more: dict[str, str], tool: str) -> None:
+    assert attribute(make_event(**more)).event.tool == tool
+
+
+def test_request_parameters_are_not_retained() -> None:
+    secret = make_event(requestParameters={"queueUrl": URL, "attributes": {"Policy": "hunter2-hunter2"}})
+    assert "hunter2" not in repr(attribute(secret))
+
+
+def test_sources_and_regions_by_type() -> None:
+    assert get_event_source("AWS::CloudWatch::Alarm") == "monitoring.amazonaws.com"
+    assert get_event_source("AWS::S3::Bucket") == "s3.amazonaws.com"
+    assert get_event_region("AWS::IAM::Role", "eu-west-1") == "us-east-1"
+    assert get_event_region(QUEUE, "eu-west-1") == "eu-west-1"
+
+
+class FakeCloudTrail:
+    """A CloudTrail client that returns queued responses and records requests."""
+
+    def __init__(self, *responses: Any) -> None:
+        self.responses = [*responses]
+        self.requests: list[dict[str, Any]] = []
+        self.sleeps: list[float] = []
+
+    def lookup_events(self, **arguments: Any) -> Any:
+        self.requests.append(arguments)
+        response = self.responses.pop(0) if self.responses else []
+        if isinstance(response, Exception):
+            raise response
+        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in response]}
+
+    def run_lookup(self, since: datetime | None = None) -> Any:
+        record = ResourceState(logical_id="Q", resource_type=QUEUE, physical_id=URL, properties={})
+        clients = cast(Clients, SimpleNamespace(retrying_client=lambda *_: self))
+        return look_up_attribution(
+            record, TIMEOUT, clients, region="us-east-1", since=since, now=NOW, sleep=self.sleeps.append
+        )
+
+
+class TestLookup:
+    def test_stops_at_first_match(self) -> None:
+        trail = FakeCloudTrail([make_event()])
+        assert trail.run_lookup().attribution.event.person == "ann@shop.example"
+        assert len(trail.requests) == 1
+
+    def test_tries_names_then_event_source_with_delays(self) -> None:
+        trail = FakeCloudTrail([], [], [make_event()])
+        assert trail.run_lookup().attribution is not None
+        keys = [requested["LookupAttributes"][0]["AttributeKey"] for requested in trail.requests]
+        assert keys == ["ResourceName", "ResourceName", "EventSource"]
+        assert trail.sleeps == [0.5, 0.5]
+
+    def test_no_match_returns_empty_result_within_call_limit(self) -> None:
+        trail = FakeCloudTrail()
+        assert trail.run_lookup() == type(trail.run_lookup())()
+        assert len(trail.requests) <= 2 * MAX_CALLS
+
+    def test_the_window_begins_with_the_last_deploy(self) -> None:
+        trail = FakeCloudTrail()
+        trail.run_lookup(since=NOW - timedelta(hours=2))
+        assert trail.requests[0]["StartTime"] == NOW - timedelta(hours=2)
+        trail.run_lookup(since=NOW - timedelta(days=400))
+        assert trail.requests[-1]["StartTime"] == NOW - timedelta(days=90)
+
+    def test_window_includes_last_second(self) -> None:
+        trail = FakeCloudTrail()
+        trail.run_lookup()
+        assert trail.requests[0]["EndTime"] >= NOW + timedelta(seconds=1)
+
+    def test_access_denied_names_permission(self) -> None:
+        denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
+        assert FakeCloudTrail(denied).run_lookup().error.endswith("allow cloudtrail:LookupEvents")
+
+    def test_connection_error_is_returned(self) -> None:
+        error = EndpointConnectionError(endpoint_url="https://cloudtrail")
+        assert FakeCloudTrail(error).run_lookup().error
+
+    @pytest.mark.parametrize("text", ["{", "", "[]", "5"])
+    def test_malformed_records_are_skipped(self, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+        trail = FakeCloudTrail()
+        monkeypatch.setattr(trail, "lookup_events", lambda **_: {"Events": [{"CloudTrailEvent": text}, {}]})
+        assert trail.run_lookup().attribution is None
+
+
+class TestAttributor:
+    def make_attributor(self, trail: FakeCloudTrail, *logical_ids: str) -> Attributor:
+        records = {
+            name: ResourceState(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
+            for name in logical_ids
+        }
+        findings = tuple(
+            Finding(logical_id=name, resource_type=QUEUE, outcome=Outcome.DRIFTED, changes=TIMEOUT)
+            for name in (*logical_ids, "Unreadable")
+        )
+        ref = StackRef("Shop", "us-east-1")
+        origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
+        return Attributor(
+            state=StackState(ref=ref, version=8, records=records, origin=origin),
+            scan_resources=lambda _: StackReport(ref=ref, findings=findings),
+            clients=cast(Clients, SimpleNamespace(retrying_client=lambda *_: trail)),
+        )
+
+    def test_returns_attributions_by_logical_id(self) -> None:
+        trail = FakeCloudTrail([make_event()], [], [], [make_event()])
+        attributions = self.make_attributor(trail, "A", "B").attribute(
+            ["B", "A", "Unreadable"], NOW, sleep=trail.sleeps.append
+        )
+        assert {
+            name: attribution.event.person for name, attribution in attributions.items()
+        } == dict.fromkeys("BA", "ann@shop.example")
+
+    def test_excludes_events_before_last_deploy(self) -> None:
+        trail = FakeCloudTrail()
+        self.make_attributor(trail, "A").attribute(["A"], NOW, sleep=trail.sleeps.append)
+        assert {requested["StartTime"].isoformat() for requested in trail.requests} == {
+            "2026-03-01T10:00:00+00:00"
+        }
+
+    def test_stops_at_first_error(self) -> None:
+        denied = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
+        trail = FakeCloudTrail(denied)
+        assert (
+            self.make_attributor(trail, "A", "B").attribute(["A", "B"], NOW, sleep=trail.sleeps.append) == {}
+        )
+        assert len(trail.requests) == 1
+
+    def test_limits_number_of_resources(self) -> None:
+        trail = FakeCloudTrail()
+        names = [f"R{number}" for number in range(40)]
+        self.make_attributor(trail, *names).attribute(names, NOW, sleep=trail.sleeps.append)
+        assert len(trail.requests) <= MAX_RESOURCES * MAX_CALLS <= 50

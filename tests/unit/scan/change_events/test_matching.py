@@ -1,0 +1,192 @@
+"""Matching CloudTrail write events to indexed resources."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.scan.change_events.matching import KnownPrincipals, match_writes
+from driftwarden.scan.change_events.resource_index import ResourceIndex, build_resource_index
+
+ACCOUNT = "111122223333"
+QUEUE = f"https://sqs.eu-central-1.amazonaws.com/{ACCOUNT}/orders"
+TOPIC = f"arn:aws:sns:eu-central-1:{ACCOUNT}:news"
+FUNCTION = f"arn:aws:lambda:eu-central-1:{ACCOUNT}:function:worker"
+PIPELINE = f"arn:aws:iam::{ACCOUNT}:role/pipeline"
+WRITER = f"arn:aws:iam::{ACCOUNT}:role/Driftwarden-GateWriterRole-1X"
+
+ROWS: dict[str, tuple[str, str, dict[str, Any]]] = {
+    "Orders": ("AWS::SQS::Queue", QUEUE, {"QueueName": "orders"}),
+    "OrdersPolicy": ("AWS::SQS::QueuePolicy", "OrdersPolicy-1", {"Queues": [QUEUE]}),
+    "Retry": ("AWS::SQS::Queue", QUEUE + "-retry", {"QueueName": "orders-retry"}),
+    "News": ("AWS::SNS::Topic", TOPIC, {"TopicName": "news"}),
+    "Worker": ("AWS::Lambda::Function", "worker", {"FunctionName": "worker"}),
+    "MayRun": ("AWS::Lambda::Permission", "MayRun-1", {"FunctionName": FUNCTION}),
+    "WorkerRole": ("AWS::IAM::Role", "worker", {"RoleName": "worker"}),
+    "Inline": ("AWS::IAM::Policy", "Inline-1", {"Roles": ["worker"]}),
+    "Group": ("AWS::EC2::SecurityGroup", "sg-1", {"GroupName": "web"}),
+    "Ssh": ("AWS::EC2::SecurityGroupIngress", "sgr-1", {"GroupId": "sg-1"}),
+    "Api": ("AWS::ApiGateway::RestApi", "api1", {"Name": "api"}),
+    "Get": ("AWS::ApiGateway::Method", "api1|res1|GET", {"RestApiId": "api1"}),
+    "Post": ("AWS::ApiGateway::Method", "api1|res1|POST", {"RestApiId": "api1"}),
+    "Login": ("Custom::Login", "orders", {}),
+}
+ATTRIBUTES: dict[str, dict[str, Any]] = {
+    "Worker": {"Arn": FUNCTION},
+    "Login": {"Password": "correct-horse-battery"},
+}
+
+
+@pytest.fixture
+def index() -> ResourceIndex:
+    records = {
+        name: ResourceState(
+            logical_id=name,
+            resource_type=kind,
+            physical_id=physical_id,
+            properties=properties,
+            attributes=ATTRIBUTES.get(name, {}),
+        )
+        for name, (kind, physical_id, properties) in ROWS.items()
+    }
+    state = StackState(
+        ref=StackRef("Shop", "eu-central-1"),
+        version=8,
+        records=records,
+        origin=StateOrigin(bucket="state", key="k", etag="e"),
+    )
+    return ResourceIndex.model_validate_json(
+        build_resource_index(state, account=ACCOUNT, scanner="arn:aws:lambda:...").to_json_bytes()
+    )
+
+
+def make_record(source: str, parameters: Any, **more: Any) -> dict[str, Any]:
+    return {
+        "eventSource": f"{source}.amazonaws.com",
+        "eventName": "Write",
+        "eventTime": "2026-03-01T10:00:00Z",
+        "awsRegion": "eu-central-1",
+        "recipientAccountId": ACCOUNT,
+        "readOnly": False,
+        "requestParameters": parameters,
+        "userIdentity": {"type": "IAMUser", "arn": f"arn:aws:iam::{ACCOUNT}:user/ann"},
+        **more,
+    }
+
+
+def match_ids(
+    index: ResourceIndex, event: dict[str, Any], principals: KnownPrincipals | None = None
+) -> set[str]:
+    return {write.logical_id for _, write in match_writes(event, [index], principals or KnownPrincipals())}
+
+
+@pytest.mark.parametrize(
+    ("source", "parameters", "expected"),
+    [
+        ("sqs", {"queueUrl": QUEUE, "attributes": {"VisibilityTimeout": "1"}}, {"Orders", "OrdersPolicy"}),
+        ("sqs", {"queueUrl": QUEUE + "-retry"}, {"Retry"}),
+        ("sns", {"topicArn": TOPIC}, {"News"}),
+        ("lambda", {"functionName": "worker"}, {"Worker", "MayRun"}),
+        ("lambda", {"functionName": FUNCTION}, {"Worker", "MayRun"}),
+        ("lambda", {"functionName": f"{FUNCTION}:live"}, {"Worker", "MayRun"}),
+        ("iam", {"roleName": "worker", "policyDocument": "{}"}, {"WorkerRole", "Inline"}),
+        ("ec2", {"groupId": "sg-1", "ipPermissions": {"items": [{}]}}, {"Group", "Ssh"}),
+        ("ec2", {"resourcesSet": {"items": [{"resourceId": "sg-1"}]}}, {"Group", "Ssh"}),
+        ("apigateway", {"restApiId": "api1", "resourceId": "res1", "httpMethod": "GET"}, {"Api", "Get"}),
+        ("apigateway", {"restApiId": "api1", "name": "other"}, {"Api"}),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_write_matches_resource_and_children(
+    index: ResourceIndex, source: str, parameters: Any, expected: set[str]
+) -> None:
+    region = "us-east-1" if source == "iam" else "eu-central-1"
+    assert match_ids(index, make_record(source, parameters, awsRegion=region)) == expected
+
+
+def test_matches_resources_field(index: ResourceIndex) -> None:
+    event = make_record("sns", None, resources=[{"ARN": TOPIC, "accountId": ACCOUNT}])
+    assert match_ids(index, event) == {"News"}
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        {"readOnly": True},
+        {"errorCode": "AccessDenied"},
+        {"awsRegion": "us-east-1"},
+        {"recipientAccountId": "999999999999"},
+        {"eventSource": "sns.amazonaws.com"},
+        {"requestParameters": {"queueUrl": QUEUE + "2"}},
+        {"requestParameters": None},
+        {"eventTime": None},
+    ],
+    ids=[
+        "a read",
+        "a failed call",
+        "another region",
+        "another account",
+        "another service",
+        "a longer name",
+        "no request",
+        "no time",
+    ],
+)
+def test_unrelated_event_matches_nothing(index: ResourceIndex, more: dict[str, Any]) -> None:
+    assert match_ids(index, make_record("sqs", {"queueUrl": QUEUE}) | more) == set()
+
+
+def test_own_revert_is_ignored(index: ResourceIndex) -> None:
+    principals = KnownPrincipals(revert_roles=frozenset({WRITER}))
+    assert (
+        match_ids(
+            index,
+            make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(WRITER)),
+            principals,
+        )
+        == set()
+    )
+    assert (
+        match_ids(
+            index,
+            make_record("sqs", {"queueUrl": QUEUE}, userIdentity=make_role_identity(PIPELINE)),
+            principals,
+        )
+        != set()
+    )
+
+
+@pytest.mark.parametrize("pattern", [PIPELINE, f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"])
+def test_deployer_write_is_marked(index: ResourceIndex, pattern: str) -> None:
+    event = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(PIPELINE))
+    ((_, write),) = match_writes(event, [index], KnownPrincipals(deployers=[pattern]))
+    assert write.deployer
+    other = make_record("sns", {"topicArn": TOPIC}, userIdentity=make_role_identity(WRITER))
+    ((_, write),) = match_writes(other, [index], KnownPrincipals(deployers=[pattern]))
+    assert not write.deployer
+
+
+@pytest.mark.parametrize("identity", [None, "x", 3, [], {"sessionContext": "x"}, {"arn": 5}])
+def test_malformed_identity_is_tolerated(index: ResourceIndex, identity: Any) -> None:
+    event = make_record("sns", {"topicArn": TOPIC}, userIdentity=identity)
+    assert match_ids(index, event, KnownPrincipals(deployers=["*x"], revert_roles=frozenset({WRITER}))) == {
+        "News"
+    }
+
+
+def test_index_contains_no_ids_or_attributes(index: ResourceIndex) -> None:
+    text = index.to_json_bytes().decode()
+    for secret in ("orders", "sg-1", "correct-horse-battery", "worker"):
+        assert secret not in text.replace("arn:aws:lambda:...", "")
+    assert "Login" not in {resource.logical_id for resource in index.resources}
+
+
+def make_role_identity(role: str) -> dict[str, Any]:
+    name = role.rpartition("/")[2]
+    return {
+        "type": "AssumedRole",
+        "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/{name}/session",
+        "sessionContext": {"sessionIssuer": {"arn": role, "userName": name}},
+    }

@@ -1,0 +1,165 @@
+"""Batch responses may only confirm that a resource is unchanged."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import (
+    Finding,
+    Outcome,
+    ResourceState,
+    SnapshotChange,
+    StackRef,
+    StackState,
+    StateOrigin,
+)
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.stack import scan_stacks
+
+REGION = "eu-west-1"
+NAMES = ("/a", "/b", "/c")
+
+
+class FakeSsm:
+    """Serves `batch` (values or an error code) to batch calls and `values` to direct reads."""
+
+    def __init__(self) -> None:
+        self.values = dict.fromkeys(NAMES, "v")
+        self.batch: dict[str, str] | str = dict(self.values)
+        self.calls: Counter[str] = Counter()
+
+    def respond(self, operation: str, params: Mapping[str, Any]) -> Any:
+        self.calls[operation] += 1
+        return getattr(self, operation)(params)
+
+    def GetParameters(self, params: Mapping[str, Any]) -> Any:
+        if isinstance(self.batch, str):
+            raise ClientError({"Error": {"Code": self.batch, "Message": "no"}}, "GetParameters")
+        return {"Parameters": [_make_parameter(n, self.batch[n]) for n in params["Names"] if n in self.batch]}
+
+    def GetParameter(self, params: Mapping[str, Any]) -> Any:
+        if params["Name"] not in self.values:
+            raise ClientError({"Error": {"Code": "ParameterNotFound", "Message": "no"}}, "GetParameter")
+        return {"Parameter": _make_parameter(params["Name"], self.values[params["Name"]])}
+
+    def DescribeParameters(self, params: Mapping[str, Any]) -> Any:
+        return {"Parameters": [{"Name": name} for name in params["ParameterFilters"][0]["Values"]]}
+
+    def GetResources(self, params: Mapping[str, Any]) -> Any:
+        tagged = [{"ResourceARN": arn, "Tags": []} for arn in params["ResourceARNList"]]
+        return {"ResourceTagMappingList": tagged}
+
+    def ListTagsForResource(self, _: Mapping[str, Any]) -> Any:
+        return {"TagList": []}
+
+
+def _make_parameter(name: str, value: str) -> dict[str, Any]:
+    return {"Name": name, "Type": "String", "Value": value, "DataType": "text"}
+
+
+@pytest.fixture
+def aws(monkeypatch: pytest.MonkeyPatch) -> FakeSsm:
+    service = FakeSsm()
+    monkeypatch.setattr(BaseClient, "_make_api_call", lambda _, *requested: service.respond(*requested))
+    return service
+
+
+@pytest.fixture
+def run_scan(aws: FakeSsm) -> Callable[..., dict[str, Finding]]:
+    def run(recall: Any = None) -> dict[str, Finding]:
+        clients = Clients(region=REGION)
+        clients.__dict__["account_id"] = "123456789012"
+        (report,) = scan_stacks([_make_state()], clients, compare_snapshot=recall)
+        return {finding.logical_id: finding for finding in report.findings}
+
+    return run
+
+
+def _make_state() -> StackState:
+    records = {
+        name: ResourceState(
+            logical_id=name,
+            resource_type="AWS::SSM::Parameter",
+            physical_id=name,
+            properties={"Name": name, "Type": "String", "Value": "v"},
+        )
+        for name in NAMES
+    }
+    origin = StateOrigin(bucket="state", key="state.json", etag="1")
+    return StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
+
+
+def _get_outcomes(findings: Mapping[str, Finding]) -> list[Outcome]:
+    return [findings[name].outcome for name in NAMES]
+
+
+def test_unchanged_resources_need_no_direct_read(aws: FakeSsm, run_scan: Any) -> None:
+    assert _get_outcomes(run_scan()) == [Outcome.CLEAN] * 3
+    assert aws.calls == {"GetParameters": 1, "DescribeParameters": 1, "GetResources": 1}
+
+
+def test_batch_difference_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any) -> None:
+    assert isinstance(aws.batch, dict)
+    aws.batch["/b"], aws.values["/b"] = "older", "by hand"
+    findings = run_scan()
+    assert _get_outcomes(findings) == [Outcome.CLEAN, Outcome.DRIFTED, Outcome.CLEAN]
+    assert [change.aws for change in findings["/b"].changes] == ["by hand"]
+    assert aws.calls["GetParameter"] == 1
+
+
+def test_stale_batch_causes_no_false_drift(aws: FakeSsm, run_scan: Any) -> None:
+    assert isinstance(aws.batch, dict)
+    aws.batch["/b"] = "of yesterday"
+    assert _get_outcomes(run_scan()) == [Outcome.CLEAN] * 3
+
+
+def test_deletion_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any) -> None:
+    aws.batch = {"/a": "v"}
+    del aws.values["/c"]
+    assert _get_outcomes(run_scan()) == [Outcome.CLEAN, Outcome.CLEAN, Outcome.DELETED]
+
+
+@pytest.mark.parametrize(
+    "code", ["AccessDeniedException", "ValidationException", "UnknownOperationException"]
+)
+def test_rejected_batch_falls_back_to_direct_reads(aws: FakeSsm, run_scan: Any, code: str) -> None:
+    aws.batch = code
+    assert _get_outcomes(run_scan()) == [Outcome.CLEAN] * 3
+    assert aws.calls["GetParameter"] == 3
+
+
+@pytest.mark.parametrize(
+    "response", [None, {}, {"Parameters": None}, {"Parameters": [{}, "?"]}, {"Parameters": 7}]
+)
+def test_malformed_batch_falls_back_to_direct_reads(
+    aws: FakeSsm, run_scan: Any, monkeypatch: pytest.MonkeyPatch, response: Any
+) -> None:
+    monkeypatch.setattr(aws, "GetParameters", lambda _: response)
+    assert _get_outcomes(run_scan()) == [Outcome.CLEAN] * 3
+    assert aws.calls["GetParameter"] == 3
+
+
+def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any) -> None:
+    requested: list[list[bool]] = []
+
+    def recall(_: ResourceScanner, examinations: Sequence[ResourceScanResult]) -> list[Finding]:
+        requested.append([examination.used_prefetch for examination in examinations])
+        moved: dict[str, Any] = {"recalled": (SnapshotChange(path=("Tier",), since=""),)}
+        return [
+            replace(examination.finding, **moved)
+            if examination.record.logical_id == "/b"
+            else examination.finding
+            for examination in examinations
+        ]
+
+    assert _get_outcomes(run_scan(recall)) == [Outcome.CLEAN] * 3
+    assert requested == [[True, True, True], [True, False, True]]
+    assert aws.calls["GetParameter"] == 1

@@ -1,0 +1,105 @@
+"""An in-memory state bucket with S3's conditional writes, which can pause or fail at each request."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from itertools import count
+
+from driftwarden.core.errors import StateConflict, StateError
+from driftwarden.state.bucket import ObjectVersion, StateObject
+
+
+class FakeStateBucket:
+    """An in-memory bucket. The `before_request` and `after_request` hooks may raise or block."""
+
+    name = "state"
+
+    def __init__(self) -> None:
+        self.objects: dict[str, tuple[bytes, str]] = {}
+        self.before_request: Callable[[str], None] = lambda operation: None
+        self.after_request: Callable[[str], None] = lambda operation: None
+        self._etags = count()
+
+    def get(self, key: str) -> StateObject | None:
+        self.before_request("get")
+        stored = self.objects.get(key)
+        self.after_request("get")
+        if stored is None:
+            return None
+        return StateObject(key=key, body=stored[0], etag=stored[1], version_id=None, last_modified=None)
+
+    def create(self, key: str, body: bytes) -> ObjectVersion:
+        self.before_request("create")
+        if key in self.objects:
+            raise StateConflict(f"{key} is there")
+        return self._write("create", key, body)
+
+    def replace(self, key: str, body: bytes, *, etag: str) -> ObjectVersion:
+        self.before_request("replace")
+        if key not in self.objects or self.objects[key][1] != etag:
+            raise StateConflict(f"{key} is another one")
+        return self._write("replace", key, body)
+
+    def delete(self, key: str, *, etag: str) -> None:
+        self.before_request("delete")
+        stored = self.objects.get(key)
+        if stored and stored[1] != etag:
+            raise StateConflict(f"{key} is another one")
+        self.objects.pop(key, None)
+        self.after_request("delete")
+
+    def _write(self, operation: str, key: str, body: bytes) -> ObjectVersion:
+        etag = f'"{next(self._etags)}"'
+        self.objects[key] = body, etag
+        self.after_request(operation)
+        return ObjectVersion(etag=etag, version_id=None)
+
+
+def raise_connection_lost(operation: str) -> None:
+    raise StateError(f"{operation} got no response")
+
+
+class ProcessKilled(BaseException):
+    """Unwinds the thread of a killed process."""
+
+
+class SteppedProcess:
+    """A thread that pauses before each request until `step` is called."""
+
+    def __init__(self, program: Callable[[], None]) -> None:
+        self.ended, self._killed = False, False
+        self._go, self._stopped = threading.Semaphore(0), threading.Semaphore(0)
+        self._program = program
+        self.thread = threading.Thread(target=self._run, daemon=True)
+        self.thread.start()
+        self._stopped.acquire()
+
+    def step(self) -> None:
+        """Send the pending request and run until the next one."""
+        if not self.ended:
+            self._go.release()
+            self._stopped.acquire()
+
+    def kill(self) -> None:
+        """Prevent any further requests."""
+        self._killed = True
+
+    def pause(self) -> None:
+        """Block the process's own thread until the next step."""
+        if self._killed:
+            raise ProcessKilled
+        self._stopped.release()
+        self._go.acquire()
+        if self._killed:
+            raise ProcessKilled
+
+    def _run(self) -> None:
+        try:
+            self.pause()
+            self._program()
+        except ProcessKilled:
+            pass
+        finally:
+            self.ended = True
+            self._stopped.release()
