@@ -8,7 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import process_change_events.notice
+import process_change_events.processor
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
@@ -94,7 +94,7 @@ class ChangeEventHarness:
 
 @pytest.fixture
 def changes(world: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
-    monkeypatch.setattr(process_change_events.notice, "_index_cache", {})
+    monkeypatch.setattr(process_change_events.processor, "_index_cache", {})
     harness = ChangeEventHarness(world, monkeypatch)
     harness.watch("Shop")
     return harness
