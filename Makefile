@@ -91,6 +91,7 @@ types: .venv/.stamp
 style: .venv/.stamp
 	@$(PY) -m ruff check .
 	@$(PY) -m ruff format --check .
+	@.venv/bin/lint-imports --no-cache
 	@$(PY) .ci/check_generated.py
 
 dist: .venv/.stamp

@@ -120,5 +120,4 @@ def harness(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> It
 @pytest.fixture
 def run(harness: FaultHarness, capsys: pytest.CaptureFixture[str]) -> Any:
     """Run the CLI in this process: `run("drift", "Shop")`."""
-
     return partial(invoke_cli, capsys)

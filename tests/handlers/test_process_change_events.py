@@ -8,11 +8,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import process_change_events.processor
 import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
+import process_change_events.processor
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
