@@ -68,6 +68,15 @@ class StackId:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Acceptance:
+    """A record that a person accepted the live value at `path`. `accepted_at` is ISO 8601, UTC."""
+
+    path: Path
+    accepted_by: str
+    accepted_at: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ResourceState:
     """One resource in cdkd state. `dependencies` are the logical ids that it depends on."""
 
@@ -81,6 +90,7 @@ class ResourceState:
     baseline_refused: bool = False
     no_echo_leaves: tuple[Path, ...] = ()
     dependencies: tuple[str, ...] = ()
+    acceptances: tuple[Acceptance, ...] = ()
 
     @property
     def baseline(self) -> Properties:
@@ -223,13 +233,32 @@ class Severity:
     controls: tuple[str, ...] = ()
 
 
+class ChangeKind(StrEnum):
+    """What a live value differs from."""
+
+    PROPERTY = "property"
+    """A property differs from its baseline."""
+    TEMPLATE_MISMATCH = "templateMismatch"
+    """A property equals the value captured after the deploy, but both differ from the template."""
+    ADDITION = "addition"
+    """A policy or child resource that no stack declares is attached to the resource."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """A difference at one path. A missing side is ABSENT; equality ignores `severity`."""
+    """A difference at one path. A missing side is ABSENT; equality ignores `severity`.
+
+    Attributes:
+        state: The expected value, which a revert writes.
+        aws: The live value.
+        ownership_unverified: Other stacks could not be checked, so one of them may declare the live value.
+    """
 
     path: Path
     state: Any = ABSENT
     aws: Any = ABSENT
+    kind: ChangeKind = ChangeKind.PROPERTY
+    ownership_unverified: bool = False
     severity: Severity | None = field(default=None, compare=False)
 
 
@@ -265,6 +294,8 @@ class Finding:
         cause: Set if the comparison was incomplete, even for a drifted resource.
         appeared: Undeclared values that were empty after the deploy and that no sibling resource or AWS
             default explains.
+        mismatches: Template mismatches that do not count as drift, because the scan is not strict.
+        uncompared_paths: Child collections that could not be listed. The rest was compared.
         snapshot_changes: Changes detected only by comparison with a snapshot.
         deletion: Severity of the deletion, for a deleted resource.
         potential_severity: Potential severity of drift in what was not compared.
@@ -280,6 +311,8 @@ class Finding:
     masked: tuple[Path, ...] = ()
     unreturned: tuple[UnreturnedProperty, ...] = ()
     appeared: tuple[Change, ...] = ()
+    mismatches: tuple[Change, ...] = ()
+    uncompared_paths: tuple[Path, ...] = ()
     ignored: tuple[IgnoredChange, ...] = ()
     snapshot_changes: tuple[SnapshotChange, ...] = ()
     deletion: Severity | None = field(default=None, compare=False)
