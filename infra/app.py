@@ -47,6 +47,7 @@ def build_app(app: cdk.App) -> DriftwardenStack:
 
 
 def main() -> None:
+    """Load the configuration and synthesize the deployment."""
     app = cdk.App()
     try:
         build_app(app)

@@ -77,6 +77,7 @@ def is_disabled(block: Mapping[str, Any]) -> bool:
 
 
 def has_enabled_false(block: Mapping[str, Any]) -> bool:
+    """Return whether a settings block has an enabled flag that is false."""
     return any(
         name_rules.ENABLED_FLAG.search(key) and scalars.stringify_scalar(value) == "false"
         for key, value in block.items()

@@ -145,6 +145,7 @@ def _get_identities(element: Mapping[str, Any]) -> set[Any]:
 
 
 def merge_all_masks(masks: Iterable[SecretMask | None]) -> SecretMask | None:
+    """Return a mask that covers everything that any of the masks covers."""
     return reduce(merge_masks, masks, None)
 
 

@@ -181,6 +181,7 @@ def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigi
 
 
 def get_version(document: Mapping[str, Any]) -> int:
+    """Return a state document's schema version, which defaults to 1."""
     return int(document.get("version", 1))
 
 

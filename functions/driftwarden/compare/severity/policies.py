@@ -50,6 +50,7 @@ def extract_statements(value: Any, depth: int = 0) -> list[Statement]:
 
 
 def is_allow(statement: Statement) -> bool:
+    """Return whether the statement's effect is Allow."""
     return bool(statement.get("Effect") == "Allow")
 
 
@@ -65,6 +66,7 @@ def is_public(statement: Statement) -> bool:
 
 
 def has_wildcard_principal(statement: Statement) -> bool:
+    """Return whether the statement names the principal `*` or uses `NotPrincipal`."""
     return "NotPrincipal" in statement or "*" in get_principals(statement)
 
 
@@ -108,10 +110,12 @@ def iter_conditions(statement: Statement, *, positive: bool = False) -> Iterator
 
 
 def get_actions(statement: Statement) -> list[str]:
+    """Return the statement's actions in lowercase."""
     return [str(action).lower() for action in _to_list(statement.get("Action", []))]
 
 
 def get_resources(statement: Statement) -> list[str]:
+    """Return the statement's resources as a list."""
     return [str(resource) for resource in _to_list(statement.get("Resource", []))]
 
 

@@ -16,6 +16,7 @@ from driftwarden.resources.spec.siblings import (
 
 
 def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the inline policies that other resources put on this principal."""
     kind = record.resource_type.rsplit("::", 1)[-1]
     principal_property = f"{kind}s"
     for sibling in stack.of_type("AWS::IAM::Policy"):
@@ -32,6 +33,7 @@ def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) ->
 
 
 def find_sibling_managed_policies(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the managed policies that other resources attach to this principal."""
     kind = record.resource_type.rsplit("::", 1)[-1]
     for sibling in stack.of_type("AWS::IAM::ManagedPolicy"):
         if any(
@@ -42,6 +44,7 @@ def find_sibling_managed_policies(record: ResourceState, stack: SiblingLookup) -
 
 
 def find_sibling_group_memberships(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the groups that UserToGroupAddition resources add this user to."""
     for sibling in stack.of_type("AWS::IAM::UserToGroupAddition"):
         if any(
             refers_to(name, record, "UserName") for name in list_or_empty(sibling.properties.get("Users"))

@@ -277,6 +277,7 @@ def removes_notifications(desired: Any, live: Any) -> bool:
 
 
 def allows_acls(desired: Any, live: Any) -> bool:
+    """Return whether the desired ownership controls enable ACLs."""
     return _get_rules(desired) != [{"ObjectOwnership": "BucketOwnerEnforced"}]
 
 

@@ -88,6 +88,7 @@ def build_custom_notification_finder(field: str, arn: str) -> OwnedElementsFinde
 
 
 def find_custom_event_bridge_config(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Yield the EventBridge setting of the CDK's notification custom resource for this bucket."""
     for other in stack.of_type("Custom::S3BucketNotifications"):
         desired = other.properties.get("NotificationConfiguration")
         same_bucket = refers_to(other.properties.get("BucketName"), record, "BucketName")
