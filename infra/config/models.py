@@ -94,9 +94,9 @@ Subscriber = Annotated[
 
 REVERT_SETTINGS = ("revert_role_arn", "extra_write_actions", "pass_roles", "pass_roles_to")
 SCANNER_ROLE_SETTINGS = (
-    "state_key",
+    "state_kms_key_arn",
     "secrets",
-    "secret_keys",
+    "secret_kms_key_arns",
     "resource_types",
     "extra_read_actions",
     "state_file",
@@ -118,7 +118,7 @@ class DeploymentDefaults(_ConfigTable):
     state_bucket: BucketName | None = None
     """cdkd state bucket. Defaults to `cdkd-state-{account}`."""
     state_prefix: Prefix = "cdkd"
-    state_key: KeyArn | None = None
+    state_kms_key_arn: KeyArn | None = None
     """Customer managed KMS key of the state bucket, if any."""
     schedule: ScheduleExpression = "rate(1 hour)"
     timezone: TimeZone = "UTC"
@@ -133,7 +133,7 @@ class DeploymentDefaults(_ConfigTable):
     object_lock: Literal["governance", "compliance"] | None = None
     """S3 Object Lock mode of the reports bucket, applied for the retention period."""
     log_retention_days: Literal[1, 7, 14, 30, 90, 180, 365, 731] = 90
-    spread_minutes: int = Field(default=15, ge=0, le=1440)
+    flexible_window_minutes: int = Field(default=15, ge=0, le=1440)
     """Flexible time window that staggers the start of scheduled scans."""
     metrics: Literal["stack", "deployment", "none"] = "stack"
     """Granularity of CloudWatch metrics. The five per-stack metrics are the largest cost."""
@@ -141,7 +141,7 @@ class DeploymentDefaults(_ConfigTable):
     """Create two alarms per stack, or one set for the deployment."""
     reserved_concurrency: int | None = Field(default=None, ge=1)
     """Reserved Lambda concurrency per scanner. None is reserved by default."""
-    fold_seconds: int = Field(default=60, ge=0, le=300)
+    batch_window_seconds: int = Field(default=60, ge=0, le=300)
     """Batching window for change events, for stacks with `watch_events`."""
     deployers: list[CallerPattern] = []
     """ARN patterns of deployment sessions. Their writes during a deployment trigger no scan."""
@@ -209,7 +209,7 @@ class WatchedStack(_ConfigTable):
     timezone: TimeZone | None = None
     state_bucket: BucketName | None = None
     state_prefix: Prefix | None = None
-    state_key: KeyArn | None = None
+    state_kms_key_arn: KeyArn | None = None
     role_arn: RoleArn | None = None
     """Role to assume to read state and resources in another account."""
     undeclared: Literal["report", "drift", "ignore"] | None = None
@@ -217,7 +217,7 @@ class WatchedStack(_ConfigTable):
     """Owner used to route alerts through `alert_owners`, unless the owner tag is set."""
     secrets: list[SecretArn] = []
     """Secrets and parameters whose values the scanner may read to resolve dynamic references."""
-    secret_keys: list[KeyArn] = []
+    secret_kms_key_arns: list[KeyArn] = []
     """Customer managed KMS keys that encrypt `secrets`."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
     extra_read_actions: list[ReadAction] = []

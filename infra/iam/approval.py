@@ -164,7 +164,7 @@ def _allow_stack_lock(watched: WatchedStack, defaults: DeploymentDefaults) -> It
         yield _allow(["sts:AssumeRole"], [str(watched.revert_role_arn)])
         return
     yield _allow(["s3:PutObject", "s3:DeleteObject"], [get_lock_arn(watched, defaults)])
-    key = watched.state_key or defaults.state_key
+    key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3")
 

@@ -221,7 +221,7 @@ def _allow_state_reads(watched: WatchedStack, defaults: DeploymentDefaults) -> I
     bucket = _get_state_bucket_arn(watched, defaults)
     yield _allow("FindState", ["s3:GetBucketLocation", "s3:ListBucket"], [bucket])
     yield _allow("ReadState", ["s3:GetObject"], get_state_arns(watched, defaults))
-    key = watched.state_key or defaults.state_key
+    key = watched.state_kms_key_arn or defaults.state_kms_key_arn
     if key:
         yield allow_key_use(key, "s3", write=False, sid="DecryptState")
 
@@ -290,7 +290,7 @@ def _allow_secret_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
         yield _allow("ReadNamedSecrets", ["secretsmanager:GetSecretValue"], secrets)
     if parameters:
         yield _allow("ReadNamedParameters", ["ssm:GetParameter", "ssm:GetParameters"], parameters)
-    for number, key in enumerate(watched.secret_keys, 1):
+    for number, key in enumerate(watched.secret_kms_key_arns, 1):
         yield allow_key_use(key, "secretsmanager", "ssm", write=False, sid=f"DecryptNamedSecrets{number}")
 
 

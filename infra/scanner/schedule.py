@@ -143,7 +143,7 @@ def compute_window_minutes(schedule: str, defaults: DeploymentDefaults) -> int:
 
     Staggered scans compete less for API quotas.
     """
-    return min(defaults.spread_minutes, compute_max_interval(schedule) // 2)
+    return min(defaults.flexible_window_minutes, compute_max_interval(schedule) // 2)
 
 
 def build_flexible_window(

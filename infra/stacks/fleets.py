@@ -320,8 +320,8 @@ class FleetInfrastructure(Construct):
                 **self._watched,
             },
             fleet=fleet.name,
-            max_concurrency=fleet.scans_at_once,
-            tolerated_failure_percentage=fleet.tolerated_failures,
+            max_concurrency=fleet.max_concurrency,
+            tolerated_failure_percentage=fleet.tolerated_failure_percentage,
         )
 
     def _create_schedule(self, fleet: ScheduledFleet, machine: sfn.StateMachine) -> None:

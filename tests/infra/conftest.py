@@ -15,7 +15,7 @@ import infra
 from tests.support.workers import build_once
 
 ROOT = Path(infra.__file__).parent
-EXAMPLE = ROOT / "watched-stacks.example.toml"
+EXAMPLE = ROOT / "examples/all-settings.toml"
 
 
 class SynthesizedApp:

@@ -19,13 +19,13 @@ READER = 'role_arn = "arn:aws:iam::444455556666:role/reader"\n'
 
 
 def test_the_committed_example_is_valid() -> None:
-    example = Path(__file__).parents[2] / "infra" / "watched-stacks.example.toml"
+    example = Path(__file__).parents[2] / "infra" / "examples/all-settings.toml"
     assert [stack.name for stack in load_config(example).stacks] == ["Shop", "Billing", "Partner"]
 
 
-@pytest.mark.parametrize("name", ["one-stack", "hundreds-of-stacks"])
+@pytest.mark.parametrize("name", ["watched-stacks.example", "examples/hundreds-of-stacks"])
 def test_size_examples_are_valid(name: str) -> None:
-    assert load_config(Path(__file__).parents[2] / "infra" / "examples" / f"{name}.toml").stacks
+    assert load_config(Path(__file__).parents[2] / "infra" / f"{name}.toml").stacks
 
 
 def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None:

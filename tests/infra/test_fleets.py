@@ -36,8 +36,8 @@ role_arns = ["{READER}"]
 include = ["Shop-*"]
 owner = "team-shop"
 schedule = "cron(0 3 * * ? *)"
-scans_at_once = 7
-tolerated_failures = 10
+max_concurrency = 7
+tolerated_failure_percentage = 10
 event_bus = "drift"
 digest = true
 security_hub = true
@@ -175,7 +175,7 @@ def test_scanner_can_publish_to_owner_topic(fleets: SynthesizedApp) -> None:
         ('name = "a"\n[[fleets]]\nname = "a"', "a is used 2 times"),
         ('name = "a"\nschedule = "hourly"', "schedule"),
         ('include = ["Shop"]', "name"),
-        ('name = "a"\nscans_at_once = 0', "scans_at_once"),
+        ('name = "a"\nscans_at_once = 0', "max_concurrency"),
     ],
 )
 def test_rejects_invalid_fleet_table(write_config: ConfigWriter, table: str, message: str) -> None:

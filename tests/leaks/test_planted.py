@@ -56,11 +56,11 @@ class TestCli:
     def test_stored_reports_and_index(
         self, planted: LeakHarness, assert_no_leaks: Check, tmp_path: Path
     ) -> None:
-        planted.run_cli("drift", STACK, "--keep", str(tmp_path))
+        planted.run_cli("drift", STACK, "--reports-dir", str(tmp_path))
         (report_file,) = tmp_path.rglob("*.json")
         assert "Policy" in report_file.read_text()
-        page = planted.run_cli("index", "--kept", str(tmp_path))
-        document = planted.run_cli("index", "--kept", str(tmp_path), "--json")
+        page = planted.run_cli("index", "--reports-dir", str(tmp_path))
+        document = planted.run_cli("index", "--reports-dir", str(tmp_path), "--json")
         assert STACK in page
         assert_no_leaks({"kept": report_file.read_text(), "page": page, "document": document})
 

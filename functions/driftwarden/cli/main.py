@@ -155,10 +155,10 @@ def drift(
     from driftwarden.cli.commands.detect import ReportOptions, detect
 
     output_format, fail_on = options["output_format"], options["fail_on"]
-    detection_flags = ("fail_on", "output_format", "output_file", "keep", "resume", "since")
+    detection_flags = ("fail_on", "output_format", "output_file", "reports_dir", "resume", "since")
     if any(options[name] for name in detection_flags) and (options["accept"] or options["revert"]):
         raise UsageError(
-            "--fail-on, --format, --output, --keep, --resume and --since cannot be combined "
+            "--fail-on, --format, --output, --reports-dir, --resume and --since cannot be combined "
             "with --accept or --revert."
         )
     if as_json and output_format not in (None, "json"):
@@ -171,7 +171,7 @@ def drift(
         file=options["output_file"],
         fail_on=SeverityLevel(fail_on) if fail_on else None,
         checkpoint=CheckpointOptions(
-            directory=options["keep"],
+            directory=options["reports_dir"],
             resume=options["resume"],
             since=options["since"],
             reports_bucket=options["reports_bucket"],

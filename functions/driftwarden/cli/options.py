@@ -102,12 +102,12 @@ detection_options = _combine_options(
         help="Minimum severity that fails the run, undeclared values included.",
     ),
     click.option(
-        "--keep",
+        "--reports-dir",
         type=click.Path(file_okay=False, path_type=Path),
         metavar="FOLDER",
         help="Save each report in this directory as soon as it is ready.",
     ),
-    click.option("--resume", is_flag=True, help="Resume an interrupted run that used --keep."),
+    click.option("--resume", is_flag=True, help="Resume an interrupted run that used --reports-dir."),
     click.option(
         "--since",
         metavar="AGE",

@@ -86,10 +86,10 @@ def explain(
 @click.command()
 @reports_option
 @click.option(
-    "--kept",
+    "--reports-dir",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     metavar="FOLDER",
-    help="Read reports saved by `drift --keep` instead of the reports bucket.",
+    help="Read reports saved by `drift --reports-dir` instead of the reports bucket.",
 )
 @fleet_option
 @json_option
@@ -106,7 +106,7 @@ def index(
     /,
     *,
     reports_bucket: str | None,
-    kept: Path | None,
+    reports_dir: Path | None,
     fleet_file: Path | None,
     as_json: bool,
     output: Path | None,
@@ -117,12 +117,12 @@ def index(
     With --fleet, also list unwatched stacks, state buckets and accounts.
     """
     session = create_session(redactor, options, as_json=True)
-    if kept is None and reports_bucket is None:
-        raise UsageError("Specify --reports-bucket, or --kept for reports saved by drift --keep.")
+    if reports_dir is None and reports_bucket is None:
+        raise UsageError("Specify --reports-bucket or --reports-dir.")
     from driftwarden.cli.commands import overview
     from driftwarden.reports.storage.local import ReportFolder
     from driftwarden.reports.storage.s3 import ReportBucket
 
-    reports = ReportFolder(kept) if kept else ReportBucket(session.clients, str(reports_bucket))
+    reports = ReportFolder(reports_dir) if reports_dir else ReportBucket(session.clients, str(reports_bucket))
     fleet = load_fleet(fleet_file, options, session) if fleet_file else None
     return overview.write_fleet_report(session, reports, fleet=fleet, as_html=not as_json, file=output)

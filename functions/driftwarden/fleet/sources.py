@@ -13,8 +13,8 @@
     owners = { "Shop-pay*" = "team-payments" }   # the first pattern that matches wins over `owner`
     # Used only by the deployment:
     schedule = "rate(1 day)"
-    scans_at_once = 20
-    tolerated_failures = 25                 # percent; above this, the run stops until it is redriven
+    max_concurrency = 20
+    tolerated_failure_percentage = 25                 # percent; above this, the run stops until it is redriven
     digest = true                           # one alert per run and owner, instead of one per stack
     attribution = true                      # and `security_hub`, `event_bus`, `chat`, as for a single stack
 
@@ -59,8 +59,8 @@ class FleetDefinition(BaseModel):
     undeclared: Literal["report", "drift", "ignore"] | None = None
     schedule: ShortString | None = None
     timezone: ShortString | None = None
-    scans_at_once: int = Field(default=20, ge=1, le=1000)
-    tolerated_failures: int = Field(default=25, ge=0, le=100)
+    max_concurrency: int = Field(default=20, ge=1, le=1000)
+    tolerated_failure_percentage: int = Field(default=25, ge=0, le=100)
     shard_resources: int = Field(default=3000, ge=100)
     attribution: bool = False
     security_hub: bool = False
@@ -76,11 +76,11 @@ DEPLOYMENT_ONLY_KEYS: Final = frozenset(
         "digest",
         "event_bus",
         "schedule",
-        "scans_at_once",
+        "max_concurrency",
         "security_hub",
         "shard_resources",
         "timezone",
-        "tolerated_failures",
+        "tolerated_failure_percentage",
         "undeclared",
     }
 )

@@ -36,7 +36,7 @@ def three_stacks(aws: None, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def run_with_checkpoint(run: CliRunner, tmp_path: Path) -> Callable[..., CliResult]:
-    return lambda *more: run("drift", "--all", "--json", "--keep", str(tmp_path / "reports"), *more)
+    return lambda *more: run("drift", "--all", "--json", "--reports-dir", str(tmp_path / "reports"), *more)
 
 
 @pytest.fixture
@@ -137,7 +137,7 @@ def test_saved_report_contains_no_secret(run: CliRunner, tmp_path: Path) -> None
     url = create_queue("Delta", VisibilityTimeout="77")
     environment = {"Variables": {"DB_PASSWORD": SECRET}}
     put_state("Delta", {"Queue": build_queue_state(url, VisibilityTimeout=SECRET, Environment=environment)})
-    run("drift", "Delta", "--keep", str(tmp_path / "reports"))
+    run("drift", "Delta", "--reports-dir", str(tmp_path / "reports"))
     (saved,) = (tmp_path / "reports").rglob("Delta.json")
     assert json.loads(saved.read_text())["report"]["drifted"]
     assert SECRET not in saved.read_text()

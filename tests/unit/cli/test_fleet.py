@@ -204,7 +204,7 @@ def test_the_examples_are_valid() -> None:
     assert shops[0].includes(StackRef("Shop-web", "eu-west-1"))
     assert not shops[0].includes(StackRef("Shop-web", "us-east-1"))
     assert not shops[0].includes(StackRef("Shop-web-preview", "eu-west-1"))
-    assert len(read_sources(EXAMPLES / "watched-stacks.example.toml")) == 2
+    assert len(read_sources(EXAMPLES / "examples/all-settings.toml")) == 2
 
 
 @pytest.mark.parametrize(
@@ -229,7 +229,7 @@ class TestFleetReport:
     @pytest.fixture
     def reports_dir(self, run: CliRunner, two_accounts: None, fleet_file: FleetFile, tmp_path: Path) -> str:
         """The reports of a run over both accounts."""
-        run("drift", "--all", "--fleet", fleet_file(BOTH), "--keep", str(tmp_path / "reports"))
+        run("drift", "--all", "--fleet", fleet_file(BOTH), "--reports-dir", str(tmp_path / "reports"))
         return str(tmp_path / "reports")
 
     def test_lists_unwatched_stacks_buckets_and_accounts(
@@ -239,7 +239,7 @@ class TestFleetReport:
         boto3.client("s3").create_bucket(Bucket="cdkd-state-of-somebody")
         boto3.client("organizations").create_organization(FeatureSet="ALL")
         response = boto3.client("organizations").create_account(AccountName="sandbox", Email="a@example.com")
-        report = run("index", "--kept", kept, "--fleet", fleet_file(BOTH), "--json").reports
+        report = run("index", "--reports-dir", kept, "--fleet", fleet_file(BOTH), "--json").reports
         rows = [(row["account"], row["stack"], row["owner"], row.get("level")) for row in report["stacks"]]
         assert rows == [
             (OTHER, "Shop", "team-shop", "medium"),
@@ -256,7 +256,7 @@ class TestFleetReport:
 
     def test_lists_unreadable_source(self, run: CliRunner, kept: str, fleet_file: FleetFile) -> None:
         missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
-        result = run("index", "--kept", kept, "--fleet", fleet_file(missing_fleet + BOTH))
+        result = run("index", "--reports-dir", kept, "--fleet", fleet_file(missing_fleet + BOTH))
         assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in result.out
 
     def test_requires_reports_location(self, run: CliRunner) -> None:

@@ -183,7 +183,7 @@ def _read_journal(journal: Path | None) -> dict[StackId, int]:
     if journal is None or not journal.exists():
         raise UsageError(
             "There is no interrupted run to resume. "
-            "Pass that run's reports directory with --keep, or omit --resume."
+            "Pass that run's reports directory with --reports-dir, or omit --resume."
         )
     done = {}
     for line in journal.read_text(encoding="utf-8").splitlines():
