@@ -50,7 +50,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
             clients, environment.alerts_topic_arn, build_inventory_notification(changes, event.run, redactor)
         )
     # Saved last, so that a failed notification is sent again by the next run.
-    bucket.put(build_fleet_key(name, "roster.json"), changes.inventory.to_json_bytes())
+    bucket.put(build_fleet_key(name, "inventory.json"), changes.inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
     return {"found": len(changes.discovered), "bucket": bucket.name, "stacks": stacks_key}
 
@@ -65,7 +65,7 @@ def resolve_sources(event: FleetEvent, environment: FleetEnvironment) -> list[St
 
 def load_inventory(bucket: ReportBucket, fleet: str) -> StackInventory:
     """Load the stored inventory, or return an empty one if it is missing or malformed."""
-    body = get_versioned(bucket, build_fleet_key(fleet, "roster.json")).body
+    body = get_versioned(bucket, build_fleet_key(fleet, "inventory.json")).body
     try:
         return StackInventory.model_validate_json(body or b"")
     except ValidationError:

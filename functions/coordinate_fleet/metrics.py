@@ -31,7 +31,7 @@ def compute_metrics(report: FleetReport, now: datetime) -> dict[str, float]:
         "StacksWatched": totals.stacks,
         "StacksWithFindings": totals.stacks - totals.by_level[GOOD],
         "StacksNotScanned": totals.not_scanned,
-        "PlacesNotRead": len(report.unread),
+        "PlacesNotRead": len(report.unreadable),
         **{f"{level.title()}Stacks": number for level, number in totals.by_level.items() if level != GOOD},
         "OldestFindingHours": _compute_age_hours(totals.oldest_finding, now),
         "OldestScanHours": _compute_age_hours(totals.oldest_scan, now),

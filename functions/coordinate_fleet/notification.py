@@ -24,7 +24,7 @@ def build_inventory_notification(changes: InventoryChanges, run: str, redactor: 
 
 def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, limit: int) -> Alert:
     removed = [f"{stack.name} in {stack.region} of account {stack.account}" for stack in changes.removed]
-    unread = [f"{failure.place}: {failure.reason}" for failure in changes.new_failures]
+    unread = [f"{failure.source}: {failure.reason}" for failure in changes.new_failures]
     removed_lines, unreadable = (
         _sanitize_lines(removed, redactor, limit),
         _sanitize_lines(unread, redactor, limit),
@@ -37,8 +37,8 @@ def _build_with_limit(changes: InventoryChanges, run: str, redactor: Redactor, l
         "watched": len(changes.inventory.members),
         "vanished": removed_lines,
         "vanishedCount": len(removed),
-        "unread": unreadable,
-        "unreadCount": len(unread),
+        "unreadable": unreadable,
+        "unreadableCount": len(unread),
     }
     return Alert(
         subject=_format_subject(changes.inventory.fleet, len(removed), len(unread)),

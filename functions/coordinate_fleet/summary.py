@@ -55,8 +55,8 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     report = build_fleet_report(
         rows,
         now=now,
-        unread=[
-            *(UnreadableSource(place=failure.place, reason=failure.reason) for failure in inventory.gaps),
+        unreadable=[
+            *(UnreadableSource(source=failure.source, reason=failure.reason) for failure in inventory.gaps),
             *(item for item in uncovered if isinstance(item, UnreadableSource)),
         ],
         unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],

@@ -33,7 +33,7 @@ TARGET_OVERHEAD: Final = "5 % at the most"
 ROUNDS: Final = 5
 PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("severity", driftwarden.scan.stack, "classify_report"),
-    ("memory", SnapshotStore, "recalled"),
+    ("memory", SnapshotStore, "compare"),
     ("memory", SnapshotStore, "remember"),
     ("life", life_store, "load"),
     ("life", publisher, "advanced"),

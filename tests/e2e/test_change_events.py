@@ -111,8 +111,8 @@ def test_change_event_triggers_a_partial_scan_and_an_alert(scenario: Scenario) -
     assert (alert.body["kind"], alert.body["change"]) == ("drift", "new")
     assert {change["logicalId"] for change in alert.body["changes"]} == {"Invoices"}
     report = scenario.load_report(alert)
-    assert "Invoices" in report["lookedAt"]
-    assert "Worker" not in report["lookedAt"]
+    assert "Invoices" in report["scannedResources"]
+    assert "Worker" not in report["scannedResources"]
     assert scenario.deployment.get_latest_report(STACK) == latest
 
 

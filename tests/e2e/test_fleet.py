@@ -98,4 +98,4 @@ def test_fleet_report_lists_every_stack_by_severity(scenario: Scenario) -> None:
     names = [row["stack"] for row in report["stacks"]]
     assert set(names) == set(scenario.world.stacks)
     assert set(names[: len(DRIFTED)]) == DRIFTED
-    assert not [item for item in report["unread"] if "fleet everything" in item["place"]]
+    assert not [item for item in report["unreadable"] if "fleet everything" in item["source"]]

@@ -184,17 +184,17 @@ def test_unreadable_account_is_reported_once(fleet: FleetHarness) -> None:
     fleet.client(ACCOUNTS[1], "s3").delete_bucket(Bucket=f"cdkd-state-{ACCOUNTS[1]}")
     response = fleet.run()
     report = fleet.world.report(response["report"])
-    sources = [failure["place"] for failure in report["unread"]]
+    sources = [failure["source"] for failure in report["unreadable"]]
     assert sources[0] == f"fleet shops, role {build_role_arn(ACCOUNTS[1])}"
     assert not [source for source in sources[1:] if "fleet shops" in source]
     assert response["totals"]["stacks"] == 3
     (alert,) = fleet.world.alerts()
-    assert json.loads(alert["Message"])["unreadCount"] == 1
+    assert json.loads(alert["Message"])["unreadableCount"] == 1
 
 
 def test_many_failures_fit_in_one_message() -> None:
     failures = tuple(
-        DiscoveryFailure(place=build_role_arn(str(300_000_000_000 + n)), reason="denied, " * 80)
+        DiscoveryFailure(source=build_role_arn(str(300_000_000_000 + n)), reason="denied, " * 80)
         for n in range(300)
     )
     changes = InventoryChanges(
@@ -203,7 +203,7 @@ def test_many_failures_fit_in_one_message() -> None:
     alert = build_inventory_notification(changes, "run-1", Redactor())
     assert len(alert.to_sns_message()) <= MAX_BYTES
     payload = json.loads(alert.json)
-    assert (payload["unreadCount"], len(payload["unread"])) == (300, 20)
+    assert (payload["unreadableCount"], len(payload["unreadable"])) == (300, 20)
 
 
 def test_unconfigured_state_bucket_is_reported(fleet: FleetHarness) -> None:

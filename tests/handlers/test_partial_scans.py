@@ -117,7 +117,7 @@ def test_reads_only_modified_resources(shop: ShopStack, calls: list[tuple[str, A
     (alert,) = shop.world.alerts()
     payload = json.loads(alert["Message"])
     assert [(change["logicalId"], change["to"]) for change in payload["changes"]] == [("Orders", 120)]
-    assert payload["lookedAt"] == ["Orders"]
+    assert payload["scannedResources"] == ["Orders"]
 
 
 def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -> None:
@@ -125,7 +125,7 @@ def test_partial_report_is_marked_and_does_not_replace_latest(shop: ShopStack) -
     latest = shop.world.body(LATEST)
     shop.edit("Orders")
     report = shop.world.report(shop.scan("Orders")["report"])
-    assert report["lookedAt"] == ["Orders"]
+    assert report["scannedResources"] == ["Orders"]
     assert "the rest of the stack was not scanned" in report["report"]["warnings"][0]
     assert shop.world.body(LATEST) == latest
 
@@ -150,11 +150,11 @@ def test_resolves_only_findings_in_scope(shop: ShopStack) -> None:
     shop.edit("Orders", 30)
     shop.scan("Orders")
     (alert,) = shop.world.alerts()
-    assert (json.loads(alert["Message"])["kind"], json.loads(alert["Message"])["openElsewhere"]) == (
+    assert (json.loads(alert["Message"])["kind"], json.loads(alert["Message"])["unscannedFindingCount"]) == (
         "drift",
         1,
     )
-    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["findings"]}
     assert states == {"Orders": "resolved", "Retry": "new"}
 
 
@@ -241,7 +241,7 @@ class TestDeploymentWrites:
 def test_unknown_logical_ids_are_skipped(shop: ShopStack) -> None:
     assert "skipped" in shop.scan("Nobody")
     response = shop.scan("Nobody", "Orders")
-    assert shop.world.report(response["report"])["lookedAt"] == ["Orders"]
+    assert shop.world.report(response["report"])["scannedResources"] == ["Orders"]
 
 
 class TestConcurrentScans:
@@ -258,7 +258,7 @@ class TestConcurrentScans:
             "scanId": "other",
             "startedAt": "2026-03-01T00:00:00Z",
             "expiresAt": "2100-01-01T00:00:00Z",
-            "part": True,
+            "partial": True,
         }
         shop.world.s3.put_object(Bucket="reports", Key=LEASE_KEY, Body=json.dumps(lease))
         assert shop.scan()["exitStatus"] == 0
@@ -298,8 +298,8 @@ def test_failure_alerts_and_keeps_other_findings(shop: ShopStack) -> None:
         shop.scan("Orders")
     (alert,) = shop.world.alerts()
     assert json.loads(alert["Message"])["kind"] == "failed"
-    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["lives"]}
-    assert states == {"(the scan)": "new", "Retry": "new"}
+    states = {entry["logicalId"]: entry["state"] for entry in shop.world.report(FINDINGS)["findings"]}
+    assert states == {"(scan failure)": "new", "Retry": "new"}
 
 
 @pytest.mark.parametrize(

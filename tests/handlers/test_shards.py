@@ -122,7 +122,7 @@ def test_merged_report_equals_unsharded_report(sharded: ShardedStack) -> None:
         full_response["summary"],
     )
     assert split["report"] == whole["report"]
-    assert (split["state"], "lookedAt" in split) == (whole["state"], False)
+    assert (split["state"], "scannedResources" in split) == (whole["state"], False)
 
 
 def test_deploy_between_shards_triggers_rescan(sharded: ShardedStack) -> None:
@@ -161,7 +161,7 @@ def test_attribution_covers_all_shards(sharded: ShardedStack, monkeypatch: pytes
     monkeypatch.setattr("driftwarden.scan.attribution.lookup.look_up_attribution", sharded.fake_lookup)
     sharded.edit(2, 22)
     _, document = sharded.scan(10, "split")
-    assert {row["logicalId"]: row["who"]["person"] for row in document["lives"]} == {
+    assert {row["logicalId"]: row["who"]["person"] for row in document["findingHistory"]} == {
         "Queue02": "ann of Queue02",
         "Queue22": "ann of Queue22",
     }

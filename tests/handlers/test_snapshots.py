@@ -122,7 +122,9 @@ def get_changes(report: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
 
 
 def get_finding_states(report: dict[str, Any]) -> dict[str, str]:
-    return {f"{entry['logicalId']}.{entry['path']}": entry["state"] for entry in report.get("lives", [])}
+    return {
+        f"{entry['logicalId']}.{entry['path']}": entry["state"] for entry in report.get("findingHistory", [])
+    }
 
 
 def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
@@ -133,7 +135,7 @@ def test_detects_edited_function_code(world: Any, shop: ShopStack) -> None:
     (was, now) = get_changes(report)["Worker.CodeSha256"]
     assert was == before["values"]["CodeSha256"] != now
     assert report["exitStatus"] == 1
-    assert report["report"]["recalled"] == [
+    assert report["report"]["changedSinceSnapshot"] == [
         {
             "logicalId": "Worker",
             "type": TYPE,
@@ -291,7 +293,7 @@ class TestUnavailableData:
 
         monkeypatch.setattr("driftwarden.scan.snapshots.store.get_versioned", throttle)
         report = shop.scan()
-        assert report["memoryLost"] is True
+        assert report["snapshotReset"] is True
         assert "were not compared with the snapshot" in report["report"]["warnings"][0]
         assert get_finding_states(report) == {"Worker.CodeSha256": "unknown"}
         assert world.alerts() == []
@@ -372,7 +374,7 @@ class TestSecrets:
         snapshot = shop.load_snapshot()
         monkeypatch.setenv("MEMORY_KEY", "")
         report = shop.scan()
-        assert (report["memoryLost"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
+        assert (report["snapshotReset"], get_changes(report), shop.load_snapshot()) == (True, {}, snapshot)
         assert "battery" not in self.collect_outputs(world)
 
     @pytest.mark.usefixtures("with_key")

@@ -61,7 +61,7 @@ def find_unwatched_buckets(
         names = [bucket["Name"] for bucket in clients.retrying_client("s3").list_buckets()["Buckets"]]
     except (BotoCoreError, ClientError) as error:
         yield UnreadableSource(
-            place=f"the list of buckets of account {account}", reason=format_aws_error(error)
+            source=f"the list of buckets of account {account}", reason=format_aws_error(error)
         )
         return
     for name in names:
@@ -81,7 +81,7 @@ def find_unwatched_accounts(
         accounts = [account for page in pages for account in page["Accounts"]]
     except (BotoCoreError, ClientError) as error:
         if get_error_code(error) != "AWSOrganizationsNotInUseException":
-            yield UnreadableSource(place="the accounts of the organization", reason=format_aws_error(error))
+            yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
         return
     for account in accounts:
         if account["Status"] == "ACTIVE" and account["Id"] not in watched:

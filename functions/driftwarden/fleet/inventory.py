@@ -48,7 +48,7 @@ class FleetMember(LenientModel):
 class DiscoveryFailure(LenientModel):
     """An account, bucket or state file that discovery could not use, and the reason."""
 
-    place: str
+    source: str
     reason: str
 
 
@@ -114,7 +114,7 @@ def refresh_inventory(
         first = members.setdefault(member.stack_id, member)
         if first is not member:
             failures.append(_build_duplicate_failure(first, member))
-    unread = {
+    unreadable = {
         _get_source_key(source)
         for source, listing in zip(sources, listings, strict=True)
         if not listing.was_read
@@ -122,17 +122,17 @@ def refresh_inventory(
     retained = [
         member
         for member in previous.members
-        if member.source_key in unread and member.stack_id not in members
+        if member.source_key in unreadable and member.stack_id not in members
     ]
     inventory = StackInventory(fleet=fleet, members=[*members.values(), *retained], gaps=failures)
     known = {member.stack_id for member in previous.members}
-    already_reported = {failure.place for failure in previous.gaps}
+    already_reported = {failure.source for failure in previous.gaps}
     return InventoryChanges(
         inventory=inventory,
         discovered=tuple(members.values()),
         new=tuple(sorted(members.keys() - known)),
         removed=tuple(sorted(known - {member.stack_id for member in inventory.members})),
-        new_failures=tuple(failure for failure in failures if failure.place not in already_reported),
+        new_failures=tuple(failure for failure in failures if failure.source not in already_reported),
     )
 
 
@@ -152,7 +152,7 @@ def _list_source(
         refs = [ref for ref in list_stacks(source) if source.includes(ref)]
     except DriftwardenError as error:
         return _SourceListing(
-            failures=(DiscoveryFailure(place=str(source), reason=redact(str(error))),), was_read=False
+            failures=(DiscoveryFailure(source=str(source), reason=redact(str(error))),), was_read=False
         )
     return _SourceListing(
         members=tuple(_build_member(source, ref) for ref in refs if ref.region),
@@ -179,7 +179,7 @@ def _build_member(source: StateSource, ref: StackRef) -> FleetMember:
 
 def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
     return DiscoveryFailure(
-        place=f"{source}, stack {ref.name}", reason="Its record names no region. Deploy the stack again."
+        source=f"{source}, stack {ref.name}", reason="Its record names no region. Deploy the stack again."
     )
 
 
@@ -188,6 +188,6 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
         f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
     )
     return DiscoveryFailure(
-        place=f"stack {second.stack} in {second.region} of account {second.account}",
+        source=f"stack {second.stack} in {second.region} of account {second.account}",
         reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; exclude the other.",
     )

@@ -21,7 +21,7 @@ def render_fleet_page(report: FleetReport) -> bytes:
     from driftwarden.reports.html_page import render_page
 
     shown = report.stacks[:MAX_ROWS]
-    generated_at = datetime.fromisoformat(report.made_at)
+    generated_at = datetime.fromisoformat(report.generated_at)
     days = [
         (generated_at - timedelta(days=days_ago)).date().isoformat()
         for days_ago in reversed(range(TREND_DAYS))
@@ -29,7 +29,7 @@ def render_fleet_page(report: FleetReport) -> bytes:
     omitted = report.stacks[MAX_ROWS:]
     return render_page(
         "fleet.html.j2",
-        made=report.made_at,
+        made=report.generated_at,
         totals=report.totals,
         coverage=_format_coverage(report.totals.checked, report.totals.resources),
         counts=[(level, report.totals.by_level[level]) for level in LEVELS],
@@ -37,7 +37,9 @@ def render_fleet_page(report: FleetReport) -> bytes:
         stacks=[_build_row_context(row, days) for row in shown],
         left_out=len(omitted),
         left_out_bad=sum(row.level is not None for row in omitted),
-        unread=[(escape_controls(entry.place), escape_controls(entry.reason)) for entry in report.unread],
+        unreadable=[
+            (escape_controls(entry.source), escape_controls(entry.reason)) for entry in report.unreadable
+        ],
         unwatched=[
             (entry.kind, escape_controls(entry.name), escape_controls(entry.region), entry.account)
             for entry in report.unwatched

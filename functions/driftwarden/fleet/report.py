@@ -52,7 +52,7 @@ class StackRow(JsonModel):
 class UnreadableSource(JsonModel):
     """An account or bucket that could not be listed, so its stacks are unknown."""
 
-    place: str
+    source: str
     reason: str
 
 
@@ -85,12 +85,12 @@ class FleetTotals(JsonModel):
 class FleetReport(JsonModel):
     """The status of all stacks in a fleet, most severe first."""
 
-    schema_version: Literal[1]
+    schema_version: Literal[2]
     tool: ToolInfo
-    made_at: str
+    generated_at: str
     totals: FleetTotals
     stacks: list[StackRow]
-    unread: list[UnreadableSource]
+    unreadable: list[UnreadableSource]
     unwatched: list[UnwatchedItem]
 
     def to_json_bytes(self) -> bytes:
@@ -158,16 +158,16 @@ def build_fleet_report(
     rows: Iterable[StackRow],
     *,
     now: datetime,
-    unread: Iterable[UnreadableSource] = (),
+    unreadable: Iterable[UnreadableSource] = (),
     unwatched: Iterable[UnwatchedItem] = (),
 ) -> FleetReport:
     """Sort the rows by severity and compute the totals. All text must already be redacted."""
     stacks = sorted(rows, key=_get_sort_key)
     worst = Counter(row.level.value if row.level else GOOD for row in stacks)
     return FleetReport(
-        schema_version=1,
+        schema_version=2,
         tool=ToolInfo(name="driftwarden", version=__version__),
-        made_at=format_timestamp(now),
+        generated_at=format_timestamp(now),
         totals=FleetTotals(
             stacks=len(stacks),
             by_level={level: worst[level] for level in LEVELS},
@@ -179,7 +179,7 @@ def build_fleet_report(
             oldest_scan=min((row.scanned_at for row in stacks if row.scanned_at), default=""),
         ),
         stacks=stacks,
-        unread=[*unread],
+        unreadable=[*unreadable],
         unwatched=[*unwatched],
     )
 

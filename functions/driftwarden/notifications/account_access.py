@@ -28,7 +28,7 @@ _MAX_TEXT_LENGTH: Final = 1_200
 
 
 class _AlertMarker(LenientModel):
-    told_at: str
+    alerted_at: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,7 +46,7 @@ class AccountAccessTracker:
         stored = get_versioned(self.bucket, key)
         if stored.body and now - _parse_alert_time(stored.body, now) < REMINDER_INTERVAL:
             return
-        marker = _AlertMarker(told_at=format_timestamp(now)).model_dump(by_alias=True)
+        marker = _AlertMarker(alerted_at=format_timestamp(now)).model_dump(by_alias=True)
         if not put_if_unchanged(self.bucket, key, dumps(marker), stored.etag):
             return
         try:
@@ -86,6 +86,6 @@ class AccountAccessTracker:
 
 def _parse_alert_time(body: bytes, now: datetime) -> datetime:
     try:
-        return parse_timestamp(_AlertMarker.model_validate_json(body).told_at)
+        return parse_timestamp(_AlertMarker.model_validate_json(body).alerted_at)
     except (ValidationError, ValueError):
         return now - REMINDER_INTERVAL

@@ -42,7 +42,7 @@ class DispatchResult:
         if not self.results:
             return history
         after = mark_delivered(history, {name: result.fingerprints for name, result in self.results.items()})
-        return after.model_copy(update={"deaf": dict(self.failing_sinks)})
+        return after.model_copy(update={"failing_sinks": dict(self.failing_sinks)})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,7 +90,7 @@ class SinkDispatcher:
         redact = self.redactor.sanitize_text
         results = {name: replace(result, problem=redact(result.problem)) for name, result in results.items()}
         problems = [result.problem for result in results.values() if result.problem]
-        due = select_failures_to_alert(history.deaf, results, document.finished_at)
+        due = select_failures_to_alert(history.failing_sinks, results, document.finished_at)
         alerted: Collection[str] = due
         if due:
             try:
@@ -100,7 +100,7 @@ class SinkDispatcher:
                 alerted = ()
         for problem in problems:
             log.error("%s", problem)
-        failing_sinks = update_failing_sinks(history.deaf, results, alerted, document.finished_at)
+        failing_sinks = update_failing_sinks(history.failing_sinks, results, alerted, document.finished_at)
         return DispatchResult(results=results, failing_sinks=failing_sinks, problems=tuple(problems))
 
     def _post_to_chat(self, topic_arn: str, alert: Alert) -> DeliveryResult:

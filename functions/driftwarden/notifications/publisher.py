@@ -141,7 +141,7 @@ class ReportPublisher:
         alerted = self._publish_alert(due_alert, problems) if due_alert else None
         if not document.is_partial:
             self._try(lambda: self._bucket.store_latest(document), problems)
-        deferred_keys = [finding.key for finding in changes.held]
+        deferred_keys = [finding.key for finding in changes.deferred]
         dispatch_result = (
             dispatcher.dispatch(
                 after, document, deferred_keys=deferred_keys, report=location, alert=due_alert
@@ -160,7 +160,7 @@ class ReportPublisher:
             alerted=alerted,
             repeat=repeat,
             problems=tuple(problems),
-            deferred_ids=tuple(sorted({finding.logical_id for finding in changes.held if finding.type})),
+            deferred_ids=tuple(sorted({finding.logical_id for finding in changes.deferred if finding.type})),
             recovered=_has_scan_failure(stored.history) and not _has_scan_failure(after),
         )
 
@@ -283,7 +283,7 @@ def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
     covered = [finding for finding in history.open_findings if document.covers(finding.logical_id)]
     if not covered:
         return document
-    return document.model_copy(update={"lives": [finding.report_entry for finding in covered]})
+    return document.model_copy(update={"finding_history": [finding.report_entry for finding in covered]})
 
 
 def _render_html(document: ScanReport) -> bytes | None:

@@ -29,7 +29,7 @@ from driftwarden.reports.stack import build_stack_object
 from driftwarden.secrets.redact import Redactor
 from driftwarden.version import __version__
 
-SCHEMA_VERSION: Final = 1
+SCHEMA_VERSION: Final = 2
 
 
 class ChangeEntry(JsonModel):
@@ -86,7 +86,7 @@ class UndeclaredEntry(ResourceEntry):
 class SeverityEntry(ResourceEntry):
     """The severity of a change, or of a deletion if `path` is omitted, with its rule and controls.
 
-    An uncompared resource has `mayHide` instead of `level`: the highest severity its drift could have.
+    An uncompared resource has `potentialSeverity` instead of `level`: the highest severity its drift could have.
     """
 
     path: str | None = None
@@ -94,7 +94,7 @@ class SeverityEntry(ResourceEntry):
     reason: str = ""
     rule: str = ""
     controls: list[str] = Field(default=[])
-    may_hide: SeverityLevel | None = None
+    potential_severity: SeverityLevel | None = None
 
 
 class UnreturnedEntry(JsonModel):
@@ -147,7 +147,7 @@ class StackObject(JsonModel):
     masked: list[MaskedEntry] = Field(default=[])
     partly_compared: list[PartlyComparedEntry] = Field(default=[])
     appeared: list[UndeclaredEntry] = Field(default=[])
-    recalled: list[SnapshotChangeEntry] = Field(default=[])
+    changed_since_snapshot: list[SnapshotChangeEntry] = Field(default=[])
     ignored: list[IgnoredEntry] = Field(default=[])
     severities: list[SeverityEntry] = Field(default=[])
     warnings: list[str] = Field(default=[])
@@ -229,10 +229,10 @@ class HistoryEntry(ResourceEntry):
 class ScanReport(JsonModel):
     """The report of one scan of a stack. A failed scan has `error` instead of `report`.
 
-    `lookedAt` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
+    `scannedResources` lists the logical ids in the scope of a partial scan, and is empty for a full scan.
     """
 
-    schema_version: Literal[1]
+    schema_version: Literal[2]
     scan_id: str
     tool: ToolInfo
     account: str
@@ -247,9 +247,9 @@ class ScanReport(JsonModel):
     reasons: list[NotComparedReason] = Field(default=[])
     error: ScanFailure | None = None
     during_deployment: str = ""
-    memory_lost: bool = False
-    looked_at: list[str] = Field(default=[])
-    lives: list[HistoryEntry] = Field(default=[])
+    snapshot_reset: bool = False
+    scanned_resources: list[str] = Field(default=[])
+    finding_history: list[HistoryEntry] = Field(default=[])
 
     def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON, omitting unset fields."""
@@ -275,11 +275,11 @@ class ScanReport(JsonModel):
     @property
     def is_partial(self) -> bool:
         """Whether the scan was limited to selected resources."""
-        return bool(self.looked_at)
+        return bool(self.scanned_resources)
 
     def covers(self, logical_id: str) -> bool:
         """Return whether a resource is in the scope of the scan."""
-        return not self.looked_at or logical_id in self.looked_at
+        return not self.scanned_resources or logical_id in self.scanned_resources
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -320,7 +320,7 @@ def build_scan_report(
                 if report.during_deployment
                 else {}
             ),
-            **({"memoryLost": True} if report.snapshot_reset else {}),
+            **({"snapshotReset": True} if report.snapshot_reset else {}),
         }
     )
 
@@ -377,7 +377,7 @@ def _build_header(scan: ScanMetadata, ref: StackRef, finished: datetime) -> dict
         "startedAt": format_timestamp(scan.started),
         "finishedAt": format_timestamp(finished),
         **(
-            {"lookedAt": [to_json_value(name) for name in scan.scanned_resources]}
+            {"scannedResources": [to_json_value(name) for name in scan.scanned_resources]}
             if scan.scanned_resources
             else {}
         ),

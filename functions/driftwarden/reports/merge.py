@@ -28,8 +28,8 @@ def merge_reports(
         fields["state"] = first.state
     if reasons := [reason for part in parts for reason in part.reasons]:
         fields["reasons"] = sorted(reasons, key=lambda reason: reason.logical_id)
-    if any(part.memory_lost for part in parts):
-        fields["memory_lost"] = True
+    if any(part.snapshot_reset for part in parts):
+        fields["snapshot_reset"] = True
     if deploying := next((part.during_deployment for part in parts if part.during_deployment), ""):
         fields["during_deployment"] = deploying
     return ScanReport(

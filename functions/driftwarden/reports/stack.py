@@ -24,7 +24,7 @@ def build_stack_object(report: StackReport) -> dict[str, Any]:
     """Build the JSON object that `--json` prints for one stack.
 
     Returns:
-        A dict in the shape of `StackObject`. `masked`, `partlyCompared`, `appeared`, `recalled`, `ignored`,
+        A dict in the shape of `StackObject`. `masked`, `partlyCompared`, `appeared`, `changedSinceSnapshot`, `ignored`,
         `severities` and `warnings` are omitted when empty.
     """
     groups: dict[str, list[dict[str, Any]]] = {
@@ -107,7 +107,7 @@ def _build_optional_groups(report: StackReport) -> dict[str, Any]:
             for finding in report.findings
             if finding.appeared
         ],
-        "recalled": [
+        "changedSinceSnapshot": [
             {
                 **_build_resource_fields(finding),
                 "paths": [
@@ -147,7 +147,7 @@ def _list_severities(report: StackReport) -> list[dict[str, Any]]:
         if severity is not None
     ]
     potential = [
-        {**_build_resource_fields(finding), "mayHide": finding.potential_severity.value}
+        {**_build_resource_fields(finding), "potentialSeverity": finding.potential_severity.value}
         for finding in sorted(
             report.findings, key=lambda f: f.potential_severity.rank if f.potential_severity else 0
         )

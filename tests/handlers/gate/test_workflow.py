@@ -293,12 +293,12 @@ def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
         for name, path in paths
     ]
     key = "findings/123456789012/us-east-1/Shop.json"
-    body = FindingHistory(stack="Shop", region="us-east-1", lives=findings).to_json_bytes()
+    body = FindingHistory(stack="Shop", region="us-east-1", findings=findings).to_json_bytes()
     gate.world.s3.put_object(Bucket="reports", Key=key, Body=body)
     gate.execute(plan)
     gate.verify(plan)
     gate.notify(plan)
-    states = [finding["state"] for finding in gate.world.report(key)["lives"]]
+    states = [finding["state"] for finding in gate.world.report(key)["findings"]]
     assert states == ["reverted", "persisting", "persisting"]
 
 

@@ -252,7 +252,7 @@ class TestFleetReport:
             ("account", "sandbox"),
         ]
         assert report["unwatched"][2]["account"] == response["CreateAccountStatus"]["AccountId"]
-        assert report["unread"] == []
+        assert report["unreadable"] == []
 
     def test_lists_unreadable_source(self, run: CliRunner, kept: str, fleet_file: FleetFile) -> None:
         missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'

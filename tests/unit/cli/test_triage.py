@@ -61,7 +61,7 @@ def save_stack_history(stack: str, *findings: TrackedFinding) -> None:
         region="us-east-1",
         account="123456789012",
         updated_at="2026-03-03T08:00:00Z",
-        lives=[*findings],
+        findings=[*findings],
         days={day: "critical"},
     )
     bucket = ReportBucket(Clients(), "reports")
@@ -95,7 +95,7 @@ class TestHistory:
     def test_json_output(self, run: CliRunner) -> None:
         save_stack_history("Shop", build_tracked_finding())
         result = run("history", "Shop", "--json", "--reports-bucket", "reports")
-        assert [item["state"] for item in json.loads(result.out)["lives"]] == ["persisting"]
+        assert [item["state"] for item in json.loads(result.out)["findings"]] == ["persisting"]
 
     def test_missing_history(self, run: CliRunner) -> None:
         result = run("history", "Shop", "--reports-bucket", "reports")

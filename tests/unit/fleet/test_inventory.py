@@ -89,7 +89,7 @@ def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
         {ACCOUNTS[0]: "The role could not be assumed.", ACCOUNTS[1]: [make_ref("Web")]}, first.inventory
     )
     (failure,) = second.inventory.gaps
-    assert (failure.place, failure.reason) == (
+    assert (failure.source, failure.reason) == (
         f"fleet shops, role {ROLES[0]}",
         "The role could not be assumed.",
     )
@@ -105,7 +105,7 @@ def test_failing_role_is_reported_once_and_keeps_stacks() -> None:
 
 def test_state_without_region_does_not_affect_others() -> None:
     first = discover({ACCOUNTS[0]: [make_ref("Legacy", ""), make_ref("Old")], ACCOUNTS[1]: []})
-    assert [failure.place for failure in first.new_failures] == [
+    assert [failure.source for failure in first.new_failures] == [
         f"fleet shops, role {ROLES[0]}, stack Legacy"
     ]
     assert discover({ACCOUNTS[0]: [make_ref("Legacy", "")], ACCOUNTS[1]: []}, first.inventory).removed == (

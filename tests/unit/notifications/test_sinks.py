@@ -64,7 +64,7 @@ def test_finding_on_unread_resource_stays_active(scan: SinkHarness) -> None:
     scan(make_drifted())
     scan(make_unread())
     assert _get_hub_states(scan) == [("VisibilityTimeout", "ACTIVE")]
-    assert _receive_events(scan) == [("Finding New", "Queue"), ("Finding New", "(what was compared)")]
+    assert _receive_events(scan) == [("Finding New", "Queue"), ("Finding New", "(incomplete scan)")]
 
 
 def test_security_hub_findings_are_refreshed_monthly(scan: SinkHarness) -> None:

@@ -46,7 +46,7 @@ def test_a_finished_scan_has_exactly_the_documented_shape(
     report = stored.pop("report")
     assert report["drifted"][0]["logicalId"] == "Bucket"
     assert stored == {
-        "schemaVersion": 1,
+        "schemaVersion": 2,
         "scanId": "scan-1",
         "tool": {"name": "driftwarden", "version": __version__},
         "account": "111122223333",

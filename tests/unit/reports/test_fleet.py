@@ -67,7 +67,7 @@ def report(timeline: ScanTimeline, document: Factory, failure_report: Factory) -
             build_unscanned_row(StackId("2", "eu-west-1", "Lost"), "the role cannot be assumed"),
         ],
         now=NOW,
-        unread=[UnreadableSource(place="fleet shops", reason=HOSTILE_TEXT)],
+        unreadable=[UnreadableSource(source="fleet shops", reason=HOSTILE_TEXT)],
         unwatched=[UnwatchedItem(kind="account", account="444455556666", name="sandbox")],
     )
 

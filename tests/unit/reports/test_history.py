@@ -26,7 +26,7 @@ class TestAlertPolicy:
         assert get_logical_ids(timeline.scan(make_drifted()).new) == ["Queue"]
         for _ in range(5):
             assert not timeline.scan(make_drifted()).is_alert_due
-        (tracked,) = timeline.history.lives
+        (tracked,) = timeline.history.findings
         assert (tracked.state, tracked.count, tracked.first_seen) == (
             FindingState.PERSISTING,
             6,
@@ -45,9 +45,9 @@ class TestAlertPolicy:
 
     def test_increased_severity_alerts(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
-        (tracked,) = timeline.history.lives
+        (tracked,) = timeline.history.findings
         lower = tracked.model_copy(update={"level": SeverityLevel.LOW})
-        timeline.history = timeline.history.model_copy(update={"lives": [lower]})
+        timeline.history = timeline.history.model_copy(update={"findings": [lower]})
         assert get_logical_ids(timeline.scan(make_drifted()).raised) == ["Queue"]
 
     def test_failed_alert_is_retried(self, timeline: ScanTimeline) -> None:
@@ -140,10 +140,10 @@ class TestResolution:
     ) -> None:
         timeline.scan(make_drifted())
         changes = timeline.apply(failure_report(KeyError("x"), finished=timeline.now + HOUR))
-        assert get_logical_ids(changes.new) == ["(the scan)"]
+        assert get_logical_ids(changes.new) == ["(scan failure)"]
         assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
         changes = timeline.scan(make_drifted(), after=2 * HOUR)
-        assert get_logical_ids(changes.over) == ["(the scan)"]
+        assert get_logical_ids(changes.over) == ["(scan failure)"]
 
     def test_resource_removed_from_state_is_closed(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
@@ -163,9 +163,9 @@ class TestResolution:
 
 
 def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> None:
-    assert get_logical_ids(timeline.scan(make_unread()).new) == ["(what was compared)"]
+    assert get_logical_ids(timeline.scan(make_unread()).new) == ["(incomplete scan)"]
     assert not timeline.scan(make_unread()).is_alert_due
-    assert get_logical_ids(timeline.scan(make_clean()).over) == ["(what was compared)"]
+    assert get_logical_ids(timeline.scan(make_clean()).over) == ["(incomplete scan)"]
 
 
 def test_flapping_suppresses_alerts_until_stable(timeline: ScanTimeline) -> None:
@@ -182,7 +182,7 @@ class TestDuringDeployment:
     def test_defers_noncritical_findings(self, timeline: ScanTimeline) -> None:
         during: Any = {"during_deployment": "the stack is locked"}
         changes = timeline.scan(make_drifted(), make_critical(), **during)
-        assert (get_logical_ids(changes.new), get_logical_ids(changes.held)) == (["Url"], ["Queue"])
+        assert (get_logical_ids(changes.new), get_logical_ids(changes.deferred)) == (["Url"], ["Queue"])
         assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).new) == ["Queue"]
 
     def test_transient_drift_sends_no_alert(self, timeline: ScanTimeline) -> None:
@@ -198,10 +198,10 @@ class TestDuringDeployment:
 def test_history_is_capped_and_keeps_open_findings(timeline: ScanTimeline) -> None:
     many = [make_drifted(f"Q{n}") for n in range(MAX_TRACKED_FINDINGS + 10)]
     timeline.scan(*many)
-    assert len(timeline.history.lives) == MAX_TRACKED_FINDINGS
+    assert len(timeline.history.findings) == MAX_TRACKED_FINDINGS
     timeline.scan(make_drifted("Later"))
-    assert timeline.history.lives[0].logical_id == "Later"
-    assert len(timeline.history.lives) == MAX_TRACKED_FINDINGS
+    assert timeline.history.findings[0].logical_id == "Later"
+    assert len(timeline.history.findings) == MAX_TRACKED_FINDINGS
 
 
 def test_daily_severity_covers_thirty_days(timeline: ScanTimeline) -> None:

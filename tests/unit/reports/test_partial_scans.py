@@ -34,9 +34,13 @@ QUEUE = ("Queue",)
 class TestFindingsOutOfScope:
     def test_are_unchanged(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted(), make_critical(), make_drifted("Other"))
-        before = {tracked.key: tracked for tracked in timeline.history.lives if tracked.logical_id != "Queue"}
+        before = {
+            tracked.key: tracked for tracked in timeline.history.findings if tracked.logical_id != "Queue"
+        }
         timeline.scan(make_clean(), scope=QUEUE)
-        after = {tracked.key: tracked for tracked in timeline.history.lives if tracked.logical_id != "Queue"}
+        after = {
+            tracked.key: tracked for tracked in timeline.history.findings if tracked.logical_id != "Queue"
+        }
         assert after == before
 
     def test_trigger_no_reminder(self, timeline: ScanTimeline) -> None:
@@ -84,7 +88,7 @@ class TestFindingsInScope:
 
     def test_become_unknown_after_failed_read(self, timeline: ScanTimeline) -> None:
         timeline.scan(make_drifted())
-        assert get_logical_ids(timeline.scan(make_unread(), scope=QUEUE).new) == ["(what was compared)"]
+        assert get_logical_ids(timeline.scan(make_unread(), scope=QUEUE).new) == ["(incomplete scan)"]
         assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
         assert not timeline.scan(make_unread(), scope=QUEUE).is_alert_due
         assert not timeline.scan(make_unread()).is_alert_due
@@ -93,21 +97,21 @@ class TestFindingsInScope:
         timeline.scan(make_clean(), make_unread("Other"))
         assert not timeline.scan(make_clean(), scope=QUEUE).is_alert_due
         assert not timeline.scan(make_unread(), scope=QUEUE).is_alert_due
-        assert get_logical_ids(timeline.scan(make_clean(), make_clean("Other")).over) == [
-            "(what was compared)"
-        ]
+        assert get_logical_ids(timeline.scan(make_clean(), make_clean("Other")).over) == ["(incomplete scan)"]
 
     def test_scan_failure_stays_open_until_full_scan(
         self, timeline: ScanTimeline, failure_report: Factory
     ) -> None:
         timeline.scan(make_drifted(), make_drifted("Other"))
         crash = failure_report(KeyError("x"), finished=timeline.now + HOUR)
-        changes = timeline.apply(crash.model_copy(update={"looked_at": ["Queue"]}))
-        assert get_logical_ids(changes.new) == ["(the scan)"]
+        changes = timeline.apply(crash.model_copy(update={"scanned_resources": ["Queue"]}))
+        assert get_logical_ids(changes.new) == ["(scan failure)"]
         assert timeline.states["Queue.VisibilityTimeout"] == "unknown"
         assert timeline.states["Other.VisibilityTimeout"] == "new"
         assert not timeline.scan(make_drifted(), scope=QUEUE, after=2 * HOUR).over
-        assert get_logical_ids(timeline.scan(make_drifted(), make_drifted("Other")).over) == ["(the scan)"]
+        assert get_logical_ids(timeline.scan(make_drifted(), make_drifted("Other")).over) == [
+            "(scan failure)"
+        ]
 
 
 def test_only_full_scan_updates_scanned_at(timeline: ScanTimeline) -> None:
@@ -134,7 +138,7 @@ def partial_report(document: Factory) -> Callable[..., ScanReport]:
     def make(*findings: Finding, **more: Any) -> ScanReport:
         scanned_ids = [finding.logical_id for finding in findings]
         scan_report: ScanReport = document(*findings, **more)
-        return scan_report.model_copy(update={"looked_at": scanned_ids})
+        return scan_report.model_copy(update={"scanned_resources": scanned_ids})
 
     return make
 
@@ -162,8 +166,8 @@ def test_partial_scan_does_not_replace_latest_report(
         == latest
     )
     report = json.loads(world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read())
-    assert report["lookedAt"] == ["Bucket"]
-    assert [tracked["logicalId"] for tracked in report["lives"]] == ["Bucket"]
+    assert report["scannedResources"] == ["Bucket"]
+    assert [tracked["logicalId"] for tracked in report["findingHistory"]] == ["Bucket"]
 
 
 def test_alert_lists_scope_and_other_open_findings(
@@ -179,7 +183,7 @@ def test_alert_lists_scope_and_other_open_findings(
     deliver(partial_report(drifted))
     _, envelope = _receive_envelopes(world)
     alert = json.loads(envelope["Message"])
-    assert (alert["kind"], alert["change"], alert["lookedAt"], alert["openElsewhere"]) == (
+    assert (alert["kind"], alert["change"], alert["scannedResources"], alert["unscannedFindingCount"]) == (
         "drift",
         "new",
         ["Bucket"],
@@ -232,5 +236,5 @@ def test_unchanged_partial_scan_sends_no_alert(
     deliver(document(drifted, finding(Outcome.CLEAN, "Other")))
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
     assert (delivery.alerted, delivery.repeat, delivery.failed) == (None, False, False)
-    (tracked,) = history_store.load_history(world.bucket, document().stack_id).history.lives
+    (tracked,) = history_store.load_history(world.bucket, document().stack_id).history.findings
     assert (tracked.state.value, tracked.count) == ("new", 1)

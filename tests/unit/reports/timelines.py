@@ -45,7 +45,7 @@ class ScanTimeline:
         origin = StateOrigin(bucket="state", key="k", etag=etag)
         document: ScanReport = self.document(*findings, finished=self.now, origin=origin, **more)
         if scope:
-            document = document.model_copy(update={"looked_at": list(scope)})
+            document = document.model_copy(update={"scanned_resources": list(scope)})
         return self.apply(document, alert_fails=alert_fails)
 
     def apply(self, document: ScanReport, *, alert_fails: bool = False) -> AlertableChanges:
@@ -59,7 +59,9 @@ class ScanTimeline:
 
     @property
     def states(self) -> dict[str, str]:
-        return {f"{finding.logical_id}.{finding.path}": finding.state.value for finding in self.history.lives}
+        return {
+            f"{finding.logical_id}.{finding.path}": finding.state.value for finding in self.history.findings
+        }
 
 
 def make_drifted(name: str = "Queue", aws: Any = 60, path: str = "VisibilityTimeout", **more: Any) -> Finding:

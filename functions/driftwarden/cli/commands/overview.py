@@ -49,7 +49,7 @@ def write_fleet_report(
     report = build_fleet_report(
         rows,
         now=now,
-        unread=[entry for entry in coverage_gaps if isinstance(entry, UnreadableSource)],
+        unreadable=[entry for entry in coverage_gaps if isinstance(entry, UnreadableSource)],
         unwatched=[entry for entry in coverage_gaps if isinstance(entry, UnwatchedItem)],
     )
     session.out.write_document([render_fleet_page(report) if as_html else report.to_json_bytes()], file)
@@ -62,7 +62,7 @@ def _find_unreadable_sources(
     for listing in listings:
         if listing.error:
             yield UnreadableSource(
-                place=str(listing.source), reason=session.redactor.sanitize_text(listing.error)
+                source=str(listing.source), reason=session.redactor.sanitize_text(listing.error)
             )
 
 

@@ -115,7 +115,7 @@ def _format_explanation(
         yield from _format_attribution(lookup)
     if stack_history is not None:
         tracked_findings = [
-            tracked for tracked in stack_history.lives if tracked.logical_id == record.logical_id
+            tracked for tracked in stack_history.findings if tracked.logical_id == record.logical_id
         ]
         yield StyledLine("  HISTORY")
         yield from (

@@ -104,9 +104,11 @@ def _build_partial_scan_fields(document: ScanReport, context: AlertContext) -> d
     if not document.is_partial:
         return {}
     return {
-        "lookedAt": [shorten(name, _MAX_NAME_LENGTH) for name in document.looked_at[:_MAX_SUMMARY_ENTRIES]],
-        "lookedAtCount": len(document.looked_at),
-        "openElsewhere": len(context.unscanned_findings),
+        "scannedResources": [
+            shorten(name, _MAX_NAME_LENGTH) for name in document.scanned_resources[:_MAX_SUMMARY_ENTRIES]
+        ],
+        "scannedResourceCount": len(document.scanned_resources),
+        "unscannedFindingCount": len(context.unscanned_findings),
     }
 
 
@@ -120,7 +122,8 @@ def _build_history_fields(context: AlertContext) -> dict[str, Any]:
     if changes is None:
         return {}
     counts = {
-        name: len(getattr(changes, name)) for name in ("new", "changed", "raised", "over", "flapping", "held")
+        name: len(getattr(changes, name))
+        for name in ("new", "changed", "raised", "over", "flapping", "deferred")
     }
     return {
         "change": changes.change,
@@ -160,7 +163,7 @@ def _build_html_links(document: ScanReport, context: AlertContext) -> dict[str, 
     if context.location is None or document.report is None:
         return {}
     uri = context.location.page_uri
-    return {"page": uri, "openPage": f"aws s3 cp {shlex.quote(uri)} report.html"}
+    return {"page": uri, "downloadCommand": f"aws s3 cp {shlex.quote(uri)} report.html"}
 
 
 def _build_finding_lists(document: ScanReport, limit: int) -> tuple[dict[str, Any], dict[str, int]]:
@@ -208,7 +211,7 @@ def _build_finding_lists(document: ScanReport, limit: int) -> tuple[dict[str, An
         *severities.build_entries((_build_resource_fields(entry), None) for entry in deleted[:limit]),
         *severities.build_potential_entries(map(_build_resource_fields, not_compared[:limit])),
     ]
-    findings = {(finding.logical_id, finding.path): finding for finding in document.lives}
+    findings = {(finding.logical_id, finding.path): finding for finding in document.finding_history}
     for severity_entry in lists["severities"]:
         if finding := findings.get((severity_entry["logicalId"], severity_entry.get("path", ""))):
             severity_entry |= {"state": finding.state, "since": finding.since, "count": finding.count}

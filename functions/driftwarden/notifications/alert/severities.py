@@ -20,8 +20,8 @@ class SeverityIndex:
         self._severities: dict[tuple[str, str | None], SeverityEntry] = {}
         self._potential_levels: dict[str, SeverityLevel] = {}
         for entry in report.severities:
-            if entry.may_hide is not None:
-                self._potential_levels[entry.logical_id] = entry.may_hide
+            if entry.potential_severity is not None:
+                self._potential_levels[entry.logical_id] = entry.potential_severity
             else:
                 self._severities.setdefault((entry.logical_id, entry.path), entry)
 
@@ -63,4 +63,4 @@ class SeverityIndex:
         """Yield the alert's potential-severity entries for uncompared resources."""
         for resource in resources:
             if (severity := self._potential_levels.get(resource["logicalId"])) is not None:
-                yield {**resource, "mayHide": severity.value}
+                yield {**resource, "potentialSeverity": severity.value}

@@ -14,7 +14,7 @@ _CHANGE_LABELS: Final = {
     "raised": "increased in severity",
     "over": "resolved",
     "flapping": "flapping (alerts are suppressed until stable for a day)",
-    "held": "deferred until the deployment ends",
+    "deferred": "deferred until the deployment ends",
 }
 
 
@@ -65,13 +65,13 @@ def format_alert_header(content: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _format_partial_scope(content: Mapping[str, Any]) -> Iterator[str]:
-    if "lookedAt" not in content:
+    if "scannedResources" not in content:
         return
-    names = ", ".join(content["lookedAt"])
-    omitted = content["lookedAtCount"] - len(content["lookedAt"])
+    names = ", ".join(content["scannedResources"])
+    omitted = content["scannedResourceCount"] - len(content["scannedResources"])
     more = f" and {omitted:,} more" if omitted else ""
     yield f"Only recently modified resources were scanned: {names}{more}."
-    if number := content["openElsewhere"]:
+    if number := content["unscannedFindingCount"]:
         yield f"{number:,} other findings from earlier scans are still open and were not rescanned."
 
 
@@ -139,8 +139,8 @@ def _format_not_compared(content: dict[str, Any]) -> Iterator[str]:
     for entry in content["notCompared"]:
         reason = f": {entry['reason']}" if entry["reason"] else ""
         yield f"  {entry['logicalId']} ({entry['type']}), {entry['cause']}{reason}"
-        for severity in _find_severity(content, entry, "mayHide"):
-            yield f"    Potential severity of undetected drift: {severity['mayHide']}."
+        for severity in _find_severity(content, entry, "potentialSeverity"):
+            yield f"    Potential severity of undetected drift: {severity['potentialSeverity']}."
     yield from _format_omitted(content, "notCompared", "resources")
 
 
@@ -160,8 +160,8 @@ def _format_footer(content: dict[str, Any]) -> Iterator[str]:
     if "uri" in report:
         yield f"  {report['uri']}"
         yield f"  {report['console']}"
-        if "openPage" in content:
-            yield f"  Download the HTML report: {content['openPage']}"
+        if "downloadCommand" in content:
+            yield f"  Download the HTML report: {content['downloadCommand']}"
     else:
         yield f"  The report could not be stored: {report['problem']}"
         yield f"  For details, search the scanner's log for {content['scanId']}."

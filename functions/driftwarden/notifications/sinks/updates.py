@@ -56,8 +56,14 @@ def iter_pending_updates(
     for sinks that expire findings.
     """
     rows: dict[str, FindingRow] | None = None
-    for finding in (*history.open_findings, *(finding for finding in history.lives if not finding.is_open)):
-        last, fingerprint = finding.heard.get(sink_name, ""), _compute_fingerprint(finding, refresh_period)
+    for finding in (
+        *history.open_findings,
+        *(finding for finding in history.findings if not finding.is_open),
+    ):
+        last, fingerprint = (
+            finding.delivered.get(sink_name, ""),
+            _compute_fingerprint(finding, refresh_period),
+        )
         if fingerprint == last or finding.key in deferred_keys or not (finding.is_open or _is_open(last)):
             continue
         if rows is None:
@@ -76,14 +82,16 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
     if not any(delivered.values()):
         return history
     findings = []
-    for finding in history.lives:
+    for finding in history.findings:
         new = {
             sink_name: fingerprints[finding.key]
             for sink_name, fingerprints in delivered.items()
             if finding.key in fingerprints
         }
-        findings.append(finding.model_copy(update={"heard": {**finding.heard, **new}}) if new else finding)
-    return history.model_copy(update={"lives": findings})
+        findings.append(
+            finding.model_copy(update={"delivered": {**finding.delivered, **new}}) if new else finding
+        )
+    return history.model_copy(update={"findings": findings})
 
 
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
@@ -104,7 +112,7 @@ def _index_rows(document: ScanReport) -> dict[str, FindingRow]:
 
 def _build_history_row(finding: TrackedFinding, document: ScanReport) -> FindingRow:
     """Build a row for a closed or scan-health finding, which the report does not list."""
-    kind: FindingKind = "over" if finding.type else "recovered"
+    kind: FindingKind = "closed" if finding.type else "recovered"
     reason = ""
     if finding.is_open:
         kind, reason = _describe_scan_health(finding, document)

@@ -16,7 +16,7 @@ _MAX_VALUE_LINES: Final = 400
 _KIND_LABELS: Final = {
     "drifted": "differs from the recorded state",
     "undeclared": "added outside the template",
-    "recalled": "changed since the snapshot",
+    "changedSinceSnapshot": "changed since the snapshot",
     "deleted": "deleted in AWS, still recorded in state",
 }
 
@@ -119,7 +119,11 @@ def _build_groups(stack: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     def format_entry(entry: Mapping[str, Any], suffix: str = "") -> str:
         return escape_controls(f"{entry['logicalId']} ({entry['type']}){suffix}")
 
-    potential_levels = {e["logicalId"]: e["mayHide"] for e in stack.get("severities", []) if "mayHide" in e}
+    potential_levels = {
+        e["logicalId"]: e["potentialSeverity"]
+        for e in stack.get("severities", [])
+        if "potentialSeverity" in e
+    }
     uncompared = [
         format_entry(
             entry,

@@ -17,8 +17,8 @@ from driftwarden.reports.stack import build_stack_object
 if TYPE_CHECKING:
     from driftwarden.reports.document import HistoryEntry, ScanReport
 
-DriftKind: TypeAlias = Literal["drifted", "undeclared", "recalled", "deleted"]
-FindingKind: TypeAlias = Literal[DriftKind, "over", "failed", "incomplete", "recovered"]
+DriftKind: TypeAlias = Literal["drifted", "undeclared", "changedSinceSnapshot", "deleted"]
+FindingKind: TypeAlias = Literal[DriftKind, "closed", "failed", "incomplete", "recovered"]
 """Adds the kinds that only sinks receive: closed findings and scan health."""
 
 _SIDES: Final = {"stateValue": "from", "awsValue": "to"}
@@ -26,9 +26,9 @@ _MAX_LIST_ELEMENTS: Final = 3
 _KIND_LABELS: Mapping[FindingKind, str] = {
     "drifted": "differs from the recorded state",
     "undeclared": "was added outside the template",
-    "recalled": "changed since the snapshot",
+    "changedSinceSnapshot": "changed since the snapshot",
     "deleted": "was deleted in AWS but is still in state",
-    "over": "is back in sync",
+    "closed": "is back in sync",
     "failed": "failed: the stack's drift status is unknown",
     "incomplete": "is incomplete",
     "recovered": "has recovered",
@@ -137,7 +137,7 @@ class ReportView:
             document.account,
             datetime.fromisoformat(document.finished_at),
             document.state.key if document.state else "",
-            {(entry.logical_id, entry.path): entry for entry in document.lives},
+            {(entry.logical_id, entry.path): entry for entry in document.finding_history},
         )
 
     @classmethod
@@ -180,7 +180,7 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
     severities = {(e["logicalId"], e.get("path", "")): e for e in stack.get("severities", []) if "level" in e}
     snapshot_times = {
         (e["logicalId"], snapshot_path["path"]): snapshot_path["since"]
-        for e in stack.get("recalled", [])
+        for e in stack.get("changedSinceSnapshot", [])
         for snapshot_path in e["paths"]
     }
     groups: tuple[tuple[DriftKind, str], ...] = (
@@ -197,7 +197,7 @@ def iter_finding_rows(stack: Mapping[str, Any], account: str) -> Iterator[Findin
                     account=account,
                     stack=stack["stack"],
                     region=stack["region"],
-                    kind="recalled" if since else kind,
+                    kind="changedSinceSnapshot" if since else kind,
                     logical_id=entry["logicalId"],
                     resource_type=entry["type"],
                     path=change["path"],

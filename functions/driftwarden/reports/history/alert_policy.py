@@ -31,7 +31,7 @@ class AlertableChanges:
     Attributes:
         raised: Findings whose severity increased.
         over: Previously alerted findings that closed.
-        held: Findings deferred until the running deployment ends.
+        deferred: Findings deferred until the running deployment ends.
         unscanned_keys: Keys of the findings that a partial scan left unchanged; None after a full scan.
     """
 
@@ -41,7 +41,7 @@ class AlertableChanges:
     over: tuple[TrackedFinding, ...] = ()
     flapping: tuple[TrackedFinding, ...] = ()
     reminders: tuple[TrackedFinding, ...] = ()
-    held: tuple[TrackedFinding, ...] = ()
+    deferred: tuple[TrackedFinding, ...] = ()
     unscanned_keys: frozenset[str] | None = None
 
     @property
@@ -75,18 +75,18 @@ def find_alertable_changes(
         deploying: Defer all but critical findings, for at most `MAX_DEFERRAL`.
         is_partial: Ignore the findings that the scan left unchanged.
     """
-    previous = {finding.key: finding for finding in before.lives}
+    previous = {finding.key: finding for finding in before.findings}
     unscanned_keys = frozenset(
-        finding.key for finding in after.lives if is_partial and previous.get(finding.key) == finding
+        finding.key for finding in after.findings if is_partial and previous.get(finding.key) == finding
     )
     groups: dict[str, list[TrackedFinding]] = {}
     defer = deploying and not _is_deferral_expired(after)
-    for finding in after.lives:
+    for finding in after.findings:
         if finding.key in unscanned_keys:
             continue
         kind = _classify(previous.get(finding.key), finding, after.updated_at)
         if kind and defer and finding.level is not SeverityLevel.CRITICAL:
-            kind = "held"
+            kind = "deferred"
         if kind:
             groups.setdefault(kind, []).append(finding)
     by_kind = {name: _sort_by_severity(findings) for name, findings in groups.items()}
@@ -95,19 +95,21 @@ def find_alertable_changes(
 
 def mark_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
     """Return the history with `last_alerted` set on open findings, except deferred and unscanned ones."""
-    excluded_keys = {finding.key for finding in changes.held} | (changes.unscanned_keys or set())
+    excluded_keys = {finding.key for finding in changes.deferred} | (changes.unscanned_keys or set())
     findings = [
         finding.model_copy(update={"last_alerted": after.updated_at})
         if finding.is_open and finding.key not in excluded_keys
         else finding
-        for finding in after.lives
+        for finding in after.findings
     ]
-    return after.model_copy(update={"lives": findings, "held_since": _get_deferral_start(after, changes)})
+    return after.model_copy(
+        update={"findings": findings, "deferred_since": _get_deferral_start(after, changes)}
+    )
 
 
 def mark_awaiting_digest(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
     """Return the history with only the deferral time updated, leaving alerts to the fleet digest."""
-    return after.model_copy(update={"held_since": _get_deferral_start(after, changes)})
+    return after.model_copy(update={"deferred_since": _get_deferral_start(after, changes)})
 
 
 def mark_not_notified(after: FindingHistory, changes: AlertableChanges) -> FindingHistory:
@@ -119,8 +121,8 @@ def mark_not_notified(after: FindingHistory, changes: AlertableChanges) -> Findi
         **{finding.key: {"state": FindingState.UNKNOWN} for finding in changes.over},
         **{finding.key: {"last_alerted": None} for finding in changes.unnotified},
     }
-    findings = [finding.model_copy(update=rollbacks.get(finding.key, {})) for finding in after.lives]
-    return after.model_copy(update={"lives": findings})
+    findings = [finding.model_copy(update=rollbacks.get(finding.key, {})) for finding in after.findings]
+    return after.model_copy(update={"findings": findings})
 
 
 def _classify(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> str:
@@ -147,15 +149,15 @@ def _classify_open(previous: TrackedFinding | None, finding: TrackedFinding, now
 
 
 def _get_deferral_start(after: FindingHistory, changes: AlertableChanges) -> str | None:
-    if changes.held:
-        return after.held_since or after.updated_at
-    return None if changes.unscanned_keys is None else after.held_since
+    if changes.deferred:
+        return after.deferred_since or after.updated_at
+    return None if changes.unscanned_keys is None else after.deferred_since
 
 
 def _is_deferral_expired(after: FindingHistory) -> bool:
-    if after.held_since is None:
+    if after.deferred_since is None:
         return False
-    return parse_timestamp(after.updated_at) - parse_timestamp(after.held_since) > MAX_DEFERRAL
+    return parse_timestamp(after.updated_at) - parse_timestamp(after.deferred_since) > MAX_DEFERRAL
 
 
 def _sort_by_severity(findings: Iterable[TrackedFinding]) -> tuple[TrackedFinding, ...]:

@@ -27,8 +27,8 @@ ATTRIBUTION_WINDOW: Final = timedelta(hours=1)
 MAX_TRACKED_FINDINGS: Final = 5_000
 TREND_DAYS: Final = 30
 
-SCAN_FAILURE_ID: Final = "(the scan)"
-COVERAGE_GAP_ID: Final = "(what was compared)"
+SCAN_FAILURE_ID: Final = "(scan failure)"
+COVERAGE_GAP_ID: Final = "(incomplete scan)"
 """Placeholder logical ids for the findings that track a failed scan and an incomplete scan."""
 
 # The hash after a masked value uses a new key in every scan, so digests must exclude it.
@@ -62,9 +62,9 @@ class TrackedFinding(LenientModel):
         since: When the finding last opened, changed or closed.
         count: Number of scans that reported it.
         last_alerted: Time of the last alert, or None if there was none.
-        switches: Times of its state transitions in the last day.
-        recalled: True if it was detected by comparing with a snapshot.
-        heard: Fingerprint of the last delivered update, by sink name.
+        transitions: Times of its state transitions in the last day.
+        from_snapshot: True if it was detected by comparing with a snapshot.
+        delivered: Fingerprint of the last delivered update, by sink name.
     """
 
     key: str
@@ -80,10 +80,10 @@ class TrackedFinding(LenientModel):
     since: str
     count: int = 1
     last_alerted: str | None = None
-    switches: list[str] = Field(default=[])
+    transitions: list[str] = Field(default=[])
     who: ChangeActor | None = None
-    recalled: bool = False
-    heard: dict[str, str] = Field(default={})
+    from_snapshot: bool = False
+    delivered: dict[str, str] = Field(default={})
 
     @property
     def is_open(self) -> bool:
@@ -91,7 +91,7 @@ class TrackedFinding(LenientModel):
 
     @property
     def is_flapping(self) -> bool:
-        return len(self.switches) >= FLAPPING_THRESHOLD
+        return len(self.transitions) >= FLAPPING_THRESHOLD
 
     @property
     def report_entry(self) -> HistoryEntry:
@@ -115,12 +115,12 @@ class FindingHistory(LenientModel):
         owner: Owner of the stack as of the last full scan.
         updated_at: End of the last scan, full or partial.
         scanned_at: End of the last full scan.
-        held_since: When alerts were first deferred for the running deployment.
+        deferred_since: When alerts were first deferred for the running deployment.
         days: Highest severity by `YYYY-MM-DD` date.
-        deaf: Time of the last delivery failure alert, by sink name.
+        failing_sinks: Time of the last delivery failure alert, by sink name.
     """
 
-    schema_version: Literal[1] = 1
+    schema_version: Literal[2] = 2
     stack: str
     region: str
     account: str = ""
@@ -129,10 +129,10 @@ class FindingHistory(LenientModel):
     scan_id: str = ""
     scanned_at: str = ""
     state_etag: str = ""
-    held_since: str | None = None
-    lives: list[TrackedFinding] = Field(default=[])
+    deferred_since: str | None = None
+    findings: list[TrackedFinding] = Field(default=[])
     days: dict[str, str] = Field(default={})
-    deaf: dict[str, str] = Field(default={})
+    failing_sinks: dict[str, str] = Field(default={})
 
     def to_json_bytes(self) -> bytes:
         """Serialize to indented UTF-8 JSON."""
@@ -142,7 +142,7 @@ class FindingHistory(LenientModel):
     def open_findings(self) -> list[TrackedFinding]:
         """The open findings, most severe first."""
         return sorted(
-            (finding for finding in self.lives if finding.is_open), key=lambda finding: finding.level.rank
+            (finding for finding in self.findings if finding.is_open), key=lambda finding: finding.level.rank
         )
 
 
@@ -153,7 +153,7 @@ def apply_scan(before: FindingHistory, document: ScanReport) -> FindingHistory:
     unchanged. Above `MAX_TRACKED_FINDINGS`, the oldest closed findings are dropped first.
     """
     now = document.finished_at
-    previous = {finding.key: finding for finding in before.lives}
+    previous = {finding.key: finding for finding in before.findings}
     seen = {
         finding.key: _update_present(previous.get(finding.key), finding, now)
         for finding in _extract_findings(document)
@@ -171,7 +171,7 @@ def apply_scan(before: FindingHistory, document: ScanReport) -> FindingHistory:
             "account": document.account,
             "updated_at": now,
             "scan_id": document.scan_id,
-            "lives": findings,
+            "findings": findings,
             **_build_full_scan_fields(document, now),
         }
     )
@@ -217,9 +217,9 @@ def apply_attributions(history: FindingHistory, actors: Mapping[str, ChangeActor
         finding.model_copy(update={"who": actors[finding.logical_id]})
         if finding.is_open and finding.who is None and finding.logical_id in actors
         else finding
-        for finding in history.lives
+        for finding in history.findings
     ]
-    return history.model_copy(update={"lives": findings}) if actors else history
+    return history.model_copy(update={"findings": findings}) if actors else history
 
 
 def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]], now: str) -> FindingHistory:
@@ -235,14 +235,14 @@ def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]]
             update={
                 "state": FindingState.REVERTED,
                 "since": now,
-                "switches": [*_filter_recent(finding.switches, now), now],
+                "transitions": [*_filter_recent(finding.transitions, now), now],
             }
         )
         if finding.is_open and (finding.logical_id, finding.path) in verified
         else finding
-        for finding in history.lives
+        for finding in history.findings
     ]
-    return history.model_copy(update={"lives": findings})
+    return history.model_copy(update={"findings": findings})
 
 
 def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, now: str) -> TrackedFinding:
@@ -251,7 +251,7 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
     state, since, transitions = (
         FindingState.PERSISTING,
         previous.since,
-        _filter_recent(previous.switches, now),
+        _filter_recent(previous.transitions, now),
     )
     if not previous.is_open:
         state, since, transitions = FindingState.NEW, now, [*transitions, now]
@@ -261,11 +261,11 @@ def _update_present(previous: TrackedFinding | None, finding: TrackedFinding, no
         update={
             "state": state,
             "since": since,
-            "switches": transitions,
+            "transitions": transitions,
             "first_seen": previous.first_seen if previous.is_open else now,
             "count": previous.count + 1,
             "last_alerted": previous.last_alerted,
-            "heard": previous.heard,
+            "delivered": previous.delivered,
             "who": previous.who if state is FindingState.PERSISTING else None,
         }
     )
@@ -275,14 +275,14 @@ def _update_absent(
     previous: TrackedFinding, classifier: "_AbsentFindingClassifier", now: str
 ) -> TrackedFinding:
     state = classifier.classify(previous)
-    transitions = _filter_recent(previous.switches, now)
+    transitions = _filter_recent(previous.transitions, now)
     if state is previous.state:
-        return previous.model_copy(update={"switches": transitions})
+        return previous.model_copy(update={"transitions": transitions})
     if state in CLOSED_STATES:
         transitions = [*transitions, now]
     # An unchecked finding may be unchanged, so it keeps its age.
     since = previous.since if state is FindingState.UNKNOWN else now
-    return previous.model_copy(update={"state": state, "since": since, "switches": transitions})
+    return previous.model_copy(update={"state": state, "since": since, "transitions": transitions})
 
 
 class _AbsentFindingClassifier:
@@ -291,7 +291,7 @@ class _AbsentFindingClassifier:
     def __init__(self, before: FindingHistory, document: ScanReport) -> None:
         report = document.report
         self._failed = report is None
-        self._snapshot_unavailable = document.memory_lost
+        self._snapshot_unavailable = document.snapshot_reset
         self._uncompared_ids = set(_iter_uncompared_ids(report)) if report else set()
         self._ignored = {
             (entry.logical_id, change.path)
@@ -309,7 +309,7 @@ class _AbsentFindingClassifier:
             return FindingState.IGNORED
         location = (finding.logical_id, finding.path)
         is_uncompared = finding.logical_id in self._uncompared_ids or (
-            finding.recalled and self._snapshot_unavailable
+            finding.from_snapshot and self._snapshot_unavailable
         )
         if self._failed or is_uncompared or location in self._masked:
             return finding.state if finding.state is FindingState.IGNORED else FindingState.UNKNOWN
@@ -374,7 +374,7 @@ def _create_finding(
         since=now,
         type=resource_type,
         rule=rule,
-        recalled=from_snapshot,
+        from_snapshot=from_snapshot,
     )
 
 

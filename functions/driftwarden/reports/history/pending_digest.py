@@ -34,8 +34,8 @@ def find_pending_findings(history: FindingHistory, *, started: str, now: str) ->
         now: Current time (ISO 8601).
     """
     groups: dict[str, list[TrackedFinding]] = {}
-    for finding in history.lives:
-        is_deferred = history.held_since is not None and finding.level is not SeverityLevel.CRITICAL
+    for finding in history.findings:
+        is_deferred = history.deferred_since is not None and finding.level is not SeverityLevel.CRITICAL
         if kind := "" if is_deferred else _classify(finding, started, now):
             groups.setdefault(kind, []).append(finding)
     return PendingFindings(**{kind: tuple(findings) for kind, findings in groups.items()})
@@ -46,9 +46,9 @@ def mark_digest_sent(history: FindingHistory, pending: PendingFindings, now: str
     keys = {finding.key for finding in pending.all}
     findings = [
         finding.model_copy(update={"last_alerted": now}) if finding.key in keys else finding
-        for finding in history.lives
+        for finding in history.findings
     ]
-    return history.model_copy(update={"lives": findings})
+    return history.model_copy(update={"findings": findings})
 
 
 def _classify(finding: TrackedFinding, started: str, now: str) -> str:

@@ -19,7 +19,7 @@ def format_history(history: FindingHistory) -> Iterator[StyledLine]:
     yield StyledLine(
         f"{stack_label}, last scanned {escape_controls(history.scanned_at or history.updated_at)}", "title"
     )
-    closed = [finding for finding in history.lives if not finding.is_open]
+    closed = [finding for finding in history.findings if not finding.is_open]
     for heading, findings in (("OPEN", history.open_findings), ("CLOSED", closed)):
         if findings:
             yield StyledLine(f"  {heading}")

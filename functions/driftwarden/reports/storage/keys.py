@@ -61,7 +61,7 @@ def parse_stack_key(key: str, prefix: str) -> StackId | None:
 
 
 def build_fleet_key(fleet: str, name: str) -> str:
-    """Return the key of a fleet-wide object: `roster.json`, `latest.json` or `latest.html`."""
+    """Return the key of a fleet-wide object: `inventory.json`, `latest.json` or `latest.html`."""
     return f"{FLEETS}{encode_segment(fleet)}/{name}"
 
 

@@ -73,7 +73,7 @@ def acquire_lease(
         "scanId": scan_id,
         "startedAt": format_timestamp(now),
         "expiresAt": format_timestamp(expires),
-        **({"part": True} if is_partial else {}),
+        **({"partial": True} if is_partial else {}),
     }
     body = json.dumps(lease).encode()
     holder = LeaseHeld(scan_id="unknown", expires="unknown")
@@ -146,7 +146,7 @@ def _parse_lease(body: bytes) -> LeaseHeld:
         return LeaseHeld(
             scan_id=str(lease["scanId"]),
             expires=str(lease["expiresAt"]),
-            is_partial=lease.get("part") is True,
+            is_partial=lease.get("partial") is True,
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         return LeaseHeld(scan_id="", expires="")

@@ -74,7 +74,7 @@ def test_text_report_is_ordered_by_severity() -> None:
 
 def test_json_severities_are_ordered_by_level() -> None:
     output = build_stack_object(build_report(TIMEOUT, ADMIN, DELETED, UNREAD))
-    assert [(e["logicalId"], e.get("level"), e.get("mayHide")) for e in output["severities"]] == [
+    assert [(e["logicalId"], e.get("level"), e.get("potentialSeverity")) for e in output["severities"]] == [
         ("Zrole", "critical", None),
         ("Gone", "high", None),
         ("AQueue", "medium", None),
