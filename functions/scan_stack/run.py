@@ -14,7 +14,8 @@ from driftwarden.core.errors import DriftwardenError, PublishError, RoleNotAssum
 from driftwarden.core.model import StackId, StackRef, StackState
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.notifications.publisher import MuteMode, PublishResult, ReportPublisher
-from driftwarden.reports.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
+from driftwarden.reports.builder import build_failure_report, build_scan_report
+from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.reports.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease

@@ -17,7 +17,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import StackReport, StackState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.reports.document import ScanMetadata, ScanReport, build_scan_report
+from driftwarden.reports.builder import build_scan_report
+from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.merge import merge_reports
 from driftwarden.scan.attribution.attributor import Attributor
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING, ScanSettings, build_unscanned_report, scan_stacks

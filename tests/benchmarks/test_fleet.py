@@ -19,7 +19,8 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.notifications.publisher import ReportPublisher
-from driftwarden.reports.document import ScanMetadata, ScanReport, build_scan_report
+from driftwarden.reports.builder import build_scan_report
+from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots import SnapshotStore

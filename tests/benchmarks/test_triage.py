@@ -18,7 +18,8 @@ from driftwarden.notifications import publisher
 from driftwarden.notifications.dispatcher import SinkDispatcher
 from driftwarden.notifications.publisher import ReportPublisher
 from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
-from driftwarden.reports.document import ScanMetadata, build_scan_report
+from driftwarden.reports.builder import build_scan_report
+from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.history import store as life_store
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.attributor import Attributor

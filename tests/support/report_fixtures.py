@@ -15,8 +15,9 @@ from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import Change, Finding, Outcome, StackRef, StackReport
-from driftwarden.reports.document import ScanMetadata, ScanReport, build_failure_report, build_scan_report
-from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.builder import build_failure_report, build_scan_report
+from driftwarden.reports.document import ScanMetadata, ScanReport
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor
 from tests.unit.reports.timelines import Factory, ScanTimeline

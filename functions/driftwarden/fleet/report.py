@@ -18,7 +18,8 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import JsonModel
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.reports.document import ScanReport, ToolInfo
-from driftwarden.reports.history.lifecycle import TREND_DAYS, FindingHistory, apply_scan
+from driftwarden.reports.history.lifecycle import TREND_DAYS, apply_scan
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.version import __version__
 
 

@@ -20,7 +20,7 @@ from driftwarden.notifications.sinks.chat import build_chat_message
 from driftwarden.notifications.sinks.sns import publish_alert, publish_text
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
 

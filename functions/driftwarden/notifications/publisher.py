@@ -21,14 +21,8 @@ from driftwarden.reports.history.alert_policy import (
     mark_not_notified,
     mark_notified,
 )
-from driftwarden.reports.history.lifecycle import (
-    SCAN_FAILURE_ID,
-    FindingHistory,
-    TrackedFinding,
-    apply_attributions,
-    apply_scan,
-    list_unattributed,
-)
+from driftwarden.reports.history.lifecycle import apply_attributions, apply_scan, list_unattributed
+from driftwarden.reports.history.model import SCAN_FAILURE_ID, FindingHistory, TrackedFinding
 from driftwarden.reports.history.store import VersionedHistory
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import ReportBucket

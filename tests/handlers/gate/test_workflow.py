@@ -19,7 +19,7 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.history.lifecycle import FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 from tests.support.step_functions import RUN
 
 SECRET = "correct-horse/battery+staple"

@@ -13,7 +13,7 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState, SeverityLevel, StackId
 from driftwarden.reports.history import store as life_store
-from driftwarden.reports.history.lifecycle import FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import FindingHistory, FindingState, TrackedFinding
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.attribution.events import Attribution, WriteEvent
 from driftwarden.scan.attribution.lookup import LookupResult

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import Finding, IgnoredChange, NotComparedCause, Outcome, SeverityLevel
-from driftwarden.reports.history.lifecycle import MAX_TRACKED_FINDINGS, FindingHistory, FindingState
+from driftwarden.reports.history.lifecycle import MAX_TRACKED_FINDINGS
+from driftwarden.reports.history.model import FindingHistory, FindingState
 from tests.unit.reports.timelines import (
     HOUR,
     Factory,

@@ -16,7 +16,8 @@ from driftwarden.reports.history.alert_policy import (
     mark_not_notified,
     mark_notified,
 )
-from driftwarden.reports.history.lifecycle import FindingHistory, apply_scan
+from driftwarden.reports.history.lifecycle import apply_scan
+from driftwarden.reports.history.model import FindingHistory
 
 Factory = Callable[..., Any]
 START = datetime(2026, 3, 1, tzinfo=UTC)

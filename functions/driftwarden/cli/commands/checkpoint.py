@@ -146,7 +146,8 @@ class CheckpointedRun:
         if self._folder is None or self._journal is None:
             return
         # Imported lazily because most runs save no reports.
-        from driftwarden.reports.document import ScanMetadata, build_failure_report, build_scan_report
+        from driftwarden.reports.builder import build_failure_report, build_scan_report
+        from driftwarden.reports.document import ScanMetadata
 
         scan = ScanMetadata(scan_id=self._id, account=account, started=self._started)
         build_report = partial(build_scan_report, replace(result.report, account=""))

@@ -10,7 +10,7 @@ from driftwarden.cli.commands.inspect import get_readable_resource, load_single_
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import Finding, Outcome, ResourceState, StackId, StackRef, StackReport
-from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.history.store import load_history
 from driftwarden.reports.history.text import format_finding_status, format_history
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -13,7 +13,7 @@ from driftwarden.notifications.alert.advice import explain_outcome, list_next_st
 from driftwarden.notifications.alert.severities import SeverityIndex
 from driftwarden.reports.document import ChangeEntry, ResourceEntry, ScanReport
 from driftwarden.reports.history.alert_policy import AlertableChanges
-from driftwarden.reports.history.lifecycle import TrackedFinding
+from driftwarden.reports.history.model import TrackedFinding
 from driftwarden.reports.storage.location import ReportLocation
 
 AlertKind: TypeAlias = Literal["drift", "incomplete", "failed", "resolved"]

@@ -10,7 +10,7 @@ from typing import Final, Protocol
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 

@@ -13,12 +13,7 @@ from typing import Final, Literal, TypeAlias
 from driftwarden.reports.document import HistoryEntry, ScanReport
 from driftwarden.reports.formats import ReportView
 from driftwarden.reports.formats.rows import FindingKind, FindingRow
-from driftwarden.reports.history.lifecycle import (
-    COVERAGE_GAP_ID,
-    FindingHistory,
-    FindingState,
-    TrackedFinding,
-)
+from driftwarden.reports.history.model import COVERAGE_GAP_ID, FindingHistory, FindingState, TrackedFinding
 
 UpdateKind: TypeAlias = Literal["new", "changed", "resolved"]
 Fingerprints: TypeAlias = Mapping[str, str]

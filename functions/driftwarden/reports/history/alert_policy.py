@@ -9,7 +9,7 @@ from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SeverityLevel
-from driftwarden.reports.history.lifecycle import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
 
 AlertTrigger: TypeAlias = Literal["new", "changed", "resolved", "persisting"]
 

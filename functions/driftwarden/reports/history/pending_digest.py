@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.history.alert_policy import REMINDER_INTERVALS
-from driftwarden.reports.history.lifecycle import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
+from driftwarden.reports.history.model import CLOSED_STATES, FindingHistory, FindingState, TrackedFinding
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

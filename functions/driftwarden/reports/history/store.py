@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pydantic import ValidationError
 
 from driftwarden.core.model import StackId
-from driftwarden.reports.history.lifecycle import FindingHistory
+from driftwarden.reports.history.model import FindingHistory
 from driftwarden.reports.storage.conditional import get_versioned, put_if_unchanged
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket, ReportSource

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.reports.history.lifecycle import FindingHistory, TrackedFinding
+from driftwarden.reports.history.model import FindingHistory, TrackedFinding
 from driftwarden.reports.text import SEVERITY_STYLES
 
 
