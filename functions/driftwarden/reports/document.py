@@ -76,7 +76,7 @@ class UndeclaredEntry(ResourceEntry):
 class SeverityEntry(ResourceEntry):
     """The severity of a change, or of a deletion if `path` is omitted, with its rule and controls.
 
-    An uncompared resource has `potentialSeverity` instead of `level`: the highest severity its drift could have.
+    An uncompared resource has `potentialSeverity`, the highest that its drift could have, and no `level`.
     """
 
     path: str | None = None

@@ -292,7 +292,7 @@ class TestAttribution:
         assert alert["severities"][0]["who"]["person"] == "ann"
         assert "By ann (role Admin): PutBucketVersioning at 2025-01-31T08:00:00Z" in format_alert_text(alert)
         stored = world.s3.get_object(Bucket="reports", Key=delivery.location.key)["Body"].read()
-        assert json.loads(stored)["findings"][0]["who"]["event"] == "PutBucketVersioning"
+        assert json.loads(stored)["findingHistory"][0]["who"]["event"] == "PutBucketVersioning"
 
     def test_late_event_updates_finding_without_alert(
         self, world: SimpleNamespace, document: Factory, drifted: Finding, deliver: Factory, trail: Factory
@@ -302,7 +302,7 @@ class TestAttribution:
         later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
         assert _receive_alerts(world) == []
         stored = world.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
-        assert json.loads(stored)["findings"][0]["who"]["person"] == "ann"
+        assert json.loads(stored)["findingHistory"][0]["who"]["person"] == "ann"
 
     def test_attributed_finding_is_not_looked_up_again(
         self,

@@ -96,7 +96,7 @@ def build_asff_finding(row: FindingRow, account: str, observed_at: str) -> dict[
                 },
             }
         ],
-        "RecordState": "ARCHIVED" if row.kind == "over" else "ACTIVE",
+        "RecordState": "ARCHIVED" if row.kind == "closed" else "ACTIVE",
     }
 
 
