@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 
-from driftwarden.core.model import Change, ResourceState
+from driftwarden.core.model import NO_OTHER_STACKS, Change, OtherStacks, ResourceState
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -20,6 +20,7 @@ class ComparisonContext:
     account_id: str | None
     stack: str = ""
     siblings: Mapping[str, ResourceState]
+    other_stacks: OtherStacks = NO_OTHER_STACKS
     by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

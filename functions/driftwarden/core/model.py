@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum
 from typing import Any, Final, TypeAlias
@@ -98,6 +98,31 @@ class ResourceState:
         return self.properties if self.observed is None else self.observed
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ForeignResource(ResourceState):
+    """A resource that another stack declares. Credentials are masked and `observed` is None."""
+
+    stack: StackRef
+
+
+class OtherStacks:
+    """Looks up what the other stacks in a state bucket declare. This base class has no stacks.
+
+    The first call may read the whole bucket, so use it only for what the stack itself does not explain.
+    """
+
+    def of_type(self, *type_names: str) -> Iterator[ForeignResource]:
+        """Yield the resources of the given types in the same region, or in any region for global types."""
+        return iter(())
+
+    def describe_failure(self) -> str:
+        """Return why some stacks could not be checked, or "" if `of_type` is complete."""
+        return ""
+
+
+NO_OTHER_STACKS: Final = OtherStacks()
+
+
 class Outcome(StrEnum):
     """The scan result for a resource. Values are the group names in the JSON report."""
 
@@ -156,6 +181,7 @@ class StackState:
     unreadable: tuple[UnreadableRow, ...] = ()
     parent: StackRef | None = None
     foreign_regions: frozenset[str] = frozenset()
+    other_stacks: OtherStacks = field(default=NO_OTHER_STACKS, compare=False, repr=False)
     warnings: tuple[str, ...] = ()
 
 

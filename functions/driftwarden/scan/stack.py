@@ -299,6 +299,7 @@ def create_resource_scanner(
             account_id=clients.account_id,
             stack=state.ref.name,
             siblings=state.records,
+            other_stacks=state.other_stacks,
         ),
         undeclared=settings.undeclared,
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Change, Path, ResourceState, SecretText
@@ -33,7 +34,8 @@ def _mask_change(change: Change, baseline: ResolvedBaseline, record: ResourceSta
     mask = get_mask_at(baseline.mask, change.path)
     state = _mask_state_value(change, baseline, mask)
     aws = apply_mask(change.aws, mask)
-    return Change(
+    return replace(
+        change,
         path=tuple(_redact_path_segment(part, baseline) for part in change.path),
         state=_redact_value(state, change.path, baseline, record),
         aws=_redact_value(aws, change.path, baseline, record),

@@ -89,12 +89,19 @@ class StateBucket:
 
     def list_objects(self, prefix: str) -> Iterator[tuple[str, datetime]]:
         """Yield `(key, last_modified)` for every object under `prefix`."""
+        return ((entry["Key"], entry["LastModified"]) for entry in self._list_entries(prefix))
+
+    def list_etags(self, prefix: str) -> dict[str, str]:
+        """Return the ETag of every object under `prefix`, by key."""
+        return {entry["Key"]: entry["ETag"] for entry in self._list_entries(prefix)}
+
+    def _list_entries(self, prefix: str) -> Iterator[dict[str, Any]]:
         with self._translate_errors("ListObjectsV2", prefix):
             pages = self._retrying_client.get_paginator("list_objects_v2").paginate(
                 **self._bucket_params, Prefix=prefix
             )
             for page in pages:
-                yield from ((entry["Key"], entry["LastModified"]) for entry in page.get("Contents", ()))
+                yield from page.get("Contents", ())
 
     def create(self, key: str, body: bytes) -> ObjectVersion:
         """Write an object that must not exist yet. Raises StateConflict when it does."""

@@ -3,6 +3,7 @@
 The models are only used for reading. Writes modify the parsed JSON document, which preserves unknown fields.
 """
 
+import re
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, TypeAlias, TypeVar
 
@@ -250,3 +251,11 @@ def _describe_error(error: ValidationError) -> str:
     if problem["type"] in {"missing", "string_too_short"}:
         return f"the row has no {name}"
     return f"the row's {name} is not {'text' if problem['type'] == 'string_type' else 'an object'}"
+
+
+def get_legacy_region(document: Mapping[str, Any]) -> str:
+    """Return the document's region, or an empty string if invalid, so that messages never echo it."""
+    region = document.get("region")
+    return (
+        region if isinstance(region, str) and re.fullmatch(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}", region) else ""
+    )

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 import orjson
 
@@ -23,17 +22,16 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
 from driftwarden.core.ignore_rules import FileRule, parse_rules
-from driftwarden.core.model import StackRef, StackState, StateOrigin
+from driftwarden.core.model import OtherStacks, StackRef, StackState, StateOrigin
 from driftwarden.secrets import Redactor
 from driftwarden.state.bucket import ObjectVersion, StateBucket, StateObject, find_bucket
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
 from driftwarden.state.lock import LockOperation, StackLock, read_lock
 from driftwarden.state.nested_stacks import add_ancestor_regions
-from driftwarden.state.schema import choose_write_version, decode_document, read_document
+from driftwarden.state.ownership import OwnershipIndex
+from driftwarden.state.schema import choose_write_version, decode_document, get_legacy_region, read_document
 from driftwarden.state.secret_guard import find_secret_leaks
 from driftwarden.state.selection import is_pattern, select_stacks
-
-_REGION: Final = re.compile(r"[a-z]{2,4}(?:-[a-z]+)+-\d{1,2}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,7 +68,8 @@ class StateStore:
         self._keys = StateKeys(prefix)
         self._clock = clock
         self._bucket: StateBucket | None = None
-        self._bucket_lock = threading.Lock()
+        self._ownership: OwnershipIndex | None = None
+        self._bucket_lock = threading.RLock()
 
     @property
     def bucket(self) -> StateBucket:
@@ -163,9 +162,17 @@ class StateStore:
         """Load a stack's state with its JSON document, for use with `save`. Raises like `load`."""
         stored, document = self._fetch(ref)
         state = read_document(document, ref, self._build_origin(stored))
+        state = replace(state, other_stacks=self.get_other_stacks(ref))
         return StateDocument(
             document=document, state=add_ancestor_regions(state, lambda parent: self._fetch(parent)[1])
         )
+
+    def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
+        """Return a lazy lookup of all stacks but `ref`. Lookups share one listing until `refresh` is set."""
+        with self._bucket_lock:
+            if refresh or self._ownership is None:
+                self._ownership = OwnershipIndex(self.bucket, self._keys)
+            return self._ownership.exclude(ref)
 
     def lock(self, ref: StackRef, operation: LockOperation) -> StackLock:
         """Return a context manager that acquires the stack's lock on entry."""
@@ -255,7 +262,9 @@ class StateStore:
         if stored is None:
             return ""
         try:
-            return _get_region(decode_document(stored.body, StackRef(name, ""), self._build_origin(stored)))
+            return get_legacy_region(
+                decode_document(stored.body, StackRef(name, ""), self._build_origin(stored))
+            )
         except StateUnreadable:
             return ""
 
@@ -270,7 +279,7 @@ class StateStore:
         if stored is None:
             raise self._build_not_found_error(ref)
         document = decode_document(stored.body, ref, self._build_origin(stored))
-        region = _get_region(document)
+        region = get_legacy_region(document)
         if not region:
             raise StateUnreadable(
                 f"The state of stack {format_stack_name(ref)} is a legacy record that names no region, "
@@ -296,9 +305,3 @@ class StateStore:
             version_id=stored.version_id,
             last_modified=stored.last_modified,
         )
-
-
-def _get_region(document: Mapping[str, Any]) -> str:
-    """Return the document's region, or an empty string if invalid, so that messages never echo it."""
-    region = document.get("region")
-    return region if isinstance(region, str) and _REGION.fullmatch(region) else ""
