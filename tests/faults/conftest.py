@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 from botocore.config import Config
-from botocore.session import Session
 
 from driftwarden.aws import clients as clients_module
 from driftwarden.aws.clients import Clients
@@ -102,8 +101,8 @@ def harness(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> It
     """Route clients through the proxy, with short timeouts and no retry backoff."""
     build_config = clients_module._build_config
 
-    def build_fast_config(session: Session, *, max_attempts: int, **_: int) -> Config:
-        config = build_config(session, max_attempts=max_attempts)
+    def build_fast_config(*, max_attempts: int, **_: int) -> Config:
+        config = build_config(max_attempts=max_attempts)
         return config.merge(Config(read_timeout=READ_TIMEOUT, connect_timeout=5))
 
     monkeypatch.setattr(clients_module, "_build_config", build_fast_config)

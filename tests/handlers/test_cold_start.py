@@ -21,7 +21,6 @@ EAGER_MODULES: Final = {
     "driftwarden.reports.document": "every scan leaves a report",
 }
 LAZY_MODULES: Final = {
-    "boto3": "the clients are botocore's",
     "difflib": "a clean stack has no diffs to show",
     "driftwarden.notifications.alert.message": "most scans send no alert",
     "driftwarden.scan.attribution.lookup": "most scans find no drift",

@@ -8,16 +8,24 @@ import re
 import threading
 from collections import Counter
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, overload
 from urllib.parse import urlsplit
 
 from driftwarden.aws.error_codes import THROTTLING_CODES
 from driftwarden.aws.tls import share_tls_context
-from driftwarden.core.errors import ConfigurationError, RoleNotAssumed
+from driftwarden.core.errors import ConfigurationError
 
 if TYPE_CHECKING:
+    from boto3 import Session
     from botocore.config import Config
-    from botocore.session import Session
+    from mypy_boto3_cloudtrail import CloudTrailClient
+    from mypy_boto3_kms import KMSClient
+    from mypy_boto3_lambda import LambdaClient
+    from mypy_boto3_s3 import S3Client
+    from mypy_boto3_sns import SNSClient
+    from mypy_boto3_sqs import SQSClient
+    from mypy_boto3_stepfunctions import SFNClient
+    from mypy_boto3_sts import STSClient
 
 MAX_CONNECTIONS = 32
 """One per thread that may share a client; a smaller pool would discard connections."""
@@ -37,7 +45,7 @@ class Clients:
     Args:
         region: Default region.
         profile: AWS profile name.
-        role_arn: Role to assume before the first client is created.
+        role_arn: Role to assume before the first client is created. Its credentials refresh automatically.
         session_policy: JSON policy that restricts the assumed role.
         session_name: Role session name, shown in CloudTrail.
     """
@@ -62,14 +70,46 @@ class Clients:
         self._cached_session: Session | None = None
         self._lock = threading.RLock()
 
+    @overload
+    def retrying_client(
+        self, service: Literal["cloudtrail"], region: str | None = None
+    ) -> CloudTrailClient: ...
+    @overload
+    def retrying_client(self, service: Literal["kms"], region: str | None = None) -> KMSClient: ...
+    @overload
+    def retrying_client(self, service: Literal["lambda"], region: str | None = None) -> LambdaClient: ...
+    @overload
+    def retrying_client(self, service: Literal["s3"], region: str | None = None) -> S3Client: ...
+    @overload
+    def retrying_client(self, service: Literal["sns"], region: str | None = None) -> SNSClient: ...
+    @overload
+    def retrying_client(self, service: Literal["sqs"], region: str | None = None) -> SQSClient: ...
+    @overload
+    def retrying_client(self, service: Literal["stepfunctions"], region: str | None = None) -> SFNClient: ...
+    @overload
+    def retrying_client(self, service: Literal["sts"], region: str | None = None) -> STSClient: ...
+    @overload
+    def retrying_client(self, service: str, region: str | None = None) -> Any: ...
     def retrying_client(self, service: str, region: str | None = None) -> Any:
         """Return a client for requests that are safe to retry (standard mode, ten attempts)."""
         return self._get_client("read", service, region or self.region)
 
+    @overload
+    def single_attempt_client(self, service: Literal["s3"], region: str | None = None) -> S3Client: ...
+    @overload
+    def single_attempt_client(
+        self, service: Literal["stepfunctions"], region: str | None = None
+    ) -> SFNClient: ...
+    @overload
+    def single_attempt_client(self, service: str, region: str | None = None) -> Any: ...
     def single_attempt_client(self, service: str, region: str | None = None) -> Any:
         """Return a client that never retries, for writes that may not be idempotent."""
         return self._get_client("write", service, region or self.region)
 
+    @overload
+    def long_running_client(self, service: Literal["lambda"], region: str | None = None) -> LambdaClient: ...
+    @overload
+    def long_running_client(self, service: str, region: str | None = None) -> Any: ...
     def long_running_client(self, service: str, region: str | None = None) -> Any:
         """Return a client for synchronous Lambda invocations (one attempt, 900-second timeout)."""
         return self._get_client("call", service, region or self.region)
@@ -112,7 +152,7 @@ class Clients:
     @property
     def region(self) -> str:
         """The default region: the argument, then the environment or profile, then us-east-1."""
-        return self._region or self._session.get_config_variable("region") or "us-east-1"
+        return self._region or self._session.region_name or "us-east-1"
 
     @cached_property
     def account_id(self) -> str:
@@ -135,11 +175,10 @@ class Clients:
                 client = self._clients.get(key)
                 if client is None:
                     config = _build_config(
-                        self._session,
                         max_attempts=_MAX_ATTEMPTS[purpose],
                         timeout=_READ_TIMEOUTS.get(purpose, 30),
                     )
-                    client = self._session.create_client(service, region_name=region, config=config)
+                    client = self._session.client(service, region_name=region, config=config)
                     share_tls_context(client)
                     client.meta.events.register(
                         "response-received", partial(self._count_throttle, service, region)
@@ -159,51 +198,23 @@ class Clients:
             return self._cached_session
 
     def _create_session(self) -> Session:
-        from botocore.exceptions import BotoCoreError
+        # Imported lazily, so that offline commands do not load boto3.
+        from driftwarden.aws.sessions import assume_role, create_session
 
-        from driftwarden.aws.model_loader import install_model_loader
-        from driftwarden.aws.validation import create_validating_session
-
-        session = install_model_loader(create_validating_session())
-        session.set_config_variable("profile", self._profile)
-        session.set_config_variable("region", self._region)
-        try:
-            # Fail here, with a clear message, if the profile does not exist.
-            session.get_scoped_config()
-        except BotoCoreError as error:
-            raise ConfigurationError(
-                f"{error}. Name a profile that exists in the AWS configuration."
-            ) from error
-        return self._assume_role(session, self._role_arn) if self._role_arn else session
-
-    def _assume_role(self, session: Session, role_arn: str) -> Session:
-        from botocore.exceptions import BotoCoreError, ClientError
-
-        from driftwarden.aws.model_loader import install_model_loader
-        from driftwarden.aws.validation import create_validating_session
-
-        config = _build_config(session, max_attempts=_MAX_ATTEMPTS["identity"])
-        try:
-            policy = {"Policy": self._session_policy} if self._session_policy else {}
-            external_id = os.environ.get(EXTERNAL_ID_ENV_VAR)
-            response = session.create_client("sts", config=config).assume_role(
-                RoleArn=role_arn,
-                RoleSessionName=self._session_name,
-                **policy,
-                **({"ExternalId": external_id} if external_id else {}),
-            )
-        except (BotoCoreError, ClientError, ValueError) as error:
-            raise RoleNotAssumed(
-                f"The role {role_arn} could not be assumed ({type(error).__name__}: {error}). "
-                "Allow the caller sts:AssumeRole on it and name the caller in its trust policy."
-            ) from error
-        credentials = response["Credentials"]
-        assumed = install_model_loader(create_validating_session())
-        assumed.set_credentials(
-            credentials["AccessKeyId"], credentials["SecretAccessKey"], credentials["SessionToken"]
+        session = create_session(region=self._region, profile=self._profile)
+        if not self._role_arn:
+            return session
+        options = {
+            "RoleSessionName": self._session_name,
+            "Policy": self._session_policy,
+            "ExternalId": os.environ.get(EXTERNAL_ID_ENV_VAR),
+        }
+        return assume_role(
+            session,
+            self._role_arn,
+            {name: value for name, value in options.items() if value},
+            _build_config(max_attempts=_MAX_ATTEMPTS["identity"]),
         )
-        assumed.set_config_variable("region", session.get_config_variable("region"))
-        return assumed
 
 
 def get_default_clients(region: str | None = None) -> Clients:
@@ -230,7 +241,7 @@ def build_session_name(*parts: str) -> str:
     return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
 
 
-def _build_config(session: Session, *, max_attempts: int, timeout: int = 30) -> Config:
+def _build_config(*, max_attempts: int, timeout: int = 30) -> Config:
     from botocore.config import Config
 
     from driftwarden.version import __version__
@@ -242,8 +253,6 @@ def _build_config(session: Session, *, max_attempts: int, timeout: int = 30) -> 
         read_timeout=timeout,
         # Stops NAT gateways and proxies from dropping the connection during a long invocation.
         tcp_keepalive=True,
-        # An explicit user agent is not rebuilt for every request.
-        user_agent=session.user_agent(),
         user_agent_extra=f"driftwarden/{__version__}",
         s3={"addressing_style": "path"} if _needs_path_style() else None,
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import gzip
 from collections.abc import Collection, Iterator
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -46,6 +46,16 @@ class _LazyServiceNames(Collection[str]):
         return sum(1 for _ in self)
 
 
+class _SharedLoader(Loader):  # type: ignore[misc]
+    @property
+    def search_paths(self) -> list[str]:
+        """A copy, because every boto3 session appends the path of its resource models, which are unused."""
+        return list(super().search_paths)
+
+    def list_available_services(self, type_name: str) -> Collection[str]:
+        return _LazyServiceNames(self, type_name)
+
+
 def install_model_loader(session: Session) -> Session:
     """Install the shared orjson-based model loader and return the session."""
     session.register_component("data_loader", _get_loader(session.get_config_variable("data_path")))
@@ -55,7 +65,5 @@ def install_model_loader(session: Session) -> Session:
 @cache
 def _get_loader(data_path: str | None) -> Loader:
     """Return the loader whose model cache all sessions share."""
-    loader = create_loader(data_path)
-    loader.file_loader = _OrjsonFileLoader()
-    loader.list_available_services = partial(_LazyServiceNames, loader)
-    return loader
+    paths = create_loader(data_path).search_paths
+    return _SharedLoader(paths, file_loader=_OrjsonFileLoader(), include_default_search_paths=False)

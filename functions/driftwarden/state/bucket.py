@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -24,6 +24,9 @@ from driftwarden.state.errors import (
     StateBucketCall,
     translate_s3_error,
 )
+
+if TYPE_CHECKING:
+    from mypy_boto3_s3 import S3Client
 
 _REGION_HEADER = "x-amz-bucket-region"
 _FORBIDDEN = 403
@@ -66,7 +69,7 @@ class StateBucket:
         self.warnings = warnings
         self._clients = clients
         self._owner_confirmed = owner_confirmed
-        self._bucket_params = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
+        self._bucket_params: dict[str, Any] = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
 
     def get(self, key: str) -> StateObject | None:
         """Return the object at `key`, or None if it does not exist."""
@@ -120,7 +123,7 @@ class StateBucket:
                 if get_error_code(error) not in NO_SUCH_KEY_CODES:
                     raise
 
-    def _put(self, key: str, body: bytes, **condition: str) -> ObjectVersion:
+    def _put(self, key: str, body: bytes, **condition: Any) -> ObjectVersion:
         with self._translate_errors("PutObject", key):
             try:
                 response = self._single_attempt_client.put_object(
@@ -149,11 +152,11 @@ class StateBucket:
             raise translate_s3_error(error, call) from error
 
     @property
-    def _retrying_client(self) -> Any:
+    def _retrying_client(self) -> S3Client:
         return self._clients.retrying_client("s3", self.region)
 
     @property
-    def _single_attempt_client(self) -> Any:
+    def _single_attempt_client(self) -> S3Client:
         return self._clients.single_attempt_client("s3", self.region)
 
 

@@ -233,13 +233,13 @@ class TestFleetReport:
         return str(tmp_path / "reports")
 
     def test_lists_unwatched_stacks_buckets_and_accounts(
-        self, run: CliRunner, kept: str, fleet_file: FleetFile
+        self, run: CliRunner, reports_dir: str, fleet_file: FleetFile
     ) -> None:
         put_state("Forgotten", {"Queue": build_queue_state("q")})
         boto3.client("s3").create_bucket(Bucket="cdkd-state-of-somebody")
         boto3.client("organizations").create_organization(FeatureSet="ALL")
         response = boto3.client("organizations").create_account(AccountName="sandbox", Email="a@example.com")
-        report = run("index", "--reports-dir", kept, "--fleet", fleet_file(BOTH), "--json").reports
+        report = run("index", "--reports-dir", reports_dir, "--fleet", fleet_file(BOTH), "--json").reports
         rows = [(row["account"], row["stack"], row["owner"], row.get("level")) for row in report["stacks"]]
         assert rows == [
             (OTHER, "Shop", "team-shop", "medium"),
@@ -254,9 +254,9 @@ class TestFleetReport:
         assert report["unwatched"][2]["account"] == response["CreateAccountStatus"]["AccountId"]
         assert report["unreadable"] == []
 
-    def test_lists_unreadable_source(self, run: CliRunner, kept: str, fleet_file: FleetFile) -> None:
+    def test_lists_unreadable_source(self, run: CliRunner, reports_dir: str, fleet_file: FleetFile) -> None:
         missing_fleet = '[[fleets]]\nname = "gone"\nstate_bucket = "no-such-bucket"\n'
-        result = run("index", "--reports-dir", kept, "--fleet", fleet_file(missing_fleet + BOTH))
+        result = run("index", "--reports-dir", reports_dir, "--fleet", fleet_file(missing_fleet + BOTH))
         assert "<b>fleet gone, bucket no-such-bucket</b>: There is no state bucket" in result.out
 
     def test_requires_reports_location(self, run: CliRunner) -> None:

@@ -8,7 +8,6 @@ import sys
 import pytest
 
 LAZY_MODULES = {
-    "boto3": "the clients are botocore's",
     "driftwarden.fleet": "only needed for --fleet",
     "driftwarden.remediation.approval": "only needed for the revert commands",
     "driftwarden.reports.history": "only needed for finding history",

@@ -62,14 +62,14 @@ def reverse_keys(value: Any) -> Any:
 @given(types, property_maps, st.booleans())
 def test_identical_values_are_clean(resource_type: str, value: Any, observed: bool) -> None:
     result = run_comparison(resource_type, value, copy.deepcopy(value), observed=observed)
-    assert result.changes == result.appeared == ()
+    assert result.changes == result.undeclared == ()
 
 
 @fast_settings
 @given(types, property_maps, property_maps, st.booleans())
 def test_key_order_is_ignored(resource_type: str, baseline: Any, live: Any, observed: bool) -> None:
     def paths(result: Any) -> Any:
-        return {change.path for change in result.changes}, {change.path for change in result.appeared}
+        return {change.path for change in result.changes}, {change.path for change in result.undeclared}
 
     original = run_comparison(resource_type, baseline, live, observed=observed)
     assert paths(original) == paths(

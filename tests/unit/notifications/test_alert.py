@@ -368,7 +368,7 @@ def test_unreturned_properties_are_listed_but_trigger_no_alert(
     document: Factory, drifted: Finding, finding: Factory
 ) -> None:
     unreturned = UnreturnedProperty(path=("Backups",), reason="returned in the other region only")
-    partly = finding(Outcome.CLEAN, "Database", unanswered=(unreturned,))
+    partly = finding(Outcome.CLEAN, "Database", unreturned=(unreturned,))
     notification = _require_alert(document(drifted, partly))
     assert "Database (AWS::S3::Bucket) Backups: returned in the other region only" in notification.text
     alone = document(partly)

@@ -197,7 +197,7 @@ def test_names_and_values_cannot_forge_a_line_or_a_colour() -> None:
 
 def test_unreturned_property_prevents_check_mark() -> None:
     unreturned = UnreturnedProperty(path=("Backups", "Days"), reason="returned in the other region only")
-    lines = _render(CLEAN, _make_finding(Outcome.CLEAN, "Database", unanswered=(unreturned,)))
+    lines = _render(CLEAN, _make_finding(Outcome.CLEAN, "Database", unreturned=(unreturned,)))
     assert "    ! Database (AWS::SQS::Queue) Backups.Days: returned in the other region only" in lines
     assert lines[-1] == (
         "⚠ Shop (eu-west-1): no drift detected — 1 of 2 resources fully checked (1 only partially compared)"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -230,7 +230,7 @@ def _serialize_entry(entry: SelectionEntry) -> Any:
     return entry if isinstance(entry, str) else entry.to_dict()
 
 
-def _get_failure_cause(description: dict[str, Any]) -> str:
+def _get_failure_cause(description: Mapping[str, Any]) -> str:
     """Return the cause of a failed execution, preferring the Lambda error message."""
     cause = str(description.get("cause") or description["status"])
     try:

@@ -12,13 +12,16 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import ServiceUnavailableError, UnverifiedInvocationError
+
+if TYPE_CHECKING:
+    from mypy_boto3_stepfunctions import SFNClient
 
 OPEN_STATE: Final = "Open"
 """The state of `revert` that starts a run."""
@@ -169,7 +172,7 @@ class ExecutionVerifier:
 
     def _describe(self, execution: str) -> dict[str, Any] | None:
         try:
-            result: dict[str, Any] = self._get_client().describe_execution(executionArn=execution)
+            result: dict[str, Any] = dict(self._get_client().describe_execution(executionArn=execution))
         except ClientError as error:
             if get_error_code(error) in _NOT_FOUND_CODES:
                 return None
@@ -187,7 +190,7 @@ class ExecutionVerifier:
             result = fetch()
         return result
 
-    def _get_client(self) -> Any:
+    def _get_client(self) -> SFNClient:
         return self.clients.retrying_client("stepfunctions")
 
 

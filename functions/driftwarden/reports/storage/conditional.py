@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
 from driftwarden.core.errors import PublishError
@@ -55,8 +56,9 @@ def delete_if_unchanged(bucket: ReportBucket, key: str, etag: str | None) -> boo
     Raises:
         PublishError: s3:DeleteObject failed for another reason.
     """
+    condition: dict[str, Any] = {"IfMatch": etag} if etag else {}
     try:
-        bucket.client.delete_object(**bucket.bucket_params, Key=key, **({"IfMatch": etag} if etag else {}))
+        bucket.client.delete_object(**bucket.bucket_params, Key=key, **condition)
     except AWS_ERRORS as error:
         if get_error_code(error) in WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES:
             return False

@@ -47,8 +47,10 @@ class ReportBucket:
     def __init__(self, clients: Clients, name: str, *, owner: str | None = None) -> None:
         self.name = name
         self.region = clients.region
-        self.client: Any = clients.retrying_client("s3")
-        self.bucket_params = {"Bucket": name} | ({"ExpectedBucketOwner": owner} if owner else {})
+        self.client = clients.retrying_client("s3")
+        self.bucket_params: dict[str, Any] = {"Bucket": name} | (
+            {"ExpectedBucketOwner": owner} if owner else {}
+        )
 
     def store(self, document: ScanReport, page: bytes | None = None) -> ReportLocation:
         """Upload the JSON report and the optional HTML page concurrently; return the report's location."""
@@ -98,7 +100,7 @@ class ReportBucket:
                 return None
             raise self.build_error("GetObject", key, error) from error
 
-    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: str) -> None:
+    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> None:
         """Call s3:PutObject, with `IfMatch` or `IfNoneMatch` as an optional `condition`."""
         try:
             self.client.put_object(

@@ -112,7 +112,7 @@ def release_lease(bucket: ReportBucket, stack: StackId, lease: LeaseAcquired) ->
         raise _build_release_error(bucket, stack, format_aws_error(error)) from error
 
 
-def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: str) -> str | None:
+def _put(bucket: ReportBucket, stack: StackId, body: bytes, **condition: Any) -> str | None:
     """Write the lease and return its ETag, or None if the precondition failed."""
     try:
         response = bucket.client.put_object(

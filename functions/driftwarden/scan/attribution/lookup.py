@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -21,6 +21,9 @@ from driftwarden.scan.attribution.events import (
     get_event_source,
     get_resource_names,
 )
+
+if TYPE_CHECKING:
+    from mypy_boto3_cloudtrail.type_defs import LookupAttributeTypeDef
 
 MAX_CALLS: Final = 4
 """Limit per resource. All callers share a quota of two requests per second per account and region."""
@@ -84,7 +87,7 @@ def look_up_attribution(
     return LookupResult()
 
 
-def _build_lookup_attributes(record: ResourceState) -> list[dict[str, str]]:
+def _build_lookup_attributes(record: ResourceState) -> list[LookupAttributeTypeDef]:
     """Return a filter for each resource name, then one for the whole service."""
     names = [
         {"AttributeKey": "ResourceName", "AttributeValue": name}

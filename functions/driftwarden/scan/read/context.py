@@ -42,7 +42,7 @@ _THROTTLE_RETRIES: Final = 6
 """Retries at a reduced rate after botocore gives up on a throttled call."""
 
 ALL_LISTS: Final = "*"
-"""Value of `pages_of` that merges every top-level list across pages."""
+"""Value of `paginate_path` that merges every top-level list across pages."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -191,13 +191,13 @@ class ReadContext:
         Args:
             operation: API name, such as `GetQueueAttributes`.
             params: Request parameters.
-            absent: Error codes that mean "not configured".
-            pages_of: Path of the list to merge across all pages, or ALL_LISTS.
+            not_configured_codes: Error codes that mean "not configured".
+            paginate_path: Path of the list to merge across all pages, or ALL_LISTS.
             region: Overrides the stack's region.
 
         Returns:
             The parsed response, the merged list (a dict of lists for ALL_LISTS), or ABSENT for a code in
-            `absent`.
+            `not_configured_codes`.
 
         Raises:
             ReadError: The call failed for any other reason.

@@ -14,12 +14,12 @@ import pytest
 from driftwarden.resources.schema import get_schema, list_known_types
 from driftwarden.resources.schema.store import unpack
 
-DISTILLER = Path(__file__).resolve().parents[4] / ".ci" / "generate_schemas.py"
+GENERATOR = Path(__file__).resolve().parents[4] / ".ci" / "generate_schemas.py"
 
 
 @pytest.fixture(scope="module")
-def distiller() -> Any:
-    spec = importlib.util.spec_from_file_location("generate_schemas", DISTILLER)
+def generator() -> Any:
+    spec = importlib.util.spec_from_file_location("generate_schemas", GENERATOR)
     assert spec is not None
     assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
@@ -31,19 +31,19 @@ def read_schema_file() -> bytes:
     return resources.files("driftwarden.resources.schema").joinpath("types.bin").read_bytes()
 
 
-def test_schema_file_is_up_to_date(distiller: Any) -> None:
+def test_schema_file_is_up_to_date(generator: Any) -> None:
     source, _, _ = unpack(read_schema_file())
     if source != f"cfn-lint {metadata.version('cfn-lint')}":
         pytest.skip("the schema file was generated with a different cfn-lint version")
     assert (
-        distiller.pack({name: distiller.distil(s) for name, s in distiller.schemas().items()})
+        generator.pack({name: generator.extract_type(s) for name, s in generator.load_schemas().items()})
         == read_schema_file()
     )
 
 
-def test_pack_round_trip(distiller: Any) -> None:
+def test_pack_round_trip(generator: Any) -> None:
     entries = {"AWS::A::B": {"properties": {"X": {"type": "string"}}}, "AWS::C::D": {"identifier": ["Y"]}}
-    _, index, blobs = unpack(distiller.pack(entries))
+    _, index, blobs = unpack(generator.pack(entries))
     import zlib
 
     for name, entry in entries.items():

@@ -152,7 +152,7 @@ def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any
 
     def recall(_: ResourceScanner, examinations: Sequence[ResourceScanResult]) -> list[Finding]:
         requested.append([examination.used_prefetch for examination in examinations])
-        moved: dict[str, Any] = {"recalled": (SnapshotChange(path=("Tier",), since=""),)}
+        moved: dict[str, Any] = {"snapshot_changes": (SnapshotChange(path=("Tier",), since=""),)}
         return [
             replace(examination.finding, **moved)
             if examination.record.logical_id == "/b"
