@@ -1,172 +1,33 @@
-"""Amazon EMR."""
+"""EMR clusters and instance groups."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.services.emr.instances import (
+    CAPACITIES,
+    convert_configuration,
+    read_instances,
+    resize,
+    uses_fleets,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
-    ConvertFunction,
     drop_empty_result,
     map_items,
     non_empty,
     pick,
     tag_list,
 )
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
+from driftwarden.resources.spec.protocols import ResourceRead, template_declares
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
-
-_PLACEMENT: Final = pick(
-    "Ec2KeyName",
-    "Ec2SubnetId",
-    "EmrManagedMasterSecurityGroup",
-    "EmrManagedSlaveSecurityGroup",
-    "ServiceAccessSecurityGroup",
-    "AdditionalMasterSecurityGroups",
-    "AdditionalSlaveSecurityGroups",
-    Ec2SubnetIds="RequestedEc2SubnetIds",
-)
-_GROUP: Final = pick(
-    "Name", "Market", "BidPrice", "CustomAmiId", "InstanceType", InstanceCount="RequestedInstanceCount"
-)
-_FLEET: Final = pick("Name", "TargetOnDemandCapacity", "TargetSpotCapacity")
-
-
-def _convert_group(group: Mapping[str, Any]) -> dict[str, Any]:
-    fields: dict[str, Any] = _GROUP(group)
-    return {"InstanceCount": 0, "InstanceType": ""} | fields
-
-
-def _uses_fleets(context: ResourceRead) -> bool:
-    return bool(context.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
-
-
-def _convert_configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
-    inner = [_convert_configuration(item) for item in configuration.get("Configurations") or ()]
-    result: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
-        configuration
-    )
-    return result | ({"Configurations": inner} if inner else {})
-
-
-def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mapping[str, Any], Any], Any]:
-    """Build a reader that returns the converted field, or None if it is empty."""
-    return lambda response, _: convert(response[field]) if response.get(field) else None
-
-
-def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
-    """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
-    volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
-    kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
-    fields = {
-        "EbsBlockDeviceConfigs": [
-            {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
-        ],
-        "EbsOptimized": response.get("EbsOptimized", False),
-    }
-    return {name: value for name, value in fields.items() if name in declared}
-
-
-_TYPE: Final = pick(
-    "InstanceType",
-    "WeightedCapacity",
-    "BidPrice",
-    "BidPriceAsPercentageOfOnDemandPrice",
-    "CustomAmiId",
-    "Priority",
-    Configurations=("Configurations", non_empty(map_items(_convert_configuration))),
-)
-
-
-def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
-    """Convert a fleet's instance types, including EBS settings where declared."""
-    disks = {item.get("InstanceType"): item.get("EbsConfiguration") for item in declared}
-    return [
-        _TYPE(kind) | ({"EbsConfiguration": _convert_ebs_configuration(kind, desired)} if desired else {})
-        for kind in fleet.get("InstanceTypeSpecifications") or ()
-        for desired in (disks.get(kind.get("InstanceType")),)
-    ] or None
-
-
-_UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
-    "InstanceGroup": {
-        "AutoScalingPolicy": _build_field_reader("AutoScalingPolicy", pick("Constraints", "Rules")),
-        "Configurations": _build_field_reader("Configurations", map_items(_convert_configuration)),
-        "EbsConfiguration": _convert_ebs_configuration,
-    },
-    "InstanceFleet": {
-        "InstanceTypeConfigs": _convert_instance_types,
-        "LaunchSpecifications": _build_field_reader("LaunchSpecifications", as_is),
-        "ResizeSpecifications": _build_field_reader("ResizeSpecifications", as_is),
-    },
-}
-"""Readers for fields that cdkd does not capture. They run only if the template declares the field."""
-
-
-def _group_by_role(
-    entries: list[dict[str, Any]], kind: str, convert: ConvertFunction, declared: Mapping[str, Any]
-) -> dict[str, Any]:
-    """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
-    result: dict[str, Any] = {}
-    for entry in entries:
-        role = entry.get(f"{kind}Type")
-        if role in ("MASTER", "CORE"):
-            name = f"{role.capitalize()}{kind}"
-            result[name] = convert(entry) | _read_uncaptured_fields(entry, kind, declared.get(name, {}))
-        elif role == "TASK":
-            name = f"Task{kind}s"
-            same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
-            result.setdefault(name, []).append(
-                convert(entry) | _read_uncaptured_fields(entry, kind, next(same, {}))
-            )
-    return result
-
-
-def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
-    """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
-    if isinstance(response, Mapping):
-        return {name: _restore_cluster_placeholder(value, cluster) for name, value in response.items()}
-    if isinstance(response, list):
-        return [_restore_cluster_placeholder(value, cluster) for value in response]
-    return "${emr.clusterId}" if response == cluster else response
-
-
-def _read_uncaptured_fields(
-    entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]
-) -> dict[str, Any]:
-    return {
-        name: read(entry, declared[name])
-        for name, read in _UNCAPTURED_READERS[kind].items()
-        if name in declared
-    }
-
-
-def _read_instances(context: ResourceRead) -> dict[str, Any]:
-    declared = context.get("props.Instances", {})
-    return {
-        **_group_by_role(
-            _restore_cluster_placeholder(context.get("groups", []), context.id),
-            "InstanceGroup",
-            _convert_group,
-            declared,
-        ),
-        **_group_by_role(context.get("fleets", []), "InstanceFleet", _FLEET, declared),
-        **_PLACEMENT(context.get("main.Ec2InstanceAttributes", {})),
-        **pick("TerminationProtected", "UnhealthyNodeReplacement")(context.get("main")),
-        "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
-        "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(
-            context.get("main.Ec2InstanceAttributes", {})
-        ),
-    }
 
 
 def _build_list_call(kind: str, result_key: str, when: Callable[[ResourceRead], bool]) -> Call:
@@ -228,50 +89,6 @@ def _build_instance_props(*paths: str) -> dict[str, Prop]:
     return {f"Instances.{path}.{name}": prop for path in paths for name, prop in props.items()}
 
 
-_CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
-
-
-def _resize(update: ResourceUpdate) -> None:
-    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
-    groups = _find_changed_sizes(
-        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
-    )
-    fleets = _find_changed_sizes(
-        update, "InstanceFleet", update.get("fleets", []), **{c: c for c in _CAPACITIES}
-    )
-    if not groups and not fleets:
-        return
-    cluster = update.fill({"ClusterId": "{id}"})
-    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
-    if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
-        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
-    if groups:
-        update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
-    for fleet in fleets:
-        update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
-
-
-def _find_changed_sizes(
-    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
-) -> list[dict[str, Any]]:
-    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
-    desired = update.desired["Instances"]
-    recorded = {("TASK", item.get("Name")): item for item in desired.get(f"Task{kind}s", ())}
-    recorded["CORE", None] = desired.get(f"Core{kind}", {})
-    changed = []
-    for entry in entries:
-        role = entry[f"{kind}Type"]
-        baseline = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
-        size = {
-            n: baseline[n]
-            for n, response_field in fields.items()
-            if n in baseline and baseline[n] != entry.get(response_field, 0)
-        }
-        if size:
-            changed.append({f"{kind}Id": entry["Id"], **size})
-    return changed
-
-
 def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
     """Yield the range within which managed scaling may resize any group or fleet."""
     policy = record.properties.get("ManagedScalingPolicy")
@@ -294,7 +111,7 @@ _PROTECTION = Write("SetTerminationProtection", _BY_JOB_FLOW_ID)
 _LIFETIME = Write("SetKeepJobFlowAliveWhenNoSteps", _BY_JOB_FLOW_ID)
 _REPLACEMENT = Write("SetUnhealthyNodeReplacement", _BY_JOB_FLOW_ID)
 _VISIBILITY = Write("SetVisibleToAllUsers", _BY_JOB_FLOW_ID)
-_SIZES = CustomWrite(_resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
+_SIZES = CustomWrite(resize, ("ModifyInstanceGroups", "ModifyInstanceFleet"))
 _STEP_CONCURRENCY = Write("ModifyCluster", _BY_ID)
 _AUTO_TERMINATION = Write("PutAutoTerminationPolicy", _BY_ID)
 _REMOVE_AUTO_TERMINATION = Write("RemoveAutoTerminationPolicy", _BY_ID)
@@ -310,8 +127,8 @@ CLUSTER = ResourceType(
     not_found_codes=("InvalidRequestException",),
     calls=(
         Call("DescribeCluster", {"ClusterId": "{id}"}, result_path="Cluster"),
-        _build_list_call("InstanceGroups", "groups", lambda context: not _uses_fleets(context)),
-        _build_list_call("InstanceFleets", "fleets", _uses_fleets),
+        _build_list_call("InstanceGroups", "groups", lambda context: not uses_fleets(context)),
+        _build_list_call("InstanceFleets", "fleets", uses_fleets),
         _build_list_call("BootstrapActions", "bootstrap", template_declares("BootstrapActions")),
         _build_list_call("Steps", "steps", template_declares("Steps")),
         _build_policy_call("AutoTerminationPolicy", "idle"),
@@ -334,7 +151,7 @@ CLUSTER = ResourceType(
         ),
         "BootstrapActions": Prop(map_items(_convert_bootstrap_action), response_path="bootstrap"),
         "Configurations": Prop(
-            drop_empty_result(map_items(_convert_configuration)),
+            drop_empty_result(map_items(convert_configuration)),
             kind=KeyedList(("Classification",)),
             evidence="Configuration reference",
         ),
@@ -343,12 +160,12 @@ CLUSTER = ResourceType(
         "EbsRootVolumeSize": Prop(),
         "EbsRootVolumeThroughput": Prop(),
         "Instances": Prop(
-            read=_read_instances,
+            read=read_instances,
             write=_SIZES,
             refuse=RevertWarning(
                 "the instances of a running cluster can change only in number",
                 differs_outside(
-                    *_CAPACITIES,
+                    *CAPACITIES,
                     "HadoopVersion",
                     "InstanceCount",
                     "KeepJobFlowAliveWhenNoSteps",
@@ -358,7 +175,7 @@ CLUSTER = ResourceType(
             ),
         ),
         **_build_instance_props("CoreInstanceFleet.InstanceTypeConfigs.*"),
-        **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
+        **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in CAPACITIES},
         **_build_instance_props("CoreInstanceGroup"),
         "Instances.CoreInstanceGroup.InstanceCount": replace(
             _SCALED,
@@ -379,7 +196,7 @@ CLUSTER = ResourceType(
         "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
         "Instances.Placement": Prop(if_declared=True),
         **_build_instance_props("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
-        **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
+        **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in CAPACITIES},
         **_build_instance_props("TaskInstanceGroups.*"),
         "Instances.TaskInstanceGroups.*.InstanceCount": _SCALED,
         "Instances.TerminationProtected": Prop(
@@ -460,6 +277,3 @@ INSTANCE_GROUP_CONFIG = ResourceType(
         ),
     },
 )
-
-
-TYPES = (CLUSTER, INSTANCE_GROUP_CONFIG)

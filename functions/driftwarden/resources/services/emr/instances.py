@@ -1,0 +1,204 @@
+"""Read and resize the instance groups and fleets of an EMR cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.resources.spec.converters import (
+    ConvertFunction,
+    map_items,
+    non_empty,
+    pick,
+)
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.types import as_is
+
+_PLACEMENT: Final = pick(
+    "Ec2KeyName",
+    "Ec2SubnetId",
+    "EmrManagedMasterSecurityGroup",
+    "EmrManagedSlaveSecurityGroup",
+    "ServiceAccessSecurityGroup",
+    "AdditionalMasterSecurityGroups",
+    "AdditionalSlaveSecurityGroups",
+    Ec2SubnetIds="RequestedEc2SubnetIds",
+)
+_GROUP: Final = pick(
+    "Name", "Market", "BidPrice", "CustomAmiId", "InstanceType", InstanceCount="RequestedInstanceCount"
+)
+_FLEET: Final = pick("Name", "TargetOnDemandCapacity", "TargetSpotCapacity")
+
+
+def _convert_group(group: Mapping[str, Any]) -> dict[str, Any]:
+    fields: dict[str, Any] = _GROUP(group)
+    return {"InstanceCount": 0, "InstanceType": ""} | fields
+
+
+def uses_fleets(context: ResourceRead) -> bool:
+    return bool(context.get("main.InstanceCollectionType") == "INSTANCE_FLEET")
+
+
+def convert_configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
+    """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
+    inner = [convert_configuration(item) for item in configuration.get("Configurations") or ()]
+    result: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
+        configuration
+    )
+    return result | ({"Configurations": inner} if inner else {})
+
+
+def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mapping[str, Any], Any], Any]:
+    """Build a reader that returns the converted field, or None if it is empty."""
+    return lambda response, _: convert(response[field]) if response.get(field) else None
+
+
+def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
+    """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
+    volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
+    kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
+    fields = {
+        "EbsBlockDeviceConfigs": [
+            {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
+        ],
+        "EbsOptimized": response.get("EbsOptimized", False),
+    }
+    return {name: value for name, value in fields.items() if name in declared}
+
+
+_TYPE: Final = pick(
+    "InstanceType",
+    "WeightedCapacity",
+    "BidPrice",
+    "BidPriceAsPercentageOfOnDemandPrice",
+    "CustomAmiId",
+    "Priority",
+    Configurations=("Configurations", non_empty(map_items(convert_configuration))),
+)
+
+
+def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
+    """Convert a fleet's instance types, including EBS settings where declared."""
+    disks = {item.get("InstanceType"): item.get("EbsConfiguration") for item in declared}
+    return [
+        _TYPE(kind) | ({"EbsConfiguration": _convert_ebs_configuration(kind, desired)} if desired else {})
+        for kind in fleet.get("InstanceTypeSpecifications") or ()
+        for desired in (disks.get(kind.get("InstanceType")),)
+    ] or None
+
+
+_UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
+    "InstanceGroup": {
+        "AutoScalingPolicy": _build_field_reader("AutoScalingPolicy", pick("Constraints", "Rules")),
+        "Configurations": _build_field_reader("Configurations", map_items(convert_configuration)),
+        "EbsConfiguration": _convert_ebs_configuration,
+    },
+    "InstanceFleet": {
+        "InstanceTypeConfigs": _convert_instance_types,
+        "LaunchSpecifications": _build_field_reader("LaunchSpecifications", as_is),
+        "ResizeSpecifications": _build_field_reader("ResizeSpecifications", as_is),
+    },
+}
+"""Readers for fields that cdkd does not capture. They run only if the template declares the field."""
+
+
+def _group_by_role(
+    entries: list[dict[str, Any]], kind: str, convert: ConvertFunction, declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
+    result: dict[str, Any] = {}
+    for entry in entries:
+        role = entry.get(f"{kind}Type")
+        if role in ("MASTER", "CORE"):
+            name = f"{role.capitalize()}{kind}"
+            result[name] = convert(entry) | _read_uncaptured_fields(entry, kind, declared.get(name, {}))
+        elif role == "TASK":
+            name = f"Task{kind}s"
+            same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
+            result.setdefault(name, []).append(
+                convert(entry) | _read_uncaptured_fields(entry, kind, next(same, {}))
+            )
+    return result
+
+
+def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
+    """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
+    if isinstance(response, Mapping):
+        return {name: _restore_cluster_placeholder(value, cluster) for name, value in response.items()}
+    if isinstance(response, list):
+        return [_restore_cluster_placeholder(value, cluster) for value in response]
+    return "${emr.clusterId}" if response == cluster else response
+
+
+def _read_uncaptured_fields(
+    entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]
+) -> dict[str, Any]:
+    return {
+        name: read(entry, declared[name])
+        for name, read in _UNCAPTURED_READERS[kind].items()
+        if name in declared
+    }
+
+
+def read_instances(context: ResourceRead) -> dict[str, Any]:
+    declared = context.get("props.Instances", {})
+    return {
+        **_group_by_role(
+            _restore_cluster_placeholder(context.get("groups", []), context.id),
+            "InstanceGroup",
+            _convert_group,
+            declared,
+        ),
+        **_group_by_role(context.get("fleets", []), "InstanceFleet", _FLEET, declared),
+        **_PLACEMENT(context.get("main.Ec2InstanceAttributes", {})),
+        **pick("TerminationProtected", "UnhealthyNodeReplacement")(context.get("main")),
+        "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
+        "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(
+            context.get("main.Ec2InstanceAttributes", {})
+        ),
+    }
+
+
+CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
+
+
+def resize(update: ResourceUpdate) -> None:
+    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
+    groups = _find_changed_sizes(
+        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
+    )
+    fleets = _find_changed_sizes(
+        update, "InstanceFleet", update.get("fleets", []), **{c: c for c in CAPACITIES}
+    )
+    if not groups and not fleets:
+        return
+    cluster = update.fill({"ClusterId": "{id}"})
+    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
+    if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
+        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
+    if groups:
+        update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
+    for fleet in fleets:
+        update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
+
+
+def _find_changed_sizes(
+    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
+) -> list[dict[str, Any]]:
+    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
+    desired = update.desired["Instances"]
+    recorded = {("TASK", item.get("Name")): item for item in desired.get(f"Task{kind}s", ())}
+    recorded["CORE", None] = desired.get(f"Core{kind}", {})
+    changed = []
+    for entry in entries:
+        role = entry[f"{kind}Type"]
+        baseline = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
+        size = {
+            n: baseline[n]
+            for n, response_field in fields.items()
+            if n in baseline and baseline[n] != entry.get(response_field, 0)
+        }
+        if size:
+            changed.append({f"{kind}Id": entry["Id"], **size})
+    return changed
