@@ -19,7 +19,8 @@ from driftwarden.core.selector import SELECT_ALL
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
 from driftwarden.remediation.planner import plan_stack
-from driftwarden.remediation.revert import Reverter, RevertResult
+from driftwarden.remediation.revert import Reverter
+from driftwarden.remediation.revert_jobs import RevertResult
 from driftwarden.remediation.update import RevertTimeouts
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.ignore_rules import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import desired, revert
+from driftwarden.remediation import desired, revert_worker
 from driftwarden.remediation.plan_models import RevertStatus
 from driftwarden.remediation.text import render_result
 from driftwarden.remediation.update import UpdateContext
@@ -103,7 +103,7 @@ def test_side_effects_are_reported_without_secrets(sandbox: Sandbox, monkeypatch
         apply_update(update)
         configure(sandbox, Timeout=3, Description=SECRET)
 
-    monkeypatch.setattr(revert, "apply_update", write_with_side_effects)
+    monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effects)
     (result,) = sandbox.create_reverter().revert(sandbox.plan(), only=ONLY_LOG)
     assert result.status is RevertStatus.NOT_CONVERGED
     assert {change.path for change in result.remaining} == {("Timeout",), ("Description",)}

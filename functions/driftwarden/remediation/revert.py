@@ -1,122 +1,36 @@
-"""Execute a revert plan: read each resource again, update it, and verify the result."""
+"""Execute a revert plan under the stack lock."""
 
 from __future__ import annotations
 
-import logging
 import threading
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import (
-    DriftwardenError,
-    ReadError,
     StateUnreadable,
     UpdateFailed,
-    UpdateNotSupported,
-    log_internal_error,
 )
 from driftwarden.core.model import (
-    Change,
-    DeletedResource,
-    Finding,
-    LiveResource,
-    Outcome,
-    Path,
     Properties,
-    ReadResult,
     ResourceState,
     StackState,
 )
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.order import find_dependencies, run_in_dependency_order
 from driftwarden.remediation.plan_models import (
     PlanContent,
-    PlannedResource,
-    RefusalKind,
-    RefusedResource,
-    RemovableResource,
-    RevertStatus,
 )
-from driftwarden.remediation.planner import ResolvedStep, plan_resource
-from driftwarden.remediation.removal import plan_removal
-from driftwarden.remediation.scope import find_plan_mismatch, mask_path
-from driftwarden.remediation.update import RevertTimeouts, UpdateContext
-from driftwarden.remediation.verification import WriteVerifier
-from driftwarden.remediation.writes import apply_update
-from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.scan.read.api import create_read_context, run_read
+from driftwarden.remediation.revert_jobs import RevertResult, build_jobs
+from driftwarden.remediation.revert_worker import RevertWorker
+from driftwarden.remediation.update import RevertTimeouts
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.stack import ScanSettings, create_resource_scanner, filter_finding
-from driftwarden.secrets import LiveResolver, Redactor, ResolvedBaseline, redact_request_values
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
+from driftwarden.scan.stack import ScanSettings, create_resource_scanner
+from driftwarden.secrets import LiveResolver, Redactor
 from driftwarden.state import LockOperation, StackLock, StateStore
 
 DEFAULT_CONCURRENCY: Final = 4
-
-STATE_CHANGED_REASON: Final = (
-    "it matches the state and nothing was sent, but the state was written since the plan was made and "
-    "may no longer have the planned values"
-)
-"""Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
-
-log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RevertResult:
-    """The redacted result for one resource. `remaining` lists the values that still differ."""
-
-    logical_id: str
-    resource_type: str
-    status: RevertStatus
-    reason: str = ""
-    remaining: tuple[Change, ...] = ()
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RevertJob:
-    """The step, the removal, or both for one resource.
-
-    `only` selects paths of the step, and `removal_selector` paths of the removal.
-    """
-
-    logical_id: str
-    resource_type: str
-    step: PlannedResource | None = None
-    only: ResourceSelector = SELECT_ALL
-    removal: RemovableResource | None = None
-    removal_selector: ResourceSelector | None = None
-
-
-def _build_jobs(
-    plan: PlanContent, only: ResourceSelector | None, removals: ResourceSelector | None
-) -> list[RevertJob]:
-    steps = {
-        resource.logical_id: resource
-        for resource in plan.resources
-        if only is not None and only.includes(resource.logical_id)
-    }
-    selected_removals = {
-        resource.logical_id: resource
-        for resource in plan.removals
-        if removals is not None
-        and any(removals.covers(resource.logical_id, item.path_segments) for item in resource.removable)
-    }
-    return [
-        RevertJob(
-            logical_id=name,
-            resource_type=(steps.get(name) or selected_removals[name]).type,
-            step=steps.get(name),
-            only=only or SELECT_ALL,
-            removal=selected_removals.get(name),
-            removal_selector=removals,
-        )
-        for name in sorted(steps.keys() | selected_removals.keys())
-    ]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,7 +75,7 @@ class Reverter:
             LockHeld: Another process holds the lock.
             StateError: The state cannot be read.
         """
-        jobs = _build_jobs(plan, only, removals)
+        jobs = build_jobs(plan, only, removals)
         with self.store.lock(plan.ref, LockOperation.REVERT) as lock:
             loaded = self.store.load_document(plan.ref)
             if loaded.state.unreadable:
@@ -186,11 +100,11 @@ class Reverter:
         lock: StackLock,
         stop: threading.Event,
         before_write: Callable[[str], None],
-    ) -> _RevertWorker:
+    ) -> RevertWorker:
         resolver = LiveResolver(self.clients, self.redactor)
         resolver.register_stack_secrets(state)
         scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
-        return _RevertWorker(
+        return RevertWorker(
             scanner=scanner,
             settings=self.settings,
             clients=self.clients,
@@ -218,229 +132,3 @@ def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
             raise UpdateFailed("interrupted before the update could be verified")
 
     return pause
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _RevertWorker:
-    """Reverts the resources of one stack. Thread-safe."""
-
-    scanner: ResourceScanner
-    settings: ScanSettings
-    clients: Clients
-    get_write_clients: Callable[[ResourceState, Properties], Clients] | None
-    lock: StackLock
-    timeouts: RevertTimeouts
-    pause: Callable[[float], None]
-    before_write: Callable[[str], None]
-    state_changed: bool
-
-    def run(self, job: RevertJob) -> RevertResult:
-        """Revert one resource. An error becomes a FAILED result, so other resources continue."""
-        try:
-            self.lock.check(self.scanner.state.ref)
-            return self._redact(self._revert_resource(job))
-        except DriftwardenError as error:
-            return self._redact(_build_result(job, RevertStatus.FAILED, str(error)))
-        except Exception as error:
-            fault = log_internal_error(log, f"reverting {job.logical_id} ({job.resource_type}) failed", error)
-            reason = f"internal error ({fault}); check the resource before you retry"
-            return _build_result(job, RevertStatus.FAILED, reason)
-
-    def _revert_resource(self, job: RevertJob) -> RevertResult:
-        record = self.scanner.state.records.get(job.logical_id)
-        if record is None:
-            return _build_result(job, RevertStatus.CHANGED, "the resource is no longer in the state")
-        scanned = self.scanner.scan_resource(record)
-        finding = filter_finding(scanned.finding, self.scanner.state, self.settings)
-        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
-            status = RevertStatus.CHANGED if finding.outcome is Outcome.DELETED else RevertStatus.FAILED
-            deleted_reason = "the resource was deleted; deploy the stack"
-            return _build_result(
-                job,
-                status,
-                deleted_reason
-                if status is RevertStatus.CHANGED
-                else finding.reason or "it could not be read",
-            )
-        return self._apply(job, scanned, finding, scanned.resolved_baseline, scanned.live)
-
-    def _apply(
-        self,
-        job: RevertJob,
-        scanned: ResourceScanResult,
-        finding: Finding,
-        baseline: ResolvedBaseline,
-        live: Properties,
-    ) -> RevertResult:
-        """Write only if the update equals the selected plan entries. The CLI and the gate both end here."""
-        desired = self._resolve_step(job, scanned, finding)
-        if isinstance(desired, RevertResult):
-            return desired
-        entries = job.step.changes if job.step and desired.drifted else ()
-        desired, removed = self._apply_removals(job, scanned, finding, desired)
-        if isinstance(desired, RevertResult):
-            return desired
-        if not desired.drifted and self.state_changed:
-            return _build_result(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
-        if not desired.drifted:
-            return _build_result(job, RevertStatus.REVERTED, "it already matches the state; nothing was sent")
-        approved = {
-            entry.path_segments for entry in entries if job.only.covers(job.logical_id, entry.path_segments)
-        }
-        approved |= {mask_path(path, scanned.record, baseline) for path in removed}
-        if mismatch := find_plan_mismatch(scanned.record, baseline, live, desired.values, approved):
-            return _build_result(
-                job, RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or deploy"
-            )
-        return self._write(job, scanned, desired, removed)
-
-    def _resolve_step(
-        self, job: RevertJob, scanned: ResourceScanResult, finding: Finding
-    ) -> DesiredProperties | RevertResult:
-        """Return the desired values for the selected paths, or a result if the step no longer applies."""
-        unchanged = DesiredProperties(values=dict(scanned.live or {}))
-        if job.step is None:
-            return unchanged
-        planned = plan_resource(scanned, self.scanner, finding)
-        if isinstance(planned, ResolvedStep) and not planned.step.matches(job.step):
-            return _build_result(
-                job, RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
-            )
-        if isinstance(planned, ResolvedStep) and job.only:
-            planned = plan_resource(scanned, self.scanner, job.only.filter_finding(finding))
-        if isinstance(planned, RefusedResource):
-            return _build_result(job, _STATUS_BY_REFUSAL[planned.kind], planned.reason)
-        return unchanged if planned is None else planned.desired
-
-    def _apply_removals(
-        self, job: RevertJob, scanned: ResourceScanResult, finding: Finding, desired: DesiredProperties
-    ) -> tuple[DesiredProperties | RevertResult, frozenset[Path]]:
-        """Return `desired` without the approved undeclared values, and their paths."""
-        if job.removal is None or job.removal_selector is None:
-            return desired, frozenset()
-        resolved = plan_removal(scanned, self.scanner, finding)
-        if resolved is None:
-            return desired, frozenset()
-        if not resolved.removal.matches(job.removal):
-            reason = "its undeclared values changed since planning; make a new plan"
-            return _build_result(job, RevertStatus.CHANGED, reason), frozenset()
-        paths = resolved.select_paths(job.removal_selector)
-        return resolved.apply(desired, paths), frozenset(paths)
-
-    def _write(
-        self,
-        job: RevertJob,
-        scanned: ResourceScanResult,
-        desired: DesiredProperties,
-        removed: frozenset[Path],
-    ) -> RevertResult:
-        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
-            return _build_result(job, RevertStatus.FAILED, "it could not be read")
-        update = UpdateContext(
-            scanned.read_context,
-            clients=self.get_write_clients(scanned.record, scanned.live)
-            if self.get_write_clients
-            else self.clients,
-            desired=unwrap_secrets(desired.values),
-            live=scanned.live,
-            drifted=desired.drifted,
-            timeouts=self.timeouts,
-            pause=self.pause,
-        )
-        self.before_write(job.logical_id)
-        problem = ""
-        try:
-            apply_update(update)
-        except UpdateNotSupported as error:
-            return _build_result(
-                job,
-                RevertStatus.UPDATE_NOT_SUPPORTED,
-                _format_error(error, update, scanned.resolved_baseline),
-            )
-        except (UpdateFailed, ReadError) as error:
-            problem = _format_error(error, update, scanned.resolved_baseline)
-        except ResourceDeletedError:
-            problem = "the resource was deleted"
-        verifier = WriteVerifier(
-            record=scanned.record,
-            baseline=scanned.resolved_baseline,
-            context=self.scanner.context,
-            before=scanned.live,
-            desired=desired.values,
-            sent=update.drifted,
-            removed=removed,
-        )
-        return _add_withheld(self._verify(job, verifier, problem), update.withheld)
-
-    def _verify(self, job: RevertJob, verifier: WriteVerifier, problem: str) -> RevertResult:
-        """Read the resource until it converges. After a failed write, read it once."""
-        access, records = self.scanner.access, self.scanner.state.records
-        result = _build_result(job, RevertStatus.FAILED, problem)
-        for delay in self.timeouts.verify_delays[: 1 if problem else None]:
-            self.pause(delay)
-            after = run_read(
-                create_read_context(verifier.record, access, records, verifier.baseline.template_values)
-            )
-            if not isinstance(after, LiveResource):
-                unverified = f"it was written, but could not be read again: {_describe_read_failure(after)}"
-                result = _build_result(job, RevertStatus.FAILED, problem or unverified)
-                continue
-            remaining, side_effects = verifier.verify(after.properties)
-            if not remaining:
-                return _build_result(job, RevertStatus.REVERTED, side_effects)
-            status = RevertStatus.FAILED if problem else RevertStatus.NOT_CONVERGED
-            reason = "; ".join(filter(None, (problem, side_effects)))
-            result = replace(_build_result(job, status, reason), remaining=remaining)
-        return result
-
-    def _redact(self, result: RevertResult) -> RevertResult:
-        redactor = self.scanner.resolver.redactor
-        return replace(
-            result,
-            reason=redactor.redact_text(result.reason),
-            remaining=tuple(
-                Change(
-                    path=redactor.redact_path(c.path),
-                    state=redactor.redact(c.state),
-                    aws=redactor.redact(c.aws),
-                )
-                for c in result.remaining
-            ),
-        )
-
-
-_STATUS_BY_REFUSAL: Final = {
-    RefusalKind.DELETED: RevertStatus.CHANGED,
-    RefusalKind.NOT_COMPARED: RevertStatus.FAILED,
-    RefusalKind.UPDATE_NOT_SUPPORTED: RevertStatus.UPDATE_NOT_SUPPORTED,
-    RefusalKind.UNRESOLVABLE: RevertStatus.UNRESOLVABLE,
-    RefusalKind.REFUSED: RevertStatus.CHANGED,
-    RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
-}
-"""The status of a planned step that is refused at execution time."""
-
-
-def _add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertResult:
-    """Add the reasons for properties that were not sent to a result."""
-    if not withheld:
-        return result
-    reason = "; ".join(dict.fromkeys([*filter(None, [result.reason]), *withheld.values()]))
-    status = RevertStatus.FAILED if result.status is RevertStatus.FAILED else RevertStatus.UNRESOLVABLE
-    return replace(result, status=status, reason=reason)
-
-
-def _format_error(error: DriftwardenError, update: UpdateContext, baseline: ResolvedBaseline) -> str:
-    """Return the error message without request values, which AWS may echo."""
-    return redact_request_values(str(error), update.desired, update.record, baseline)
-
-
-def _describe_read_failure(result: ReadResult) -> str:
-    if isinstance(result, DeletedResource):
-        return "the resource was deleted"
-    return str(getattr(result, "reason", "")) or "AWS did not respond"
-
-
-def _build_result(job: RevertJob, status: RevertStatus, reason: str = "") -> RevertResult:
-    return RevertResult(
-        logical_id=job.logical_id, resource_type=job.resource_type, status=status, reason=reason
-    )

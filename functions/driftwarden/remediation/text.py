@@ -18,7 +18,7 @@ from driftwarden.remediation.plan_models import (
     RefusedResource,
     RevertStatus,
 )
-from driftwarden.remediation.revert import RevertResult
+from driftwarden.remediation.revert_jobs import RevertResult
 
 REPLACE_ADVICE: Final = "Deploy the stack with `cdkd deploy --replace`, or destroy it and deploy it again."
 

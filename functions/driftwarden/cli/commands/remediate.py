@@ -23,12 +23,8 @@ from driftwarden.remediation import text
 from driftwarden.remediation.accept import accept, plan_accept
 from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
 from driftwarden.remediation.planner import plan_stack
-from driftwarden.remediation.revert import (
-    DEFAULT_CONCURRENCY,
-    Reverter,
-    RevertResult,
-    format_unreadable_state,
-)
+from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter, format_unreadable_state
+from driftwarden.remediation.revert_jobs import RevertResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
 
 Direction: TypeAlias = Literal["accept", "revert"]

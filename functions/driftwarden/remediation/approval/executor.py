@@ -32,7 +32,8 @@ from driftwarden.remediation.plan_models import (
     RemovableResource,
     RevertStatus,
 )
-from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, STATE_CHANGED_REASON, RevertResult
+from driftwarden.remediation.revert import DEFAULT_CONCURRENCY
+from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertResult
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

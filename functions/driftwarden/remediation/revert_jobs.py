@@ -1,0 +1,83 @@
+"""The per-resource jobs of a revert, and their results."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from driftwarden.core.model import (
+    Change,
+)
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlannedResource,
+    RemovableResource,
+    RevertStatus,
+)
+
+STATE_CHANGED_REASON: Final = (
+    "it matches the state and nothing was sent, but the state was written since the plan was made and "
+    "may no longer have the planned values"
+)
+"""Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertResult:
+    """The redacted result for one resource. `remaining` lists the values that still differ."""
+
+    logical_id: str
+    resource_type: str
+    status: RevertStatus
+    reason: str = ""
+    remaining: tuple[Change, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertJob:
+    """The step, the removal, or both for one resource.
+
+    `only` selects paths of the step, and `removal_selector` paths of the removal.
+    """
+
+    logical_id: str
+    resource_type: str
+    step: PlannedResource | None = None
+    only: ResourceSelector = SELECT_ALL
+    removal: RemovableResource | None = None
+    removal_selector: ResourceSelector | None = None
+
+    def build_result(self, status: RevertStatus, reason: str = "") -> RevertResult:
+        """Build a result for this job's resource."""
+        return RevertResult(
+            logical_id=self.logical_id, resource_type=self.resource_type, status=status, reason=reason
+        )
+
+
+def build_jobs(
+    plan: PlanContent, only: ResourceSelector | None, removals: ResourceSelector | None
+) -> list[RevertJob]:
+    """Return one job per selected resource, sorted by logical id. A None selector selects nothing."""
+    steps = {
+        resource.logical_id: resource
+        for resource in plan.resources
+        if only is not None and only.includes(resource.logical_id)
+    }
+    selected_removals = {
+        resource.logical_id: resource
+        for resource in plan.removals
+        if removals is not None
+        and any(removals.covers(resource.logical_id, item.path_segments) for item in resource.removable)
+    }
+    return [
+        RevertJob(
+            logical_id=name,
+            resource_type=(steps.get(name) or selected_removals[name]).type,
+            step=steps.get(name),
+            only=only or SELECT_ALL,
+            removal=selected_removals.get(name),
+            removal_selector=removals,
+        )
+        for name in sorted(steps.keys() | selected_removals.keys())
+    ]
