@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import Change
-from driftwarden.resources.services.autoscaling import AUTO_SCALING_GROUP
+from driftwarden.resources.services.autoscaling.group import AUTO_SCALING_GROUP
 from driftwarden.resources.services.s3.bucket import BUCKET
 from tests.recordings.conftest import assert_live, make_record
 
