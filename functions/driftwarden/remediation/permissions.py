@@ -8,7 +8,7 @@ from typing import Final
 
 from driftwarden.remediation.update import list_write_operations
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE, CLOUD_CONTROL_WRITE
-from driftwarden.resources.registry import find_service_reader, list_types
+from driftwarden.resources.registry import find_parent_type, find_service_reader, list_types
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.batch import BatchRead
@@ -39,7 +39,7 @@ def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
     actions = {
         action for name in list_cloud_control_read_types(types) for action in list_handler_read_actions(name)
     }
-    for spec in _iter_specs(types):
+    for spec in (*_iter_specs(types), *_iter_child_specs(types)):
         actions |= _get_read_actions(spec)
     return tuple(sorted(actions))
 
@@ -150,6 +150,10 @@ def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
         spec = find_service_reader(name)
         if spec is not None or should_read(name):
             yield spec or CLOUD_CONTROL_TYPE
+
+
+def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
+    return (parent.child_spec for name in resource_types if (parent := find_parent_type(name)))
 
 
 def _get_read_actions(spec: ResourceType) -> set[str]:

@@ -12,6 +12,7 @@ from typing import Final
 from driftwarden.core.model import ResourceState
 from driftwarden.resources import services
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import ResourceType
 
 _MODULES: Final = {
@@ -142,6 +143,12 @@ def find_service_reader(type_name: str) -> ResourceType | None:
     """Return a type's declaration if it is read through its service API, otherwise None."""
     declaration = get_declaration(type_name)
     return declaration if declaration and declaration.has_reader else None
+
+
+def find_parent_type(type_name: str) -> ParentType | None:
+    """Return the declaration of a type that has children, or None."""
+    declaration = get_declaration(type_name)
+    return declaration if isinstance(declaration, ParentType) else None
 
 
 def list_types() -> tuple[ResourceType, ...]:

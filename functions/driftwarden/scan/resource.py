@@ -25,7 +25,10 @@ from driftwarden.core.model import (
     StackState,
     UnsupportedResource,
 )
+from driftwarden.resources.registry import find_parent_type
+from driftwarden.scan.additions import AdditionScan
 from driftwarden.scan.read.api import create_read_context, run_read
+from driftwarden.scan.read.children import AccountListings, ChildReadContext
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
 from driftwarden.secrets import (
@@ -53,6 +56,7 @@ class ResourceScanResult:
     resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
     live: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)
+    children: AdditionScan | None = field(default=None, repr=False)
     used_prefetch: bool = False
     """Whether the result relies on prefetched or inferred responses."""
 
@@ -80,6 +84,7 @@ class ResourceScanner:
     resolver: ReferenceResolver
     context: ComparisonContext
     undeclared: UndeclaredMode
+    account_listings: AccountListings = field(default_factory=AccountListings)
 
     def detect_drift(self, record: ResourceState, prefetched: PrefetchedResponses | None = None) -> Finding:
         """Scan a resource like `scan_resource`, but return only the finding."""
@@ -99,7 +104,7 @@ class ResourceScanner:
             The finding and the data behind it. Any exception becomes a `notCompared` finding.
         """
         try:
-            result = self._scan(record, prefetched)
+            result = self._scan_children(self._scan(record, prefetched), batched=prefetched is not None)
         except Exception as error:
             summary = log_internal_error(
                 log, f"comparing {record.logical_id} ({record.resource_type}) failed", error
@@ -132,6 +137,19 @@ class ResourceScanner:
             result, used_prefetch = self._read_and_compare(record, resolved, read_context), False
         read_context.prefetch_cache = None
         return replace(result, used_prefetch=used_prefetch)
+
+    def _scan_children(self, result: ResourceScanResult, *, batched: bool) -> ResourceScanResult:
+        parent_type = find_parent_type(result.record.resource_type)
+        if parent_type is None or self.undeclared == "ignore":
+            return result
+        if result.read_context is None or result.live is None or result.resolved_baseline is None:
+            return result
+        listings = self.account_listings if batched else None
+        read = ChildReadContext(parent_type, result.read_context, result.live, listings)
+        children = AdditionScan(read, result.resolved_baseline, self.context)
+        children.run(parent_type.children)
+        finding = children.apply(result.finding, as_drift=self.undeclared == "drift")
+        return replace(result, finding=finding, children=children)
 
     def _read_and_compare(
         self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext

@@ -18,6 +18,7 @@ from driftwarden.compare.severity.security_groups import classify_egress, classi
 from driftwarden.core.model import (
     ABSENT,
     Change,
+    ChangeKind,
     Finding,
     Outcome,
     Path,
@@ -72,6 +73,8 @@ def classify_change(
         declared: The resource's baseline, needed for standalone security group rules.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
+    if change.kind is ChangeKind.ADDITION and change.severity:
+        return change.severity  # The scan rated the child before it was redacted.
     severities = _classify_access_change(change, resource_type, declared or {})
     if severities is None:
         severities = [_classify_leaf(leaf, resource_type, access_tags) for leaf in split_change(change)]

@@ -6,9 +6,24 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+    regional_arn,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.siblings import ScalingRangesFinder, SiblingLookup, collect_identifiers
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.siblings import (
+    ScalingRangesFinder,
+    SiblingLookup,
+    collect_identifiers,
+    list_or_empty,
+)
+from driftwarden.resources.spec.types import Prop, Write
 
 
 def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> ScalingRangesFinder:
@@ -41,8 +56,59 @@ def match_resource_id(kind: str, name: str) -> Callable[[ResourceState, str], bo
     return owns
 
 
-SCALABLE_TARGET = ResourceType(
+def _is_declared_action(action: Child, read: ChildRead) -> bool:
+    """Return whether the `ScheduledActions` property declares the action or already reports it."""
+    known = list_or_empty(read.properties.get("ScheduledActions"))
+    if "ScheduledActions" in read.record.baseline:
+        captured = list_or_empty(read.record.baseline["ScheduledActions"])
+        known = [*known, *(item for item in read.get("live.ScheduledActions", []) if item not in captured)]
+    return any(item.get("ScheduledActionName") == action["ScheduledActionName"] for item in known)
+
+
+_TARGET = {name: f"{{props.{name}}}" for name in ("ServiceNamespace", "ResourceId", "ScalableDimension")}
+_TARGET_ARNS = (regional_arn("application-autoscaling", "scalable-target/*"),)
+_TARGET_CHILDREN = (
+    ChildCollection(
+        name="ScalingPolicies",
+        calls=(list_call("DescribeScalingPolicies", _TARGET, "ScalingPolicies"),),
+        identity="PolicyName",
+        omit=("Alarms", "CreationTime"),
+        declared_by=(
+            DeclaredBy("AWS::ApplicationAutoScaling::ScalingPolicy", "ScalingTargetId", "PolicyName"),
+            DeclaredBy(
+                "AWS::ApplicationAutoScaling::ScalingPolicy",
+                keys=lambda record: record.physical_id.split("|"),
+                child_key="PolicyARN",
+            ),
+        ),
+        created_by="PutScalingPolicy",
+        effect="An added policy changes the target's capacity",
+        removal=Removal(
+            Write("DeleteScalingPolicy", {**_TARGET, "PolicyName": "{child.PolicyName}"}),
+            _TARGET_ARNS,
+            "the target no longer scales on this policy",
+        ),
+    ),
+    ChildCollection(
+        name="Schedules",
+        calls=(list_call("DescribeScheduledActions", _TARGET, "ScheduledActions"),),
+        identity="ScheduledActionName",
+        omit=("CreationTime",),
+        is_implicit=_is_declared_action,
+        created_by="PutScheduledAction",
+        effect="An added schedule changes the target's capacity",
+        removal=Removal(
+            Write("DeleteScheduledAction", {**_TARGET, "ScheduledActionName": "{child.ScheduledActionName}"}),
+            _TARGET_ARNS,
+            "the target no longer scales on this schedule",
+        ),
+    ),
+)
+
+SCALABLE_TARGET = ParentType(
     name="AWS::ApplicationAutoScaling::ScalableTarget",
+    service="application-autoscaling",
+    children=_TARGET_CHILDREN,
     properties={
         "RoleARN": Prop(kind=ComparisonKind.SERVICE_ROLE, evidence="RegisterScalableTarget reference"),
         "ScheduledActions": Prop(

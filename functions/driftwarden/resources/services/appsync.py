@@ -2,12 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_READS, CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    join_properties,
+    list_call,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -39,7 +51,73 @@ _API_TAGS = TagWrite(
     serialize_tags=tag_map,
 )
 
-GRAPHQL_API = ResourceType(
+_LIST_TYPES = Call(
+    "ListTypes",
+    {"apiId": "{name}", "format": "SDL"},
+    result_path="types",
+    paginate=True,
+    # A merged API gets its resolvers from its source APIs.
+    when=lambda read: read.properties.get("ApiType") != "MERGED",
+)
+_LIST_RESOLVERS = list_call("ListResolvers", {"apiId": "{name}"}, "resolvers")
+
+
+def _list_resolvers(read: ChildRead) -> Iterator[Child]:
+    for item in read.fetch(_LIST_TYPES):
+        if (
+            not item.get("definition", "")
+            .lstrip()
+            .startswith(("input ", "enum ", "union ", "scalar ", "schema "))
+        ):
+            yield from read.fetch(_LIST_RESOLVERS, typeName=item["name"])
+
+
+def _hash_api_key(key_id: str) -> str:
+    """Identify an API key without revealing it: its id is the credential."""
+    return hashlib.sha256(re.split(r"[|/]", key_id)[-1].encode()).hexdigest()[:12]
+
+
+_API_CHILDREN = (
+    ChildCollection(
+        name="ApiKeys",
+        calls=(list_call("ListApiKeys", {"apiId": "{name}"}, "apiKeys"),),
+        identity=lambda key: _hash_api_key(key["id"]),
+        omit=("id", "deletes"),
+        declared_by=(
+            DeclaredBy("AWS::AppSync::ApiKey", keys=lambda record: [_hash_api_key(record.physical_id)]),
+        ),
+        created_by="CreateApiKey",
+        level=SeverityLevel.HIGH,
+        effect="An added API key gives access to the API",
+        removal=Removal(
+            Write("DeleteApiKey", {"apiId": "{name}", "id": "{child.id}"}),
+            ("*",),
+            "requests with the key fail, and the key cannot be restored",
+        ),
+    ),
+    ChildCollection(
+        name="Resolvers",
+        calls=(_LIST_RESOLVERS, _LIST_TYPES),
+        list_children=_list_resolvers,
+        identity=lambda resolver: f"{resolver['typeName']}:{resolver['fieldName']}",
+        declared_by=(
+            DeclaredBy("AWS::AppSync::Resolver", "ApiId", join_properties("TypeName", "FieldName")),
+        ),
+        created_by="CreateResolver",
+        level=SeverityLevel.HIGH,
+        effect="An added resolver connects a field to a data source",
+        removal=Removal(
+            Write(
+                "DeleteResolver",
+                {"apiId": "{name}", "typeName": "{child.typeName}", "fieldName": "{child.fieldName}"},
+            ),
+            ("*",),
+            "the field is no longer resolved",
+        ),
+    ),
+)
+
+GRAPHQL_API = ParentType(
     name="AWS::AppSync::GraphQLApi",
     service="appsync",
     camel_case_api=True,
@@ -54,6 +132,7 @@ GRAPHQL_API = ResourceType(
             not_configured_codes=_NOT_FOUND_CODES,
         ),
     ),
+    children=_API_CHILDREN,
     properties={
         "AdditionalAuthenticationProviders": Prop(capitalize_keys(), write=_API),
         "ApiType": Prop(),

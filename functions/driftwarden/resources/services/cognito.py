@@ -6,7 +6,17 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+    regional_arn,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, tag_map
 from driftwarden.resources.spec.protocols import ResourceUpdate
@@ -155,7 +165,82 @@ _MFA = Write(
 )
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
 
-USER_POOL = ResourceType(
+_POOL_ID = {"UserPoolId": "{id}"}
+_POOL_ARNS = (regional_arn("cognito-idp", "userpool/{id}"),)
+_TIMESTAMPS = ("CreationDate", "LastModifiedDate")
+_DESCRIBE_CLIENT = Call("DescribeUserPoolClient", _POOL_ID, result_path="UserPoolClient")
+_DESCRIBE_PROVIDER = Call("DescribeIdentityProvider", _POOL_ID, result_path="IdentityProvider")
+
+
+def _is_provider_group(group: Child, read: ChildRead) -> bool:
+    """Recognize the group without a role that Cognito creates for the users of each identity provider."""
+    return group["GroupName"].startswith(f"{read.id}_") and not group.get("RoleArn")
+
+
+_USER_POOL_CHILDREN = (
+    ChildCollection(
+        name="Clients",
+        calls=(
+            list_call("ListUserPoolClients", {**_POOL_ID, "MaxResults": 60}, "UserPoolClients"),
+            _DESCRIBE_CLIENT,
+        ),
+        identity="ClientId",
+        describe=lambda client, read: read.fetch(_DESCRIBE_CLIENT, ClientId=client["ClientId"]) or {},
+        omit=(*_TIMESTAMPS, "ClientSecret"),
+        declared_by=(
+            DeclaredBy("AWS::Cognito::UserPoolClient"),
+            # OpenSearch Service creates a client for the dashboards of a domain that uses the pool.
+            DeclaredBy(
+                "AWS::OpenSearchService::Domain",
+                "CognitoOptions.UserPoolId",
+                lambda _: ["AmazonOpenSearchService"],
+                lambda client: client.get("ClientName", "").partition("-")[0],
+            ),
+        ),
+        created_by="CreateUserPoolClient",
+        level=SeverityLevel.HIGH,
+        effect="An added app client can obtain tokens from the pool",
+        removal=Removal(
+            Write("DeleteUserPoolClient", {**_POOL_ID, "ClientId": "{child.ClientId}"}),
+            _POOL_ARNS,
+            "sign-in through the client fails, and its id cannot be restored",
+        ),
+    ),
+    ChildCollection(
+        name="IdentityProviders",
+        calls=(list_call("ListIdentityProviders", _POOL_ID, "Providers"), _DESCRIBE_PROVIDER),
+        identity="ProviderName",
+        describe=lambda provider, read: (
+            read.fetch(_DESCRIBE_PROVIDER, ProviderName=provider["ProviderName"]) or {}
+        ),
+        omit=_TIMESTAMPS,
+        declared_by=(DeclaredBy("AWS::Cognito::UserPoolIdentityProvider", "UserPoolId", "ProviderName"),),
+        created_by="CreateIdentityProvider",
+        level=SeverityLevel.HIGH,
+        effect="Users of an added identity provider can sign in",
+        removal=Removal(
+            Write("DeleteIdentityProvider", {**_POOL_ID, "ProviderName": "{child.ProviderName}"}),
+            _POOL_ARNS,
+            "the provider's users can no longer sign in",
+        ),
+    ),
+    ChildCollection(
+        name="Groups",
+        calls=(list_call("ListGroups", _POOL_ID, "Groups"),),
+        identity="GroupName",
+        omit=_TIMESTAMPS,
+        declared_by=(
+            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId"),
+            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId", "GroupName"),
+        ),
+        is_implicit=_is_provider_group,
+        created_by="CreateGroup",
+        effect="An added group can give its members other claims or a role",
+        removal="a group holds membership data",
+    ),
+)
+
+USER_POOL = ParentType(
     name="AWS::Cognito::UserPool",
     service="cognito-idp",
     not_found_codes=("ResourceNotFoundException",),
@@ -168,6 +253,7 @@ USER_POOL = ResourceType(
             not_configured_codes=("ResourceNotFoundException",),
         ),
     ),
+    children=_USER_POOL_CHILDREN,
     properties={
         "AccountRecoverySetting": Prop(empty={}, write=_POOL),
         "AdminCreateUserConfig": Prop(empty={}, write=_POOL),

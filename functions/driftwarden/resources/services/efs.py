@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate, template_declares
@@ -50,7 +51,36 @@ _FILE_SYSTEM_PROTECTION = Write("UpdateFileSystemProtection", {"FileSystemId": "
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceId": "{id}"})
 
 
-FILE_SYSTEM = ResourceType(
+_FILE_SYSTEM_CHILDREN = (
+    ChildCollection(
+        name="MountTargets",
+        calls=(list_call("DescribeMountTargets", {"FileSystemId": "{id}"}, "MountTargets"),),
+        identity="MountTargetId",
+        omit=("LifeCycleState",),
+        declared_by=(DeclaredBy("AWS::EFS::MountTarget"),),
+        created_by="CreateMountTarget",
+        level=SeverityLevel.HIGH,
+        effect="An added mount target exposes the file system in another subnet",
+        removal="running workloads can have the file system mounted through it",
+    ),
+    ChildCollection(
+        name="AccessPoints",
+        calls=(list_call("DescribeAccessPoints", {"FileSystemId": "{id}"}, "AccessPoints"),),
+        identity="AccessPointId",
+        omit=("LifeCycleState", "ClientToken"),
+        declared_by=(DeclaredBy("AWS::EFS::AccessPoint"),),
+        created_by="CreateAccessPoint",
+        level=SeverityLevel.HIGH,
+        effect="An added access point gives access to files as another user",
+        removal=Removal(
+            Write("DeleteAccessPoint", {"AccessPointId": "{child.AccessPointId}"}),
+            ("{child.AccessPointArn}",),
+            "clients can no longer mount through the access point; the files are kept",
+        ),
+    ),
+)
+
+FILE_SYSTEM = ParentType(
     name="AWS::EFS::FileSystem",
     service="efs",
     not_found_codes=_FILE_SYSTEM_NOT_FOUND,
@@ -87,6 +117,7 @@ FILE_SYSTEM = ResourceType(
         ),
     ),
     retryable_codes=("IncorrectFileSystemLifeCycleState",),
+    children=_FILE_SYSTEM_CHILDREN,
     properties={
         "AvailabilityZoneName": Prop(),
         "BackupPolicy": Prop(

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     Converter,
@@ -206,7 +207,39 @@ _REMOVE_PERMISSION = Write(
 )
 _EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.Arn}"})
 
-EVENT_BUS = ResourceType(
+_LIST_RULE_TARGETS = list_call("ListTargetsByRule", {"EventBusName": "{id}"}, "Targets")
+_EVENT_BUS_CHILDREN = (
+    ChildCollection(
+        name="Rules",
+        calls=(list_call("ListRules", {"EventBusName": "{id}"}, "Rules"), _LIST_RULE_TARGETS),
+        identity="Name",
+        describe=lambda rule, read: {"Targets": read.fetch(_LIST_RULE_TARGETS, Rule=rule["Name"])},
+        declared_by=(
+            DeclaredBy("AWS::Events::Rule", child_key="Arn"),
+            DeclaredBy("AWS::Events::Rule", "EventBusName", "Name"),
+        ),
+        # Archives, schema discovery and other services create managed rules.
+        is_implicit=lambda rule, _: bool(rule.get("ManagedBy")),
+        created_by="PutRule",
+        level=SeverityLevel.HIGH,
+        effect="An added rule forwards events from the bus",
+        removal=Removal(
+            Write("DeleteRule", {"EventBusName": "{id}", "Name": "{child.Name}"}),
+            ("{child.Arn}",),
+            "the rule's targets stop receiving events",
+            prepare=Write(
+                "RemoveTargets",
+                {
+                    "EventBusName": "{id}",
+                    "Rule": "{child.Name}",
+                    "Ids": lambda read: [target["Id"] for target in read.get("child.Targets", [])] or ABSENT,
+                },
+            ),
+        ),
+    ),
+)
+
+EVENT_BUS = ParentType(
     name="AWS::Events::EventBus",
     service="events",
     not_found_codes=_NOT_FOUND,
@@ -214,6 +247,7 @@ EVENT_BUS = ResourceType(
         Call("DescribeEventBus", {"Name": "{id}"}),
         Call("ListTagsForResource", {"ResourceARN": "{main.Arn}"}, result_path="Tags", result_key="tags"),
     ),
+    children=_EVENT_BUS_CHILDREN,
     properties={
         "DeadLetterConfig": Prop(
             _build_dead_letter_config,

@@ -6,6 +6,12 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.children import (
+    DeclaredBy,
+    ParentType,
+    regional_arn,
+    resource_policy_collection,
+)
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -96,7 +102,20 @@ def _flatten_metrics(monitoring: list[dict[str, Any]]) -> list[str]:
     return [metric for entry in monitoring for metric in entry.get("ShardLevelMetrics", [])]
 
 
-STREAM = ResourceType(
+_STREAM_ARN = regional_arn("kinesis", "stream/{name}")
+_STREAM_CHILDREN = (
+    resource_policy_collection(
+        "ResourcePolicy",
+        Call("GetResourcePolicy", {"ResourceARN": _STREAM_ARN}),
+        field="Policy",
+        declared_by=(DeclaredBy("AWS::Kinesis::ResourcePolicy", "ResourceArn"),),
+        created_by="PutResourcePolicy",
+        delete=Write("DeleteResourcePolicy", {"ResourceARN": _STREAM_ARN}),
+        arn=_STREAM_ARN,
+    ),
+)
+
+STREAM = ParentType(
     name="AWS::Kinesis::Stream",
     service="kinesis",
     not_found_codes=_NOT_FOUND,
@@ -110,6 +129,7 @@ STREAM = ResourceType(
         ),
         Call("ListTagsForStream", {"StreamName": "{id}"}, result_path="Tags", result_key="tags"),
     ),
+    children=_STREAM_CHILDREN,
     properties={
         "DesiredShardLevelMetrics": Prop(
             _flatten_metrics, response_path="EnhancedMonitoring", empty=[], write=_MONITORING, serialize=as_is

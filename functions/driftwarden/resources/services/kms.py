@@ -4,8 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import UNKNOWN, SeverityLevel
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+    regional_arn,
+)
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
@@ -53,7 +64,68 @@ _DISABLE = Write(
     "DisableKey", {"KeyId": "{id}"}, style="bare", when=lambda update: not _should_be_enabled(update)
 )
 
-KEY = ResourceType(
+
+def _is_service_grant(grant: Child, read: ChildRead) -> bool:
+    """Recognize a grant that an AWS service created to use the key for one of its resources.
+
+    ListGrants usually shows the service principal as the grantee (GrantListEntry reference). EBS and Lambda
+    instead grant to a role session, limited to an `aws:` encryption context (KMS Developer Guide, "Examining
+    grants"). A retiring principal proves nothing, because the caller can name any.
+    """
+    grantee = grant.get("GranteePrincipal") or grant.get("GranteeServicePrincipal", "")
+    if ":" not in grantee:
+        return grantee == "AWS Internal" or grantee.endswith(
+            (".amazonaws.com", ".amazonaws.com.cn", ".aws.internal")
+        )
+    if read.account not in grantee.split(":"):
+        return False
+    constraints = grant.get("Constraints", {})
+    context = {
+        **constraints.get("EncryptionContextSubset", {}),
+        **constraints.get("EncryptionContextEquals", {}),
+    }
+    is_service_role = any(
+        marker in grantee for marker in ("aws:ec2-infrastructure", ":role/aws-service-role/")
+    )
+    return is_service_role or (":assumed-role/" in grantee and any(key.startswith("aws:") for key in context))
+
+
+_KEY_ARN = regional_arn("kms", "key/{name}")
+_KEY_CHILDREN = (
+    ChildCollection(
+        name="Grants",
+        calls=(list_call("ListGrants", {"KeyId": "{name}"}, "Grants"),),
+        identity=lambda grant: grant["GrantId"][:16],
+        omit=("CreationDate",),
+        is_implicit=_is_service_grant,
+        created_by="CreateGrant",
+        level=SeverityLevel.HIGH,
+        effect="An added grant lets another principal use the key",
+        account_fields=("GranteePrincipal",),
+        removal=Removal(
+            Write("RevokeGrant", {"KeyId": "{name}", "GrantId": "{child.GrantId}"}),
+            (_KEY_ARN,),
+            "the grantee can no longer use the key",
+        ),
+    ),
+    ChildCollection(
+        name="Aliases",
+        calls=(list_call("ListAliases", {"KeyId": "{name}"}, "Aliases"),),
+        account_listing=AccountListing("KeyId", lambda alias: alias.get("TargetKeyId", "")),
+        identity="AliasName",
+        omit=("CreationDate", "LastUpdatedDate"),
+        declared_by=(DeclaredBy("AWS::KMS::Alias"), DeclaredBy("AWS::KMS::Alias", keys="AliasName")),
+        created_by="CreateAlias",
+        effect="Callers and policies that name the added alias now use this key",
+        removal=Removal(
+            Write("DeleteAlias", {"AliasName": "{child.AliasName}"}),
+            (_KEY_ARN, "{child.AliasArn}"),
+            "requests that name the alias fail",
+        ),
+    ),
+)
+
+KEY = ParentType(
     name="AWS::KMS::Key",
     service="kms",
     not_found_codes=_NOT_FOUND,
@@ -80,6 +152,7 @@ KEY = ResourceType(
             paginate=True,
         ),
     ),
+    children=_KEY_CHILDREN,
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_KEY_DESCRIPTION, evidence=RECORDED),
         "EnableKeyRotation": Prop(

@@ -4,8 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    ChildCollection,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    list_call,
+    regional_arn,
+)
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
 from driftwarden.resources.spec.sources import RECORDED
@@ -77,7 +86,52 @@ _TAGS = TagWrite(
     serialize_tags=tag_map,
 )
 
-LOG_GROUP = ResourceType(
+
+def _get_filter_names(record: ResourceState) -> list[str]:
+    """Return the filter's name. The two filter types put it at different positions in their ids."""
+    name = record.properties.get("FilterName")
+    return (
+        [name]
+        if name
+        else [part for part in record.physical_id.split("|") if part != record.properties.get("LogGroupName")]
+    )
+
+
+_FILTER = {"logGroupName": "{id}", "filterName": "{child.filterName}"}
+_LOG_GROUP_ARNS = (regional_arn("logs", "log-group:{id}"), regional_arn("logs", "log-group:{id}:*"))
+_LOG_GROUP_CHILDREN = (
+    ChildCollection(
+        name="SubscriptionFilters",
+        calls=(list_call("DescribeSubscriptionFilters", {"logGroupName": "{id}"}, "subscriptionFilters"),),
+        identity="filterName",
+        omit=("creationTime",),
+        declared_by=(DeclaredBy("AWS::Logs::SubscriptionFilter", "LogGroupName", _get_filter_names),),
+        created_by="PutSubscriptionFilter",
+        level=SeverityLevel.HIGH,
+        effect="An added filter forwards log events",
+        removal=Removal(
+            Write("DeleteSubscriptionFilter", _FILTER),
+            _LOG_GROUP_ARNS,
+            "the destination stops receiving log events",
+        ),
+    ),
+    ChildCollection(
+        name="MetricFilters",
+        calls=(list_call("DescribeMetricFilters", {"logGroupName": "{id}"}, "metricFilters"),),
+        account_listing=AccountListing("logGroupName", lambda item: item["logGroupName"]),
+        identity="filterName",
+        omit=("creationTime",),
+        declared_by=(DeclaredBy("AWS::Logs::MetricFilter", "LogGroupName", _get_filter_names),),
+        created_by="PutMetricFilter",
+        level=SeverityLevel.LOW,
+        effect="An added filter publishes a metric",
+        removal=Removal(
+            Write("DeleteMetricFilter", _FILTER), _LOG_GROUP_ARNS, "alarms on the metric stop receiving data"
+        ),
+    ),
+)
+
+LOG_GROUP = ParentType(
     name="AWS::Logs::LogGroup",
     service="logs",
     camel_case_api=True,
@@ -129,6 +183,7 @@ LOG_GROUP = ResourceType(
         ),
         build_tag_batch("ListTagsForResource", build_arn_template("logs", "log-group:{id}"), "tags"),
     ),
+    children=_LOG_GROUP_CHILDREN,
     properties={
         "BearerTokenAuthenticationEnabled": Prop(
             empty=False,

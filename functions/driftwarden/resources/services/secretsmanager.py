@@ -7,11 +7,12 @@ from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.children import DeclaredBy, ParentType, resource_policy_collection
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import Call, ListWrite, Prop, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning
 
 
@@ -46,11 +47,24 @@ _REPLICAS = ListWrite(
 )
 _TAGS = TagWrite("TagResource", "UntagResource", {"SecretId": "{id}"})
 
-SECRET = ResourceType(
+_SECRET_CHILDREN = (
+    resource_policy_collection(
+        "ResourcePolicy",
+        Call("GetResourcePolicy", {"SecretId": "{id}"}),
+        field="ResourcePolicy",
+        declared_by=(DeclaredBy("AWS::SecretsManager::ResourcePolicy", "SecretId"),),
+        created_by="PutResourcePolicy",
+        delete=Write("DeleteResourcePolicy", {"SecretId": "{id}"}),
+        arn="{id}",
+    ),
+)
+
+SECRET = ParentType(
     name="AWS::SecretsManager::Secret",
     service="secretsmanager",
     not_found_codes=("ResourceNotFoundException",),
     calls=(Call("DescribeSecret", {"SecretId": "{id}"}),),
+    children=_SECRET_CHILDREN,
     properties={
         "Description": Prop(empty="", never_defaulted=True, write=_SECRET, evidence=RECORDED),
         "KmsKeyId": Prop(

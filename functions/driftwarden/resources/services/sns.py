@@ -2,10 +2,21 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    ParentType,
+    Removal,
+    resource_policy_collection,
+)
 from driftwarden.resources.spec.converters import (
     flag,
     json_document,
@@ -16,7 +27,7 @@ from driftwarden.resources.spec.converters import (
     tag_list,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
@@ -117,7 +128,133 @@ def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> 
             yield {key: other.properties.get(key) for key in ("Protocol", "Endpoint")}
 
 
-TOPIC = ResourceType(
+_DEFAULT_POLICY_ACTIONS: Final = (
+    "GetTopicAttributes",
+    "SetTopicAttributes",
+    "AddPermission",
+    "RemovePermission",
+    "DeleteTopic",
+    "Subscribe",
+    "ListSubscriptionsByTopic",
+    "Publish",
+)
+_CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
+
+
+def _is_default_policy(policy: Child, read: ChildRead) -> bool:
+    """Recognize the policy of a new topic by its condition: edited policies usually keep the statement id."""
+    owner_only = [{"StringEquals": {key: read.account}} for key in ("AWS:SourceOwner", "AWS:SourceAccount")]
+    return all(
+        statement.get("Sid") == "__default_statement_ID"
+        and statement.get("Effect") == "Allow"
+        and statement.get("Principal") == {"AWS": "*"}
+        and statement.get("Condition") in owner_only
+        for statement in policy["Statement"]
+    )
+
+
+def _build_default_policy(read: ResourceRead) -> str:
+    """Build the policy of a new topic. SNS rejects an empty policy, so a removal restores this one."""
+    statement = {
+        "Sid": "__default_statement_ID",
+        "Effect": "Allow",
+        "Principal": {"AWS": "*"},
+        "Action": [f"SNS:{action}" for action in _DEFAULT_POLICY_ACTIONS],
+        "Resource": read.id,
+        "Condition": {"StringEquals": {"AWS:SourceOwner": read.account}},
+    }
+    return json.dumps({"Version": "2008-10-17", "Id": "__default_policy_ID", "Statement": [statement]})
+
+
+def _format_endpoint(subscription: Child) -> str:
+    """Return `protocol:endpoint` without the password of a URL, which SNS masks in its responses."""
+    endpoint = re.sub(r"(?<=://)[^/@]*@", "", str(subscription.get("Endpoint")))
+    return f"{subscription.get('Protocol')}:{endpoint}"
+
+
+def _is_inline_subscription(subscription: Child, read: ChildRead) -> bool:
+    return _format_endpoint(subscription) in map(
+        _format_endpoint, list_or_empty(read.properties.get("Subscription"))
+    )
+
+
+_LIST_SUBSCRIPTIONS = Call(
+    "ListSubscriptionsByTopic",
+    {"TopicArn": "{id}"},
+    result_path="Subscriptions",
+    paginate=True,
+    cached_path="subscriptions",
+)
+
+
+def _list_subscriptions(read: ChildRead) -> Iterator[Child]:
+    return (item for item in read.fetch(_LIST_SUBSCRIPTIONS) if item["SubscriptionArn"] != "Deleted")
+
+
+_TOPIC_CHILDREN = (
+    resource_policy_collection(
+        "TopicPolicy",
+        Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),
+        field="Policy",
+        declared_by=(
+            DeclaredBy("AWS::SNS::TopicPolicy", "Topics"),
+            DeclaredBy("AWS::SNS::TopicInlinePolicy", "TopicArn"),
+        ),
+        is_implicit=_is_default_policy,
+        created_by="SetTopicAttributes",
+        delete=Write(
+            "SetTopicAttributes",
+            {"TopicArn": "{id}", "AttributeName": "Policy", "AttributeValue": _build_default_policy},
+        ),
+        arn="{id}",
+    ),
+    # No account listing: ListSubscriptions omits the subscriptions that other accounts own.
+    ChildCollection(
+        name="Subscriptions",
+        calls=(_LIST_SUBSCRIPTIONS,),
+        list_children=_list_subscriptions,
+        identity=lambda subscription: subscription["SubscriptionArn"].rpartition(":")[2],
+        declared_by=(
+            DeclaredBy(
+                "AWS::SNS::Subscription",
+                keys=lambda record: {record.physical_id} - _PENDING,
+                child_key="SubscriptionArn",
+            ),
+            DeclaredBy(
+                "AWS::SNS::Subscription",
+                "TopicArn",
+                lambda record: [_format_endpoint(record.properties)],
+                _format_endpoint,
+            ),
+            *(
+                DeclaredBy(
+                    f"AWS::Chatbot::{client}ChannelConfiguration",
+                    "SnsTopicArns",
+                    lambda _: [_CHATBOT_ENDPOINT],
+                    "Endpoint",
+                )
+                for client in ("Slack", "MicrosoftTeams")
+            ),
+        ),
+        is_implicit=_is_inline_subscription,
+        created_by="Subscribe",
+        level=SeverityLevel.HIGH,
+        effect="An added subscription receives the topic's messages",
+        account_fields=("Owner",),
+        removal=Removal(
+            Write("Unsubscribe", {"SubscriptionArn": "{child.SubscriptionArn}"}),
+            ("*",),
+            "the endpoint stops receiving messages",
+            refuse=lambda subscription: (
+                "SNS cannot delete an unconfirmed subscription; it expires by itself"
+                if subscription["SubscriptionArn"] in _PENDING
+                else ""
+            ),
+        ),
+    ),
+)
+
+TOPIC = ParentType(
     name="AWS::SNS::Topic",
     service="sns",
     evidence="SetTopicAttributes reference",
@@ -135,6 +272,7 @@ TOPIC = ResourceType(
         ),
     ),
     batches=(build_tag_batch("ListTagsForResource", "{id}"),),
+    children=_TOPIC_CHILDREN,
     properties={
         "ArchivePolicy": Prop(non_empty(json_document), write=_TOPIC_ATTRIBUTES, unset={}),
         "ContentBasedDeduplication": Prop(flag, write=_TOPIC_ATTRIBUTES, unset=False),

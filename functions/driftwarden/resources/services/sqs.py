@@ -6,6 +6,12 @@ from collections.abc import Callable
 from typing import Any
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.children import (
+    DeclaredBy,
+    ParentType,
+    regional_arn,
+    resource_policy_collection,
+)
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.sources import RECORDED
@@ -43,7 +49,27 @@ _SQS_MANAGED_ENCRYPTION = Write(
 _FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whole", request_path="Attributes")
 _TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map)
 
-QUEUE = ResourceType(
+_QUEUE_CHILDREN = (
+    resource_policy_collection(
+        "QueuePolicy",
+        Call(
+            "GetQueueAttributes",
+            {"QueueUrl": "{id}", "AttributeNames": ["All"]},
+            result_path="Attributes",
+            cached_path="main",
+        ),
+        field="Policy",
+        declared_by=(
+            DeclaredBy("AWS::SQS::QueuePolicy", "Queues"),
+            DeclaredBy("AWS::SQS::QueueInlinePolicy", "Queue"),
+        ),
+        created_by="SetQueueAttributes",
+        delete=Write("SetQueueAttributes", {"QueueUrl": "{id}", "Attributes": {"Policy": ""}}),
+        arn=regional_arn("sqs", "{name}"),
+    ),
+)
+
+QUEUE = ParentType(
     name="AWS::SQS::Queue",
     service="sqs",
     evidence="SetQueueAttributes reference; an empty text removes the attribute",
@@ -53,6 +79,7 @@ QUEUE = ResourceType(
         Call("ListQueueTags", {"QueueUrl": "{id}"}, result_path="Tags", result_key="tags"),
     ),
     batches=(build_tag_batch("ListQueueTags", _build_arn),),
+    children=_QUEUE_CHILDREN,
     properties={
         "ContentBasedDeduplication": Prop(flag, write=_ATTRIBUTES, unset=False),
         "DeduplicationScope": Prop(

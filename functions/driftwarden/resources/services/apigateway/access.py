@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.apigateway.children import REST_API_CHILDREN
 from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API, build_patch_write
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
@@ -64,8 +66,11 @@ GATEWAY_RESPONSE = ResourceType(
     },
 )
 
-API = ResourceType(
+API = ParentType(
     name="AWS::ApiGateway::RestApi",
+    service="apigateway",
+    not_found_codes=("NotFoundException",),
+    children=REST_API_CHILDREN,
     properties={
         "Policy": Prop(never_defaulted=True, evidence=RECORDED),
     },

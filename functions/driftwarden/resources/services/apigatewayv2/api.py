@@ -7,12 +7,14 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.services.apigatewayv2.children import API_CHILDREN
 from driftwarden.resources.services.apigatewayv2.shared import (
     API_ID,
     NOT_FOUND_CODES,
     clear_extra_keys,
     read_only_if,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import tag_list, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
@@ -43,11 +45,12 @@ _API = Write("UpdateApi", {"ApiId": "{id}"})
 _DELETE_CORS_CONFIGURATION = Write("DeleteCorsConfiguration", {"ApiId": "{id}"})
 _API_TAGS = _build_tag_write(lambda reading: _build_arn(reading, f"/apis/{reading.id}"))
 
-API = ResourceType(
+API = ParentType(
     name="AWS::ApiGatewayV2::Api",
     service="apigatewayv2",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetApi", {"ApiId": "{id}"}),),
+    children=API_CHILDREN,
     properties={
         "ApiKeySelectionExpression": Prop(
             read=read_only_if("ProtocolType", "WEBSOCKET", "ApiKeySelectionExpression"),

@@ -7,7 +7,9 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.autoscaling.children import GROUP_CHILDREN
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, sort_by, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -252,7 +254,7 @@ def _find_scaling_ranges(record: ResourceState, stack: SiblingLookup) -> Iterato
 
 _RESERVED: Final = "CapacityReservationSpecification.CapacityReservationTarget"
 
-AUTO_SCALING_GROUP = ResourceType(
+AUTO_SCALING_GROUP = ParentType(
     name="AWS::AutoScaling::AutoScalingGroup",
     service="autoscaling",
     not_found_codes=_NOT_FOUND_CODES,
@@ -297,6 +299,7 @@ AUTO_SCALING_GROUP = ResourceType(
     ),
     evidence="UpdateAutoScalingGroup reference",
     update_read_calls=(Call("DescribePolicies"), Call("DescribeScheduledActions")),
+    children=GROUP_CHILDREN,
     properties={
         "AutoScalingGroupName": Prop(),
         "AvailabilityZoneDistribution": Prop(write=_GROUP),

@@ -7,6 +7,7 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.dynamodb import changes, replicas
+from driftwarden.resources.services.dynamodb.children import GLOBAL_TABLE_CHILDREN
 from driftwarden.resources.services.dynamodb.declared import (
     complete_replica,
     convert_insights,
@@ -26,12 +27,13 @@ from driftwarden.resources.services.dynamodb.settings import (
     key_and_projection,
     warm_throughput,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, TERRAFORM
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 _NO_SCALING = ("ObjectNotFoundException",)
@@ -257,7 +259,7 @@ _REPLICAS = CustomWrite(
     can_unset=False,
 )
 
-GLOBAL_TABLE = ResourceType(
+GLOBAL_TABLE = ParentType(
     name="AWS::DynamoDB::GlobalTable",
     service="dynamodb",
     not_found_codes=NOT_FOUND_CODES,
@@ -274,6 +276,7 @@ GLOBAL_TABLE = ResourceType(
     ),
     custom_reader=_read,
     retryable_codes=("LimitExceededException",),
+    children=GLOBAL_TABLE_CHILDREN,
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), evidence=TERRAFORM),
         "BillingMode": Prop(

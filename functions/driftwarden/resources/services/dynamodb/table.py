@@ -8,6 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.dynamodb import capacity, changes
+from driftwarden.resources.services.dynamodb.children import TABLE_CHILDREN
 from driftwarden.resources.services.dynamodb.declared import (
     INSIGHTS,
     read_index_insights,
@@ -27,13 +28,14 @@ from driftwarden.resources.services.dynamodb.settings import (
     vector_index,
     warm_throughput,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import collect_identifiers
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import Call, CustomWrite, Prop, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases
 
 _provisioned = pick("ReadCapacityUnits", "WriteCapacityUnits")
@@ -132,7 +134,7 @@ def _build_autoscaled_prop(level: str, kind: str) -> Prop:
     return Prop(autoscaled_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
 
 
-TABLE = ResourceType(
+TABLE = ParentType(
     name="AWS::DynamoDB::Table",
     service="dynamodb",
     not_found_codes=NOT_FOUND_CODES,
@@ -183,6 +185,7 @@ TABLE = ResourceType(
     update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
     batches=(build_tag_batch("ListTagsOfResource", build_arn_template("dynamodb", "table/{id}")),),
     retryable_codes=("LimitExceededException",),
+    children=TABLE_CHILDREN,
     properties={
         "AttributeDefinitions": Prop(kind=KeyedList(("AttributeName",)), write=_INDEX, evidence=TERRAFORM),
         "BillingMode": Prop(

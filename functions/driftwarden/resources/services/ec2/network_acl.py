@@ -7,7 +7,9 @@ from typing import Any
 
 from driftwarden.resources.services.ec2.association import build_association_finder
 from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.children import NETWORK_ACL_CHILDREN
 from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import number, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
@@ -18,12 +20,13 @@ _NETWORK_ACLS = build_id_batch(
     "DescribeNetworkAcls", "NetworkAcls", "NetworkAclId", "network-acl-id", "{id.0}"
 )
 
-NETWORK_ACL = ResourceType(
+NETWORK_ACL = ParentType(
     name="AWS::EC2::NetworkAcl",
     service="ec2",
     not_found_codes=_NOT_FOUND_CODES,
     calls=(Call("DescribeNetworkAcls", {"NetworkAclIds": ["{id}"]}, result_path="NetworkAcls.0"),),
     batches=(_NETWORK_ACLS,),
+    children=NETWORK_ACL_CHILDREN,
     properties={"Tags": Prop(tag_list, write=TAGS), "VpcId": Prop()},
     writes=(TAGS,),
 )

@@ -10,7 +10,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.ec2.association import build_association_finder
 from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.children import ROUTE_TABLE_CHILDREN
 from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.network import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -32,12 +34,13 @@ _ROUTE_TABLES: Final = build_id_batch(
     "DescribeRouteTables", "RouteTables", "RouteTableId", "route-table-id", "{id.0}"
 )
 
-ROUTE_TABLE = ResourceType(
+ROUTE_TABLE = ParentType(
     name="AWS::EC2::RouteTable",
     service="ec2",
     not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
     calls=(Call("DescribeRouteTables", {"RouteTableIds": ["{id}"]}, result_path="RouteTables.0"),),
     batches=(_ROUTE_TABLES,),
+    children=ROUTE_TABLE_CHILDREN,
     properties={
         "Routes": Prop(response_path=None, owned_by=_find_sibling_routes),
         "Tags": Prop(tag_list, write=TAGS),

@@ -7,7 +7,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.ec2.by_id import build_id_batch
+from driftwarden.resources.services.ec2.children import VPC_CHILDREN
 from driftwarden.resources.services.ec2.tags import TAGS
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
@@ -64,7 +66,7 @@ _HOST_NAMES = Write("ModifyVpcAttribute", _ID_PARAMS)
 _DISABLE_DNS = Write("ModifyVpcAttribute", _ID_PARAMS, when=lambda update: not _wants_dns_support(update))
 _VPC_TENANCY = Write("ModifyVpcTenancy", _ID_PARAMS)
 
-VPC = ResourceType(
+VPC = ParentType(
     name="AWS::EC2::VPC",
     service="ec2",
     not_found_codes=_VPC_NOT_FOUND_CODES,
@@ -74,6 +76,7 @@ VPC = ResourceType(
         _build_attribute_call("EnableDnsSupport", "support"),
     ),
     batches=(build_id_batch("DescribeVpcs", "Vpcs", "VpcId", "vpc-id"),),
+    children=VPC_CHILDREN,
     properties={
         "CidrBlock": Prop(),
         "EnableDnsHostnames": Prop(

@@ -8,7 +8,9 @@ from typing import Any, Final
 from driftwarden.core.errors import ReadError, UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.services.ecs.children import CLUSTER_CHILDREN
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -80,7 +82,7 @@ def _build_association_finder(field: str) -> OwnedElementsFinder:
     return find_elements
 
 
-CLUSTER = ResourceType(
+CLUSTER = ParentType(
     name="AWS::ECS::Cluster",
     service="ecs",
     camel_case_api=True,
@@ -102,6 +104,7 @@ CLUSTER = ResourceType(
             max_names=100,
         ),
     ),
+    children=CLUSTER_CHILDREN,
     properties={
         "CapacityProviders": Prop(
             empty=[],

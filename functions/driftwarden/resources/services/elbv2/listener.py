@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.services.elbv2.children import LISTENER_CHILDREN
 from driftwarden.resources.services.elbv2.common import (
     TAGS,
     TAGS_BATCH,
@@ -16,6 +17,7 @@ from driftwarden.resources.services.elbv2.common import (
     build_tags_call,
     normalize_attributes,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
@@ -146,7 +148,7 @@ def _find_sibling_certificates(record: ResourceState, stack: SiblingLookup) -> I
 
 _ON_UNAUTHENTICATED = Prop(default="authenticate", evidence="AuthenticateOidcActionConfig reference")
 
-LISTENER = ResourceType(
+LISTENER = ParentType(
     name="AWS::ElasticLoadBalancingV2::Listener",
     service="elbv2",
     not_found_codes=_NOT_FOUND,
@@ -156,6 +158,7 @@ LISTENER = ResourceType(
         build_tags_call(_NOT_FOUND),
     ),
     batches=(build_arn_batch("DescribeListeners", "ListenerArns", "Listeners", "ListenerArn"), TAGS_BATCH),
+    children=LISTENER_CHILDREN,
     properties={
         "AlpnPolicy": Prop(empty=[], write=_LISTENER),
         "Certificates": Prop(

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.elbv2.children import LOAD_BALANCER_CHILDREN
 from driftwarden.resources.services.elbv2.common import (
     TAGS,
     TAGS_BATCH,
@@ -16,11 +17,12 @@ from driftwarden.resources.services.elbv2.common import (
     build_tags_call,
     normalize_attributes,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import Call, Prop, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 
 _NOT_FOUND: Final = ("LoadBalancerNotFound",)
@@ -75,7 +77,7 @@ _RESET_CAPACITY_RESERVATION = Write(
 )
 _ATTRIBUTES = build_attributes_write("ModifyLoadBalancerAttributes", "LoadBalancerArn")
 
-LOAD_BALANCER = ResourceType(
+LOAD_BALANCER = ParentType(
     name="AWS::ElasticLoadBalancingV2::LoadBalancer",
     service="elbv2",
     not_found_codes=_NOT_FOUND,
@@ -96,6 +98,7 @@ LOAD_BALANCER = ResourceType(
         build_arn_batch("DescribeLoadBalancers", "LoadBalancerArns", "LoadBalancers", "LoadBalancerArn"),
         TAGS_BATCH,
     ),
+    children=LOAD_BALANCER_CHILDREN,
     properties={
         "EnablePrefixForIpv6SourceNat": Prop(write=_SUBNETS, unset="off"),
         "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic": Prop(write=_GROUPS, unset="on"),

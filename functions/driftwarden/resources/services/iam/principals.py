@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.iam.children import USER_CHILDREN
 from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call, get_sibling_policy_names
 from driftwarden.resources.services.iam.principal_writes import (
     build_inline_policies_write,
@@ -18,6 +19,7 @@ from driftwarden.resources.services.iam.siblings import (
     find_sibling_managed_policies,
 )
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, template_declares
@@ -241,7 +243,7 @@ def _read_login_profile(context: ResourceRead) -> Any:
     return _DELETED_LOGIN if template_declares("LoginProfile")(context) else ABSENT
 
 
-USER = ResourceType(
+USER = ParentType(
     name="AWS::IAM::User",
     service="iam",
     not_found_codes=NOT_FOUND,
@@ -278,6 +280,7 @@ USER = ResourceType(
         ),
         _build_list_batch("User", "PermissionsBoundary", "Tags"),
     ),
+    children=USER_CHILDREN,
     properties={
         "Groups": Prop(
             pluck("GroupName"),

@@ -6,6 +6,8 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
@@ -88,7 +90,7 @@ _FUNCTION_TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{main.FunctionArn}"}, serialize_tags=tag_map
 )
 
-FUNCTION = ResourceType(
+FUNCTION = ParentType(
     name="AWS::Lambda::Function",
     service="lambda",
     evidence="UpdateFunctionConfiguration reference",
@@ -134,6 +136,7 @@ FUNCTION = ResourceType(
             when=template_declares("FunctionScalingConfig"),
         ),
     ),
+    children=FUNCTION_CHILDREN,
     properties={
         "Architectures": Prop(empty=[], initial_value=["x86_64"], evidence=RECORDED),
         "CapacityProviderConfig": Prop(drop_empty_result(as_is)),

@@ -6,6 +6,7 @@ from typing import Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds import modify
+from driftwarden.resources.services.rds.children import CLUSTER_CHILDREN
 from driftwarden.resources.services.rds.common import (
     CLUSTER_NOT_FOUND,
     CLUSTER_ZONES,
@@ -16,9 +17,10 @@ from driftwarden.resources.services.rds.common import (
     build_subnet_group_type,
     build_tag_writes,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import drop_empty_result, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.sources import UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import Prop, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 
 _MODIFY: Final = modify.build_write("DBCluster")
@@ -35,12 +37,13 @@ _SERVERLESS_V1: Final = (
     "TimeoutAction",
 )
 
-DB_CLUSTER = ResourceType(
+DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
     service="rds",
     not_found_codes=CLUSTER_NOT_FOUND,
     calls=build_cluster_calls("main.TagList"),
     batches=(CLUSTERS_BATCH,),
+    children=CLUSTER_CHILDREN,
     properties={
         "AllocatedStorage": Prop(
             write=_MODIFY_IMMEDIATELY, refuse=modify.SHRINK_REFUSAL, warn=modify.STORAGE_GROWTH_WARNING

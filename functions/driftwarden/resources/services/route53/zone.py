@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.route53.children import HOSTED_ZONE_CHILDREN, normalize_name
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -80,7 +81,7 @@ _TAGS = TagWrite(
     keys_path="RemoveTagKeys",
 )
 
-HOSTED_ZONE = ResourceType(
+HOSTED_ZONE = ParentType(
     name="AWS::Route53::HostedZone",
     service="route53",
     not_found_codes=_ZONE_NOT_FOUND,
@@ -102,6 +103,7 @@ HOSTED_ZONE = ResourceType(
             not_configured_codes=_ZONE_NOT_FOUND,
         ),
     ),
+    children=HOSTED_ZONE_CHILDREN,
     properties={
         "DelegationSetId": Prop(
             lambda found: found.removeprefix("/delegationset/"), response_path="DelegationSet.Id"
@@ -157,7 +159,7 @@ class _RecordSetId(NamedTuple):
 
 def _build_record_key(record: Mapping[str, Any]) -> str:
     """Return `name|type|set identifier`, which is unique within a zone."""
-    return "|".join((_normalize_name(record["Name"]), record["Type"], record.get("SetIdentifier", "")))
+    return "|".join((normalize_name(record["Name"]), record["Type"], record.get("SetIdentifier", "")))
 
 
 def _build_key_from_state(context: ResourceRead) -> Any:
@@ -190,7 +192,7 @@ def _read_record_set(context: ResourceRead) -> dict[str, Any]:
     if records is None:
         raise EmptyResponseError("route53:ListResourceRecordSets", "ResourceRecordSets")
     for record in records:
-        name_matches = _normalize_name(record.get("Name", "")) == _normalize_name(identity.name)
+        name_matches = normalize_name(record.get("Name", "")) == normalize_name(identity.name)
         identifier_matches = (
             not isinstance(set_identifier, str) or record.get("SetIdentifier") == set_identifier
         )
@@ -205,7 +207,7 @@ def _resolve_identity(context: ResourceRead) -> _RecordSetId:
     if len(context.parts) == len(_RecordSetId._fields):
         recorded = _RecordSetId(*context.parts)
         if kind in {"", recorded.kind} and (
-            not name or _normalize_name(name) == _normalize_name(recorded.name)
+            not name or normalize_name(name) == normalize_name(recorded.name)
         ):
             return recorded
     zone = (_get_string_property(context, "HostedZoneId") or _find_zone_by_name(context)) if kind else ""
@@ -229,7 +231,7 @@ def _find_zone_by_name(context: ResourceRead) -> str:
     zones = context.call("ListHostedZonesByName", request).get("HostedZones")
     if zones is None:
         raise EmptyResponseError("route53:ListHostedZonesByName", "HostedZones")
-    found = next((z for z in zones if _normalize_name(z.get("Name", "")) == _normalize_name(name)), None)
+    found = next((z for z in zones if normalize_name(z.get("Name", "")) == normalize_name(name)), None)
     if found is None:
         raise ResourceDeletedError
     return _strip_zone_prefix(found["Id"])
@@ -237,15 +239,6 @@ def _find_zone_by_name(context: ResourceRead) -> str:
 
 def _encode_name(name: str) -> str:
     return f"{name.rstrip('.').lower()}.".replace("*", r"\052")
-
-
-def _normalize_name(name: str) -> str:
-    """Lowercase a DNS name, drop its trailing dot and decode Route 53's octal escapes.
-
-    Dots and backslashes stay escaped (Developer Guide, "DNS domain name format").
-    """
-    plain = re.sub(r"\\(?!056|134)([0-7]{3})", lambda code: chr(int(code[1], 8)), name)
-    return plain.lower().removesuffix(".")
 
 
 def _convert_record_set(record: Mapping[str, Any], identity: _RecordSetId) -> dict[str, Any]:

@@ -8,12 +8,14 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.s3 import bucket_writes as writes
 from driftwarden.resources.services.s3 import metadata, rules
+from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.services.s3.notifications import (
     build_custom_notification_finder,
     convert_notifications,
     find_custom_event_bridge_config,
 )
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
@@ -32,7 +34,7 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import Call, Prop, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 _UNSUPPORTED_CODES: Final = (
@@ -100,7 +102,7 @@ def _convert_lifecycle(response: Any) -> dict[str, Any]:
     return {**found, "Rules": [rules.lifecycle_rule(rule) for rule in response.get("Rules", [])]}
 
 
-BUCKET = ResourceType(
+BUCKET = ParentType(
     name="AWS::S3::Bucket",
     service="s3",
     not_found_codes=("404", "NoSuchBucket"),
@@ -176,6 +178,7 @@ BUCKET = ResourceType(
         ),
         build_tag_batch("GetBucketTagging", "arn:{partition}:s3:::{id}", "TagSet"),
     ),
+    children=BUCKET_CHILDREN,
     properties={
         "AbacStatus": metadata.PROPERTIES["AbacStatus"],
         "AccelerateConfiguration": Prop(

@@ -1,0 +1,118 @@
+"""Match live children against the resources that declare them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import SiblingLookup
+
+SDK_CALL_TYPE: Final = "Custom::AWS"
+"""The type of CDK's `AwsCustomResource`, whose `Create` and `Update` properties each hold one API call."""
+
+_SECRET_SUFFIX: Final = re.compile(r"-[A-Za-z0-9]{6}$")
+
+
+def find_declarations(
+    collection: ChildCollection, children: Sequence[Child], parent: ResourceState, resources: SiblingLookup
+) -> list[ResourceState | None]:
+    """Return, for each child of `parent`, the one of `resources` that declares it, or None."""
+    names = _list_names(parent)
+    owners: list[ResourceState | None] = [None] * len(children)
+    for declaration in collection.declared_by:
+        by_key = {
+            key: record
+            for record in resources.of_type(declaration.resource_type)
+            if _targets_parent(declaration, record, names)
+            for key in (_list_keys(declaration, record) if collection.identity else [""])
+        }
+        if by_key:
+            owners = [
+                owner or by_key.get(collection.identify(child, declaration.child_key))
+                for owner, child in zip(owners, children, strict=True)
+            ]
+    for record in resources.of_type(SDK_CALL_TYPE):
+        for request in _list_sdk_requests(record, collection.created_by, names):
+            owners = [
+                owner or (record if _creates(request, collection, child, names) else None)
+                for owner, child in zip(owners, children, strict=True)
+            ]
+    return owners
+
+
+def _list_names(parent: ResourceState) -> set[str]:
+    name = parse_resource_name(parent.physical_id)
+    if ":secret:" in parent.physical_id:
+        return {name, _SECRET_SUFFIX.sub("", name)}
+    if parent.resource_type == "AWS::Route53::HostedZone":
+        return {name, parse_resource_name(str(parent.properties.get("Name")))}
+    return {name}
+
+
+def _targets_parent(declaration: DeclaredBy, record: ResourceState, names: set[str]) -> bool:
+    if not declaration.parent:
+        return True
+    references = list(iter_strings(get_path(record.properties, declaration.parent)))
+    if not references or any("{{resolve:" in reference for reference in references):
+        references += re.split(r"[|,]", record.physical_id)
+    return not names.isdisjoint(map(parse_resource_name, references))
+
+
+def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
+    if callable(declaration.keys):
+        return declaration.keys(record)
+    if declaration.keys:
+        return iter_strings(record.properties.get(declaration.keys))
+    return [record.physical_id.rpartition("|")[2]]
+
+
+def _list_sdk_requests(record: ResourceState, operation: str, names: set[str]) -> Iterator[Mapping[str, Any]]:
+    """Yield the parameters with which a custom resource calls `operation` on the parent."""
+    for event in ("Create", "Update"):
+        call = record.properties.get(event)
+        try:
+            call = json.loads(call) if isinstance(call, str) else call
+        except ValueError:
+            continue
+        action, request = str(get_path(call, "action")), get_path(call, "parameters")
+        is_same_call = action.removesuffix("Command").lower() == operation.lower() and isinstance(
+            request, Mapping
+        )
+        if is_same_call and not names.isdisjoint(map(parse_resource_name, iter_strings(request))):
+            yield request
+
+
+def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:
+    """Return whether a request describes this child, rather than another one of the same parent."""
+    values = {value.rstrip(".") for value in iter_strings(request)}
+    if "Statement" in child:
+        # Nothing else compares a policy that a custom resource wrote, so it must name the same principals.
+        text = " ".join(values)
+        principals = iter_strings([statement.get("Principal") for statement in child["Statement"]])
+        return "Statement" in text and all(
+            f'"{name}"' in text or (name.endswith(":root") and name.split(":")[4] in text)
+            for name in principals
+        )
+    identity = collection.identify(child)
+    if not identity or values.issuperset(identity.split(":")):
+        return True
+    shared = [
+        name
+        for name, value in request.items()
+        if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names
+    ]
+    return bool(shared) and all(request[name] == child[name] for name in shared)
+
+
+def iter_strings(value: Any) -> Iterator[str]:
+    """Yield every string in a JSON value, except for keys."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from iter_strings(item)

@@ -1,0 +1,133 @@
+"""Methods, resources, stages and authorizers of a REST API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    join_properties,
+    list_call,
+)
+from driftwarden.resources.spec.openapi import defines_authorizer, defines_path
+from driftwarden.resources.spec.types import Call, Write
+
+_API: Final = {"restApiId": "{id}"}
+_ARN: Final = "arn:{partition}:apigateway:{region}::/restapis/{id}"
+_LIST_RESOURCES = list_call("GetResources", {**_API, "limit": 500}, "items")
+_GET_METHOD = Call("GetMethod", _API)
+
+
+def _list_methods(read: ChildRead) -> Iterator[Child]:
+    for resource in read.fetch(_LIST_RESOURCES):
+        for method in resource.get("resourceMethods", ()):
+            yield {"resourceId": resource["id"], "path": resource["path"], "httpMethod": method}
+
+
+def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
+    return any(
+        other.get("parentId") == resource["id"]
+        or (other["id"] == resource["id"] and other.get("resourceMethods"))
+        for other in read.fetch(_LIST_RESOURCES)
+    )
+
+
+def _get_id_parts(record: ResourceState) -> list[str]:
+    return record.physical_id.split("|")
+
+
+REST_API_CHILDREN = (
+    ChildCollection(
+        name="Methods",
+        calls=(_LIST_RESOURCES, _GET_METHOD),
+        list_children=_list_methods,
+        identity=lambda method: f"{method['httpMethod']}:{method['path']}",
+        describe=lambda method, read: (
+            read.fetch(_GET_METHOD, resourceId=method["resourceId"], httpMethod=method["httpMethod"]) or {}
+        ),
+        declared_by=(
+            DeclaredBy(
+                "AWS::ApiGateway::Method",
+                "RestApiId",
+                join_properties("ResourceId", "HttpMethod"),
+                lambda method: f"{method['resourceId']}:{method['httpMethod']}",
+            ),
+        ),
+        is_implicit=lambda method, read: defines_path(read.properties, method["path"], method["httpMethod"]),
+        created_by="PutMethod",
+        level=SeverityLevel.HIGH,
+        effect="An added method exposes another operation",
+        is_public=lambda method: (
+            method.get("authorizationType") == "NONE"
+            and not method.get("apiKeyRequired")
+            and method["httpMethod"] != "OPTIONS"
+        ),
+        removal=Removal(
+            Write(
+                "DeleteMethod",
+                {**_API, "resourceId": "{child.resourceId}", "httpMethod": "{child.httpMethod}"},
+            ),
+            (_ARN + "/resources/{child.resourceId}/methods/{child.httpMethod}",),
+            "deployed stages keep serving the method until the API is deployed again",
+        ),
+    ),
+    ChildCollection(
+        name="Resources",
+        calls=(_LIST_RESOURCES,),
+        identity="path",
+        omit=("resourceMethods",),
+        declared_by=(DeclaredBy("AWS::ApiGateway::Resource", "RestApiId", _get_id_parts, "id"),),
+        is_implicit=lambda resource, read: (
+            resource["path"] == "/" or defines_path(read.properties, resource["path"])
+        ),
+        created_by="CreateResource",
+        level=SeverityLevel.LOW,
+        effect="The API has an added path",
+        removal=Removal(
+            Write("DeleteResource", {**_API, "resourceId": "{child.id}"}),
+            (_ARN + "/resources/{child.id}",),
+            "the path is missing from the next deployment",
+            has_dependents=_has_methods_or_subresources,
+        ),
+    ),
+    ChildCollection(
+        name="Stages",
+        calls=(Call("GetStages", _API, result_path="item"),),
+        identity="stageName",
+        omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus"),
+        declared_by=(
+            DeclaredBy("AWS::ApiGateway::Stage", "RestApiId"),
+            DeclaredBy("AWS::ApiGateway::Stage", "RestApiId", "StageName"),
+            DeclaredBy("AWS::ApiGateway::Deployment", "RestApiId", "StageName"),
+        ),
+        created_by="CreateStage",
+        level=SeverityLevel.HIGH,
+        effect="An added stage serves the API with its own logging, throttling and firewall settings",
+        removal=Removal(
+            Write("DeleteStage", {**_API, "stageName": "{child.stageName}"}),
+            (_ARN + "/stages/{child.stageName}",),
+            "requests to the stage fail",
+        ),
+    ),
+    ChildCollection(
+        name="Authorizers",
+        calls=(list_call("GetAuthorizers", _API, "items"),),
+        identity="id",
+        declared_by=(DeclaredBy("AWS::ApiGateway::Authorizer", "RestApiId", _get_id_parts),),
+        is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["name"]),
+        created_by="CreateAuthorizer",
+        level=SeverityLevel.HIGH,
+        effect="An added authorizer can admit other callers",
+        removal=Removal(
+            Write("DeleteAuthorizer", {**_API, "authorizerId": "{child.id}"}),
+            (_ARN + "/authorizers/{child.id}",),
+            "methods can no longer use the authorizer",
+        ),
+    ),
+)

@@ -1,0 +1,88 @@
+"""Routes, stages and authorizers of an HTTP or WebSocket API."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+)
+from driftwarden.resources.spec.openapi import defines_authorizer, defines_path
+from driftwarden.resources.spec.types import Write
+
+_API: Final = {"ApiId": "{id}"}
+_ARN: Final = "arn:{partition}:apigateway:{region}::/apis/{id}"
+
+
+def _is_implicit_route(route: Child, read: ChildRead) -> bool:
+    """Recognize the route of a quick-create API and the routes of an OpenAPI definition."""
+    method, _, path = route["RouteKey"].rpartition(" ")
+    return bool(route.get("ApiGatewayManaged")) or defines_path(read.properties, path, method or "ANY")
+
+
+def _is_public_route(route: Child) -> bool:
+    # A WebSocket API authorizes callers on $connect only, and CORS preflight requests carry no credentials.
+    key = route["RouteKey"]
+    is_entry = key in ("$connect", "$default") or (" /" in key and not key.startswith("OPTIONS "))
+    return is_entry and route.get("AuthorizationType", "NONE") == "NONE" and not route.get("ApiKeyRequired")
+
+
+API_CHILDREN = (
+    ChildCollection(
+        name="Routes",
+        calls=(list_call("GetRoutes", _API, "Items"),),
+        identity=lambda route: route["RouteKey"].replace(" ", ":"),
+        declared_by=(DeclaredBy("AWS::ApiGatewayV2::Route", "ApiId", child_key="RouteId"),),
+        is_implicit=_is_implicit_route,
+        created_by="CreateRoute",
+        level=SeverityLevel.HIGH,
+        effect="An added route exposes another operation",
+        is_public=_is_public_route,
+        removal=Removal(
+            Write("DeleteRoute", {**_API, "RouteId": "{child.RouteId}"}),
+            (_ARN + "/routes/{child.RouteId}",),
+            "requests to the route fail once the API is deployed",
+        ),
+    ),
+    ChildCollection(
+        name="Stages",
+        calls=(list_call("GetStages", _API, "Items"),),
+        identity="StageName",
+        omit=("CreatedDate", "LastUpdatedDate", "DeploymentId", "LastDeploymentStatusMessage"),
+        declared_by=(DeclaredBy("AWS::ApiGatewayV2::Stage", "ApiId", "StageName"),),
+        is_implicit=lambda stage, _: bool(stage.get("ApiGatewayManaged")),
+        created_by="CreateStage",
+        level=SeverityLevel.HIGH,
+        effect="An added stage serves the API with its own logging and throttling settings",
+        removal=Removal(
+            Write("DeleteStage", {**_API, "StageName": "{child.StageName}"}),
+            (_ARN + "/stages/*",),
+            "requests to the stage fail",
+        ),
+    ),
+    ChildCollection(
+        name="Authorizers",
+        calls=(list_call("GetAuthorizers", _API, "Items"),),
+        identity="AuthorizerId",
+        declared_by=(
+            DeclaredBy(
+                "AWS::ApiGatewayV2::Authorizer", "ApiId", lambda record: record.physical_id.split("|")
+            ),
+        ),
+        is_implicit=lambda authorizer, read: defines_authorizer(read.properties, authorizer["Name"]),
+        created_by="CreateAuthorizer",
+        level=SeverityLevel.HIGH,
+        effect="An added authorizer can admit other callers",
+        removal=Removal(
+            Write("DeleteAuthorizer", {**_API, "AuthorizerId": "{child.AuthorizerId}"}),
+            (_ARN + "/authorizers/{child.AuthorizerId}",),
+            "routes can no longer use the authorizer",
+        ),
+    ),
+)

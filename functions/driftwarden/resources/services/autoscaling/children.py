@@ -1,0 +1,90 @@
+"""Scaling policies and scheduled actions of an Auto Scaling group."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+    regional_arn,
+)
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Write
+
+_GROUP: Final = {"AutoScalingGroupName": "{id}"}
+_ARNS: Final = (regional_arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/{id}"),)
+_LIST_ACTIONS = list_call("DescribeScheduledActions", _GROUP, "ScheduledUpdateGroupActions")
+
+
+def _is_capacity_provider_policy(policy: Child, _: ChildRead) -> bool:
+    """Recognize the policy that ECS creates for a capacity provider with managed scaling."""
+    namespace = get_path(policy, "TargetTrackingConfiguration.CustomizedMetricSpecification.Namespace")
+    return bool(
+        policy["PolicyName"].startswith("ECSManagedAutoScalingPolicy-")
+        and namespace == "AWS/ECS/ManagedScaling"
+    )
+
+
+def _list_scheduled_actions(read: ChildRead) -> Iterator[Child]:
+    for action in read.fetch(_LIST_ACTIONS):
+        # The start time of a recurring action is its next run.
+        yield {
+            name: value
+            for name, value in action.items()
+            if name != "StartTime" or not action.get("Recurrence")
+        }
+
+
+GROUP_CHILDREN = (
+    ChildCollection(
+        name="ScalingPolicies",
+        calls=(list_call("DescribePolicies", _GROUP, "ScalingPolicies"),),
+        identity="PolicyName",
+        omit=("Alarms",),
+        account_listing=AccountListing("AutoScalingGroupName", lambda policy: policy["AutoScalingGroupName"]),
+        declared_by=(
+            DeclaredBy(
+                "AWS::AutoScaling::ScalingPolicy",
+                "AutoScalingGroupName",
+                lambda record: [record.physical_id.rpartition(":policyName/")[2]],
+            ),
+        ),
+        is_implicit=_is_capacity_provider_policy,
+        created_by="PutScalingPolicy",
+        effect="An added policy changes the group's capacity",
+        removal=Removal(
+            Write("DeletePolicy", {**_GROUP, "PolicyName": "{child.PolicyName}"}),
+            _ARNS,
+            "the group no longer scales on this policy",
+        ),
+    ),
+    ChildCollection(
+        name="ScheduledActions",
+        calls=(_LIST_ACTIONS,),
+        list_children=_list_scheduled_actions,
+        identity="ScheduledActionName",
+        omit=("Time",),
+        account_listing=AccountListing("AutoScalingGroupName", lambda action: action["AutoScalingGroupName"]),
+        declared_by=(
+            DeclaredBy(
+                "AWS::AutoScaling::ScheduledAction",
+                "AutoScalingGroupName",
+                lambda record: record.physical_id.split("|"),
+            ),
+        ),
+        created_by="PutScheduledUpdateGroupAction",
+        effect="An added schedule changes the group's capacity",
+        removal=Removal(
+            Write("DeleteScheduledAction", {**_GROUP, "ScheduledActionName": "{child.ScheduledActionName}"}),
+            _ARNS,
+            "the group no longer scales on this schedule",
+        ),
+    ),
+)

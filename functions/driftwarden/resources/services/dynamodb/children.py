@@ -1,0 +1,75 @@
+"""Resource policies that the table readers request only if the template declares them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    Removal,
+    parse_policy,
+    regional_arn,
+    resource_policy_collection,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.types import Call, Write
+
+_TABLE_ARN: Final = regional_arn("dynamodb", "table/{name}")
+_GET_POLICY = Call(
+    "GetResourcePolicy", {"ResourceArn": _TABLE_ARN}, not_configured_codes=("PolicyNotFoundException",)
+)
+_DESCRIBE_TABLE = Call("DescribeTable", {"TableName": "{id}"}, result_path="Table", cached_path="main")
+
+
+def _get_local_replica(read: ResourceRead) -> Child:
+    replicas = list_or_empty(read.properties.get("Replicas"))
+    return next((replica for replica in replicas if replica.get("Region") == read.region), {})
+
+
+def _list_stream_policy(read: ChildRead) -> list[Child]:
+    stream = read.properties.get("StreamSpecification")
+    if not stream or "ResourcePolicy" in {
+        **stream,
+        **_get_local_replica(read).get("ReplicaStreamSpecification", {}),
+    }:
+        return []
+    arn = get_path(read.fetch(_DESCRIBE_TABLE), "LatestStreamArn")
+    if arn is ABSENT:
+        return []
+    text = get_path(read.fetch(_GET_POLICY, ResourceArn=arn), "Policy")
+    return [{**policy, "StreamArn": arn} for policy in parse_policy(text)]
+
+
+TABLE_CHILDREN = (
+    ChildCollection(
+        name="StreamPolicy",
+        calls=(_GET_POLICY, _DESCRIBE_TABLE),
+        list_children=_list_stream_policy,
+        created_by="PutResourcePolicy",
+        level=SeverityLevel.HIGH,
+        effect="An added resource policy changes who can read the table's stream",
+        removal=Removal(
+            Write("DeleteResourcePolicy", {"ResourceArn": "{child.StreamArn}"}),
+            ("{child.StreamArn}",),
+            "the policy's grants and denials no longer apply",
+        ),
+    ),
+)
+
+GLOBAL_TABLE_CHILDREN = (
+    *TABLE_CHILDREN,
+    resource_policy_collection(
+        "TablePolicy",
+        replace(_GET_POLICY, when=lambda read: "ResourcePolicy" not in _get_local_replica(read)),
+        field="Policy",
+        created_by="PutResourcePolicy",
+        delete=Write("DeleteResourcePolicy", {"ResourceArn": _TABLE_ARN}),
+        arn=_TABLE_ARN,
+    ),
+)

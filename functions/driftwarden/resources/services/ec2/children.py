@@ -1,0 +1,279 @@
+"""What can be added to a VPC, a route table or a network ACL."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+    regional_arn,
+)
+from driftwarden.resources.spec.network import normalize_cidr
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Call, Write
+
+_ANYWHERE: Final = ("0.0.0.0/0", "::/0")
+_DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
+_VPC_ARN: Final = regional_arn("ec2", "vpc/{id}")
+_ENDED_STATES: Final = frozenset(
+    {"deleted", "deleting", "detached", "detaching", "expired", "failed", "rejected"}
+)
+"""EC2 keeps describing resources in these states for a while."""
+_MAX_RULE_NUMBER: Final = 32766
+"""Higher numbers are reserved for the default deny entries (CreateNetworkAclEntry reference)."""
+
+
+def _describe(kind: str, filter_name: str, parameter: str = "Filters") -> Call:
+    return list_call(f"Describe{kind}", {parameter: [{"Name": filter_name, "Values": ["{id}"]}]}, kind)
+
+
+def _links_to_vpc(item: Child, vpc_id: str) -> bool:
+    if str(item.get("State") or get_path(item, "Status.Code")).lower() in _ENDED_STATES:
+        return False
+    links = (
+        item,
+        item.get("RequesterVpcInfo", {}),
+        item.get("AccepterVpcInfo", {}),
+        *item.get("Attachments", ()),
+        *item.get("VpcAttachments", ()),
+    )
+    return any(link.get("VpcId") == vpc_id and link.get("State") not in _ENDED_STATES for link in links)
+
+
+def _vpc_collection(name: str, *calls: Call, identity: str, **settings: Any) -> ChildCollection:
+    """Declare the active resources that `calls` return and that are in or attached to the VPC."""
+
+    def list_children(read: ChildRead) -> Iterable[Child]:
+        items = {item[identity]: item for call in calls for item in read.fetch(call)}
+        return [item for item in items.values() if _links_to_vpc(item, read.id)]
+
+    omit = ("State", "AvailableIpAddressCount", "ExpirationTime", "DnsEntries", "NetworkInterfaceIds")
+    return ChildCollection(
+        name=name, calls=calls, list_children=list_children, identity=identity, omit=omit, **settings
+    )
+
+
+def _is_service_endpoint(endpoint: Child, read: ChildRead) -> bool:
+    """Recognize endpoints that a service manages, including the one for GuardDuty Runtime Monitoring."""
+    guardduty = f"com.amazonaws.{read.region}.guardduty-data"
+    return bool(endpoint.get("RequesterManaged")) or endpoint.get("ServiceName") in (
+        guardduty,
+        f"{guardduty}-fips",
+    )
+
+
+VPC_CHILDREN = (
+    _vpc_collection(
+        "Subnets",
+        _describe("Subnets", "vpc-id"),
+        identity="SubnetId",
+        declared_by=(DeclaredBy("AWS::EC2::Subnet"),),
+        created_by="CreateSubnet",
+        effect="An added subnet uses the VPC's address space",
+        removal="a subnet can run workloads",
+    ),
+    _vpc_collection(
+        "InternetGateways",
+        _describe("InternetGateways", "attachment.vpc-id"),
+        identity="InternetGatewayId",
+        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", "VpcId", "InternetGatewayId"),),
+        created_by="AttachInternetGateway",
+        level=SeverityLevel.HIGH,
+        effect="An added gateway can connect the VPC to the internet",
+        removal=Removal(
+            Write(
+                "DetachInternetGateway", {"VpcId": "{id}", "InternetGatewayId": "{child.InternetGatewayId}"}
+            ),
+            (_VPC_ARN, regional_arn("ec2", "internet-gateway/{child.InternetGatewayId}")),
+            "traffic through the gateway stops",
+        ),
+    ),
+    _vpc_collection(
+        "EgressOnlyInternetGateways",
+        # This operation has no filter for the VPC.
+        list_call("DescribeEgressOnlyInternetGateways", {}, "EgressOnlyInternetGateways"),
+        identity="EgressOnlyInternetGatewayId",
+        declared_by=(DeclaredBy("AWS::EC2::EgressOnlyInternetGateway"),),
+        created_by="CreateEgressOnlyInternetGateway",
+        level=SeverityLevel.HIGH,
+        effect="An added gateway can send IPv6 traffic to the internet",
+        removal=Removal(
+            Write(
+                "DeleteEgressOnlyInternetGateway",
+                {"EgressOnlyInternetGatewayId": "{child.EgressOnlyInternetGatewayId}"},
+            ),
+            (regional_arn("ec2", "egress-only-internet-gateway/{child.EgressOnlyInternetGatewayId}"),),
+            "traffic through the gateway stops",
+        ),
+    ),
+    _vpc_collection(
+        "NatGateways",
+        _describe("NatGateways", "vpc-id", "Filter"),
+        identity="NatGatewayId",
+        declared_by=(DeclaredBy("AWS::EC2::NatGateway"),),
+        created_by="CreateNatGateway",
+        level=SeverityLevel.HIGH,
+        effect="An added NAT gateway can send traffic out of the VPC",
+        removal="a NAT gateway holds the connections of running workloads",
+    ),
+    _vpc_collection(
+        "VpnGateways",
+        replace(_describe("VpnGateways", "attachment.vpc-id"), paginate=False),
+        identity="VpnGatewayId",
+        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", "VpcId", "VpnGatewayId"),),
+        created_by="AttachVpnGateway",
+        level=SeverityLevel.HIGH,
+        effect="An added gateway can connect the VPC to another network",
+        removal=Removal(
+            Write("DetachVpnGateway", {"VpcId": "{id}", "VpnGatewayId": "{child.VpnGatewayId}"}),
+            (_VPC_ARN, regional_arn("ec2", "vpn-gateway/{child.VpnGatewayId}")),
+            "traffic through the gateway stops",
+        ),
+    ),
+    _vpc_collection(
+        "PeeringConnections",
+        _describe("VpcPeeringConnections", "requester-vpc-info.vpc-id"),
+        _describe("VpcPeeringConnections", "accepter-vpc-info.vpc-id"),
+        identity="VpcPeeringConnectionId",
+        declared_by=(DeclaredBy("AWS::EC2::VPCPeeringConnection"),),
+        created_by="CreateVpcPeeringConnection",
+        level=SeverityLevel.HIGH,
+        effect="An added peering connection links the VPC to another VPC",
+        account_fields=("RequesterVpcInfo.OwnerId", "AccepterVpcInfo.OwnerId"),
+        removal=Removal(
+            Write("DeleteVpcPeeringConnection", {"VpcPeeringConnectionId": "{child.VpcPeeringConnectionId}"}),
+            ("arn:{partition}:ec2:*:*:vpc-peering-connection/{child.VpcPeeringConnectionId}",),
+            "traffic between the VPCs stops",
+        ),
+    ),
+    _vpc_collection(
+        "Endpoints",
+        _describe("VpcEndpoints", "vpc-id"),
+        identity="VpcEndpointId",
+        declared_by=(
+            DeclaredBy("AWS::EC2::VPCEndpoint"),
+            DeclaredBy("AWS::OpenSearchServerless::VpcEndpoint"),
+        ),
+        is_implicit=_is_service_endpoint,
+        created_by="CreateVpcEndpoint",
+        effect="An added endpoint connects the VPC to a service",
+        removal=Removal(
+            Write("DeleteVpcEndpoints", {"VpcEndpointIds": ["{child.VpcEndpointId}"]}),
+            (regional_arn("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
+            "traffic through the endpoint stops",
+        ),
+    ),
+)
+
+
+def _get_destination(route: Child) -> str:
+    return normalize_cidr(next((str(route[name]) for name in _DESTINATIONS if route.get(name)), ""))
+
+
+def _is_implicit_route(route: Child, _: ChildRead) -> bool:
+    """Recognize local and propagated routes, and those of gateway endpoints and VPC Lattice."""
+    gateway = route.get("GatewayId", "")
+    return (
+        route.get("Origin") in ("CreateRouteTable", "EnableVgwRoutePropagation", "Advertisement")
+        or gateway in ("local", "VpcLattice")
+        or (gateway.startswith("vpce-") and "DestinationPrefixListId" in route)
+    )
+
+
+def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
+    route = read.get("child")
+    return {"RouteTableId": read.id} | {name: route[name] for name in _DESTINATIONS if route.get(name)}
+
+
+ROUTE_TABLE_CHILDREN = (
+    ChildCollection(
+        name="Routes",
+        calls=(
+            Call(
+                "DescribeRouteTables",
+                {"RouteTableIds": ["{id}"]},
+                result_path="RouteTables.0.Routes",
+                cached_path="main.Routes",
+            ),
+        ),
+        identity=_get_destination,
+        omit=("State",),
+        declared_by=(
+            DeclaredBy(
+                "AWS::EC2::Route",
+                "RouteTableId",
+                lambda record: [
+                    _get_destination(record.properties),
+                    normalize_cidr(record.physical_id.rpartition("|")[2]),
+                ],
+            ),
+        ),
+        is_implicit=_is_implicit_route,
+        created_by="CreateRoute",
+        level=SeverityLevel.HIGH,
+        effect="An added route redirects traffic",
+        is_public=lambda route: (
+            _get_destination(route) in _ANYWHERE and route.get("GatewayId", "").startswith("igw-")
+        ),
+        removal=Removal(
+            Write("DeleteRoute", _build_delete_route_request),
+            (regional_arn("ec2", "route-table/{id}"),),
+            "traffic to the destination takes another route or is dropped",
+        ),
+    ),
+)
+
+
+def _identify_entry(entry: Child) -> str:
+    direction = "egress" if str(entry.get("Egress")).lower() == "true" else "ingress"
+    return f"{direction}:{entry.get('RuleNumber')}"
+
+
+def _admits_anyone(entry: Child) -> bool:
+    source = entry.get("CidrBlock") or entry.get("Ipv6CidrBlock")
+    return entry.get("RuleAction") == "allow" and not entry.get("Egress") and source in _ANYWHERE
+
+
+NETWORK_ACL_CHILDREN = (
+    ChildCollection(
+        name="Entries",
+        calls=(
+            Call(
+                "DescribeNetworkAcls",
+                {"NetworkAclIds": ["{id}"]},
+                result_path="NetworkAcls.0.Entries",
+                cached_path="main.Entries",
+            ),
+        ),
+        identity=_identify_entry,
+        declared_by=(
+            DeclaredBy(
+                "AWS::EC2::NetworkAclEntry",
+                "NetworkAclId",
+                lambda record: [_identify_entry(record.properties)],
+            ),
+        ),
+        is_implicit=lambda entry, _: entry["RuleNumber"] > _MAX_RULE_NUMBER,
+        created_by="CreateNetworkAclEntry",
+        level=SeverityLevel.HIGH,
+        effect="An added entry changes which traffic is allowed",
+        is_public=_admits_anyone,
+        removal=Removal(
+            Write(
+                "DeleteNetworkAclEntry",
+                {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
+            ),
+            (regional_arn("ec2", "network-acl/{id}"),),
+            "the traffic that the entry allows or denies falls to later entries",
+        ),
+    ),
+)

@@ -1,0 +1,118 @@
+"""Listeners of a load balancer, and rules and certificates of a listener."""
+
+from __future__ import annotations
+
+from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+)
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.types import Call, Write
+
+_LIST_RULES = Call(
+    "DescribeRules",
+    {"ListenerArn": "{id}"},
+    result_path="Rules",
+    paginate=True,
+    # Only Application Load Balancers and Network Load Balancers have rules.
+    when=lambda read: "/gwy/" not in read.id,
+)
+_LIST_CERTIFICATES = Call(
+    "DescribeListenerCertificates",
+    {"ListenerArn": "{id}"},
+    result_path="Certificates",
+    paginate=True,
+    when=lambda read: read.get("live.Protocol") in ("HTTPS", "TLS"),
+)
+
+
+def _describe_listener(listener: Child, read: ChildRead) -> Child:
+    rules = read.fetch(_LIST_RULES, ListenerArn=listener["ListenerArn"])
+    return {
+        "Scheme": read.get("live.Scheme", ""),
+        "Rules": [rule for rule in rules if not rule.get("IsDefault")],
+    }
+
+
+def _is_public_listener(listener: Child) -> bool:
+    actions = {action.get("Type") for action in listener.get("DefaultActions", ())}
+    return listener.get("Scheme") == "internet-facing" and actions == {"forward"}
+
+
+def _get_certificates(record: ResourceState) -> list[str]:
+    return [
+        str(get_path(item, "CertificateArn")) for item in list_or_empty(record.properties.get("Certificates"))
+    ]
+
+
+LOAD_BALANCER_CHILDREN = (
+    ChildCollection(
+        name="Listeners",
+        calls=(list_call("DescribeListeners", {"LoadBalancerArn": "{id}"}, "Listeners"), _LIST_RULES),
+        identity=lambda listener: str(listener.get("Port", "all")),
+        describe=_describe_listener,
+        declared_by=(DeclaredBy("AWS::ElasticLoadBalancingV2::Listener", child_key="ListenerArn"),),
+        created_by="CreateListener",
+        level=SeverityLevel.HIGH,
+        effect="An added listener accepts traffic on another port",
+        is_public=_is_public_listener,
+        removal=Removal(
+            Write("DeleteListener", {"ListenerArn": "{child.ListenerArn}"}),
+            ("{child.ListenerArn}",),
+            "connections to the port fail",
+            refuse=lambda listener: "its rules would be deleted with it" if listener["Rules"] else "",
+        ),
+    ),
+)
+
+LISTENER_CHILDREN = (
+    ChildCollection(
+        name="Rules",
+        calls=(_LIST_RULES,),
+        identity=lambda rule: rule["RuleArn"].rpartition("/")[2],
+        declared_by=(DeclaredBy("AWS::ElasticLoadBalancingV2::ListenerRule", child_key="RuleArn"),),
+        is_implicit=lambda rule, _: bool(rule.get("IsDefault")),
+        created_by="CreateRule",
+        level=SeverityLevel.HIGH,
+        effect="An added rule can reroute requests or bypass authentication",
+        removal=Removal(
+            Write("DeleteRule", {"RuleArn": "{child.RuleArn}"}),
+            ("{child.RuleArn}",),
+            "matching requests fall to later rules",
+        ),
+    ),
+    ChildCollection(
+        name="AdditionalCertificates",
+        calls=(_LIST_CERTIFICATES,),
+        identity=lambda certificate: certificate["CertificateArn"].rpartition("/")[2],
+        declared_by=(
+            DeclaredBy(
+                "AWS::ElasticLoadBalancingV2::ListenerCertificate",
+                "ListenerArn",
+                _get_certificates,
+                "CertificateArn",
+            ),
+        ),
+        # The default certificate can be listed twice, once with IsDefault false (API reference).
+        is_implicit=lambda certificate, read: (
+            bool(certificate.get("IsDefault"))
+            or certificate["CertificateArn"] in _get_certificates(read.record)
+        ),
+        created_by="AddListenerCertificates",
+        effect="The listener serves an added certificate",
+        removal=Removal(
+            Write(
+                "RemoveListenerCertificates",
+                {"ListenerArn": "{id}", "Certificates": [{"CertificateArn": "{child.CertificateArn}"}]},
+            ),
+            ("{id}",),
+            "TLS connections for the certificate's domains fail",
+        ),
+    ),
+)

@@ -1,0 +1,51 @@
+"""Credentials that can be added to a user."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, Removal, list_call
+from driftwarden.resources.spec.types import Call, Write
+
+_USER: Final = {"UserName": "{id}"}
+_ARNS: Final = ("arn:{partition}:iam::{account}:user/{id}", "arn:{partition}:iam::{account}:user/*/{id}")
+_LIST_KEYS = list_call("ListAccessKeys", _USER, "AccessKeyMetadata")
+_GET_LOGIN = Call(
+    "GetLoginProfile",
+    _USER,
+    result_path="LoginProfile",
+    when=lambda read: "LoginProfile" not in read.properties,
+)
+
+USER_CHILDREN = (
+    ChildCollection(
+        name="AccessKeys",
+        calls=(_LIST_KEYS,),
+        # An inactive key gives no access, and deactivating a key must end its finding.
+        list_children=lambda read: [key for key in read.fetch(_LIST_KEYS) if key["Status"] == "Active"],
+        # Reports mask whole key ids.
+        identity=lambda key: key["AccessKeyId"][-8:],
+        declared_by=(DeclaredBy("AWS::IAM::AccessKey", child_key="AccessKeyId"),),
+        created_by="CreateAccessKey",
+        level=SeverityLevel.HIGH,
+        effect="An added access key gives long-term access as this user",
+        removal=Removal(
+            Write("UpdateAccessKey", {**_USER, "AccessKeyId": "{child.AccessKeyId}", "Status": "Inactive"}),
+            _ARNS,
+            "the key is deactivated, not deleted; requests signed with it fail",
+        ),
+    ),
+    ChildCollection(
+        name="ConsoleLogin",
+        calls=(_GET_LOGIN,),
+        list_children=lambda read: filter(None, [read.fetch(_GET_LOGIN)]),
+        omit=("PasswordResetRequired",),
+        created_by="CreateLoginProfile",
+        level=SeverityLevel.HIGH,
+        effect="The user can now sign in to the console",
+        removal=Removal(
+            Write("DeleteLoginProfile", _USER), _ARNS, "the user can no longer sign in to the console"
+        ),
+    ),
+)

@@ -1,0 +1,195 @@
+"""Permissions, URLs, event source mappings, destinations and aliases of a function."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
+
+from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+    parse_policy,
+    regional_arn,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.types import Call, Write
+
+_LATEST: Final = "$LATEST"
+_FUNCTION: Final = {"FunctionName": "{name}"}
+_ARNS: Final = (regional_arn("lambda", "function:{name}"), regional_arn("lambda", "function:{name}:*"))
+
+_GET_POLICY = Call("GetPolicy", _FUNCTION, result_path="Policy")
+_LIST_ALIASES = list_call("ListAliases", _FUNCTION, "Aliases")
+_LIST_URLS = list_call("ListFunctionUrlConfigs", _FUNCTION, "FunctionUrlConfigs")
+_LIST_MAPPINGS = list_call("ListEventSourceMappings", _FUNCTION, "EventSourceMappings")
+_LIST_INVOKE_CONFIGS = list_call("ListFunctionEventInvokeConfigs", _FUNCTION, "FunctionEventInvokeConfigs")
+
+
+def _parse_qualifier(function: Any) -> str:
+    """Return the alias or version in a function name or ARN."""
+    return str(function).split(":function:", 1)[-1].partition(":")[2] or _LATEST
+
+
+def _get_qualifier(child: Child) -> str:
+    return str(child.get("Qualifier") or _parse_qualifier(child.get("FunctionArn", "")))
+
+
+def _build_qualified_request(read: ResourceRead) -> dict[str, str]:
+    qualifier = _get_qualifier(read.get("child"))
+    return {"FunctionName": read.get("name")} | ({} if qualifier == _LATEST else {"Qualifier": qualifier})
+
+
+def _list_permissions(read: ChildRead) -> Iterator[Child]:
+    """List the statements of the function's policy and of each alias's own policy."""
+    for policy in parse_policy(read.fetch(_GET_POLICY)):
+        yield from (
+            item for item in policy["Statement"] if _parse_qualifier(item.get("Resource", "")) == _LATEST
+        )
+    for alias in read.fetch(_LIST_ALIASES):
+        for policy in parse_policy(read.fetch(_GET_POLICY, Qualifier=alias["Name"])):
+            for item in policy["Statement"]:
+                if _parse_qualifier(item.get("Resource", "")) == alias["Name"]:
+                    yield {**item, "Qualifier": alias["Name"]}
+
+
+def _format_permission(qualifier: str, statement_id: str) -> str:
+    return statement_id if qualifier == _LATEST else f"{qualifier}:{statement_id}"
+
+
+def _get_declared_permission(record: ResourceState) -> list[str]:
+    qualifier = _parse_qualifier(record.properties.get("FunctionName"))
+    return [_format_permission(qualifier, record.physical_id.rpartition("|")[2])]
+
+
+def _get_declared_qualifier(record: ResourceState) -> list[str]:
+    return [
+        str(
+            record.properties.get("Qualifier") or _parse_qualifier(record.properties.get("TargetFunctionArn"))
+        )
+    ]
+
+
+def _list_mappings(read: ChildRead) -> Iterable[Child]:
+    mappings = [*read.fetch(_LIST_MAPPINGS)]
+    for alias in read.fetch(_LIST_ALIASES):
+        mappings += read.fetch(_LIST_MAPPINGS, FunctionName=f"{read.get('name')}:{alias['Name']}")
+    return {mapping["UUID"]: mapping for mapping in mappings if mapping.get("State") != "Deleting"}.values()
+
+
+def _is_alias_in_use(alias: Child, read: ChildRead) -> bool:
+    attached = (
+        *_list_permissions(read),
+        *_list_mappings(read),
+        *read.fetch(_LIST_URLS),
+        *read.fetch(_LIST_INVOKE_CONFIGS),
+    )
+    return alias["Name"] in map(_get_qualifier, attached)
+
+
+FUNCTION_CHILDREN = (
+    ChildCollection(
+        name="Permissions",
+        calls=(_GET_POLICY, _LIST_ALIASES),
+        list_children=_list_permissions,
+        identity=lambda statement: _format_permission(
+            _get_qualifier(statement), statement.get("Sid", "unnamed")
+        ),
+        declared_by=(
+            DeclaredBy("AWS::Lambda::Permission", "FunctionName", _get_declared_permission),
+            DeclaredBy(
+                "AWS::Lambda::ResourcePolicy",
+                "ResourceArn",
+                lambda record: [_parse_qualifier(record.physical_id)],
+                _get_qualifier,
+            ),
+        ),
+        created_by="AddPermission",
+        level=SeverityLevel.HIGH,
+        effect="An added permission lets another principal use the function",
+        removal=Removal(
+            Write(
+                "RemovePermission",
+                lambda read: _build_qualified_request(read) | {"StatementId": read.get("child.Sid")},
+            ),
+            _ARNS,
+            "the principal can no longer invoke the function",
+        ),
+    ),
+    ChildCollection(
+        name="FunctionUrls",
+        calls=(_LIST_URLS,),
+        identity=lambda url: _get_qualifier(url).lstrip("$"),
+        omit=("CreationTime", "LastModifiedTime"),
+        declared_by=(
+            DeclaredBy("AWS::Lambda::Url", "TargetFunctionArn", _get_declared_qualifier, _get_qualifier),
+        ),
+        created_by="CreateFunctionUrlConfig",
+        level=SeverityLevel.HIGH,
+        effect="An added URL exposes the function over HTTPS",
+        is_public=lambda url: url.get("AuthType") == "NONE",
+        removal=Removal(
+            Write("DeleteFunctionUrlConfig", _build_qualified_request),
+            _ARNS,
+            "the URL stops working, and a new one gets a different address",
+        ),
+    ),
+    ChildCollection(
+        name="EventSourceMappings",
+        calls=(_LIST_MAPPINGS, _LIST_ALIASES),
+        list_children=_list_mappings,
+        account_listing=AccountListing(
+            "FunctionName", lambda mapping: mapping["FunctionArn"].split(":function:", 1)[-1]
+        ),
+        identity="UUID",
+        describe=lambda mapping, _: {"Enabled": mapping.get("State") not in ("Disabled", "Disabling")},
+        omit=("LastModified", "LastProcessingResult", "State", "StateTransitionReason"),
+        declared_by=(DeclaredBy("AWS::Lambda::EventSourceMapping"),),
+        created_by="CreateEventSourceMapping",
+        effect="An added event source invokes the function",
+        removal=Removal(
+            Write("DeleteEventSourceMapping", {"UUID": "{child.UUID}"}),
+            (regional_arn("lambda", "event-source-mapping:{child.UUID}"),),
+            "the function stops consuming the source and loses its position in a stream",
+        ),
+    ),
+    ChildCollection(
+        name="EventInvokeConfigs",
+        calls=(_LIST_INVOKE_CONFIGS,),
+        identity=lambda config: _get_qualifier(config).lstrip("$"),
+        omit=("LastModified",),
+        declared_by=(
+            DeclaredBy(
+                "AWS::Lambda::EventInvokeConfig", "FunctionName", _get_declared_qualifier, _get_qualifier
+            ),
+        ),
+        created_by="PutFunctionEventInvokeConfig",
+        level=SeverityLevel.HIGH,
+        effect="Asynchronous invocations have added destinations or retry settings",
+        removal=Removal(
+            Write("DeleteFunctionEventInvokeConfig", _build_qualified_request),
+            _ARNS,
+            "the destinations stop receiving invocation records",
+        ),
+    ),
+    ChildCollection(
+        name="Aliases",
+        calls=(_LIST_ALIASES, _GET_POLICY, _LIST_MAPPINGS, _LIST_URLS, _LIST_INVOKE_CONFIGS),
+        identity="Name",
+        omit=("RevisionId",),
+        declared_by=(DeclaredBy("AWS::Lambda::Alias", "FunctionName", "Name"),),
+        created_by="CreateAlias",
+        effect="An added alias can route callers to another version",
+        removal=Removal(
+            Write("DeleteAlias", {**_FUNCTION, "Name": "{child.Name}"}),
+            _ARNS,
+            "callers of the alias fail",
+            has_dependents=_is_alias_in_use,
+        ),
+    ),
+)

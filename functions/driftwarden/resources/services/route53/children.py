@@ -1,0 +1,89 @@
+"""Records of a hosted zone."""
+
+from __future__ import annotations
+
+import re
+
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+)
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.types import Write
+
+_LIST_RECORDS = list_call("ListResourceRecordSets", {"HostedZoneId": "{name}"}, "ResourceRecordSets")
+
+
+def normalize_name(name: str) -> str:
+    """Return a DNS name in lower case, without the final dot and without Route 53's octal escapes.
+
+    An escaped dot or backslash stays escaped (Route 53 Developer Guide, "DNS domain name format").
+    """
+    unescaped = re.sub(r"\\(?!056|134)([0-7]{3})", lambda code: chr(int(code[1], 8)), name)
+    return unescaped.lower().removesuffix(".")
+
+
+def _identify(record: Child) -> str:
+    parts = (normalize_name(str(record.get("Name"))), record.get("Type"), record.get("SetIdentifier"))
+    return ":".join(str(part) for part in parts if part)
+
+
+def _is_implicit(record: Child, read: ChildRead) -> bool:
+    """Recognize the zone's own NS and SOA records, and ACM's DNS validation records."""
+    name = normalize_name(record["Name"])
+    if record["Type"] in ("NS", "SOA"):
+        return name == normalize_name(read.get("live.Name", ""))
+    target = normalize_name(str(get_path(record, "ResourceRecords.0.Value")))
+    return (
+        record["Type"] == "CNAME"
+        and name.startswith("_")
+        and target.endswith((".acm-validations.aws", ".acm-validations.amazonaws.cn"))
+    )
+
+
+def _get_declared_records(resource: ResourceState) -> list[str]:
+    return [
+        _identify(record)
+        for record in list_or_empty(resource.properties.get("RecordSets")) or [resource.properties]
+    ]
+
+
+def _get_delegation(resource: ResourceState) -> list[str]:
+    return [_identify({"Name": resource.properties.get("DelegatedZoneName"), "Type": "NS"})]
+
+
+HOSTED_ZONE_CHILDREN = (
+    ChildCollection(
+        name="Records",
+        calls=(_LIST_RECORDS,),
+        identity=_identify,
+        declared_by=(
+            *(
+                DeclaredBy(f"AWS::Route53::{kind}", zone, _get_declared_records)
+                for kind in ("RecordSet", "RecordSetGroup")
+                for zone in ("HostedZoneId", "HostedZoneName")
+            ),
+            DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation),
+        ),
+        is_implicit=_is_implicit,
+        created_by="ChangeResourceRecordSets",
+        effect="An added record directs a name in the zone",
+        removal=Removal(
+            Write(
+                "ChangeResourceRecordSets",
+                {
+                    "HostedZoneId": "{name}",
+                    "ChangeBatch": {"Changes": [{"Action": "DELETE", "ResourceRecordSet": "{child}"}]},
+                },
+            ),
+            ("arn:{partition}:route53:::hostedzone/{name}",),
+            "the name stops resolving",
+        ),
+    ),
+)

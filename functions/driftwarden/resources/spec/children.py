@@ -1,0 +1,227 @@
+"""Declarations for the policies and child resources that can be attached to a resource."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Protocol, TypeAlias
+
+from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Call, ResourceType, Write
+
+Child: TypeAlias = Mapping[str, Any]
+"""One child in the shape of the service's list response."""
+
+
+class ChildRead(ResourceRead, Protocol):
+    """The parent whose children are being listed.
+
+    Two more paths are available to `get` and in templates: `live` holds the parent's live properties, and
+    `name` is its physical id without an ARN or URL prefix.
+    """
+
+    def fetch(self, call: Call, **params: Any) -> Any:
+        """Send a declared call, at most once per parent, with `params` added to its request.
+
+        Returns:
+            The value at the call's `result_path`, or an empty list if there is none.
+        """
+
+
+@dataclass(frozen=True, slots=True)
+class DeclaredBy:
+    """A resource type with which a stack declares a child.
+
+    Attributes:
+        resource_type: The CloudFormation type.
+        parent: Dotted path of the property that names the parent or a list of parents. Empty if the keys are
+            unique without the parent.
+        keys: The property that identifies the child, or a function that returns the keys of all children
+            that the resource declares. By default, the last part of the physical id.
+        child_key: The field of a live child, or a function of it, that is looked up in `keys`. By default,
+            the child's identity.
+    """
+
+    resource_type: str
+    parent: str = ""
+    keys: str | Callable[[ResourceState], Iterable[str]] = ""
+    child_key: str | Callable[[Child], str] = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Removal:
+    """How to remove one child. Templates can use `{child.Field}` in addition to the paths of a `Call`.
+
+    Attributes:
+        write: The request that removes the child.
+        resources: Templates of the ARNs that IAM authorizes the requests against.
+        warning: The consequence, shown in the plan.
+        prepare: A request to send first. It is skipped if its parameters have no value.
+        refuse: Returns the reason why this particular child cannot be removed, or an empty string.
+        has_dependents: Whether AWS would delete other children with this one. It is checked immediately
+            before the request, which is then not sent.
+    """
+
+    write: Write
+    resources: tuple[str, ...]
+    warning: str
+    _: KW_ONLY
+    prepare: Write | None = None
+    refuse: Callable[[Child], str] | None = None
+    has_dependents: Callable[[Child, ChildRead], bool] | None = None
+
+    @property
+    def writes(self) -> tuple[Write, ...]:
+        """The requests in the order in which they are sent."""
+        return (self.prepare, self.write) if self.prepare else (self.write,)
+
+
+@dataclass(frozen=True, slots=True)
+class AccountListing:
+    """States that a list call returns the children of all parents when `parameter` is omitted.
+
+    Attributes:
+        parameter: The request parameter that names the parent.
+        get_parent: Returns the value of that parameter under which a child is listed.
+    """
+
+    parameter: str
+    get_parent: Callable[[Child], str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class ChildCollection:
+    """One kind of policy or child resource of a parent type.
+
+    Attributes:
+        name: The first segment of a finding's path. It must not be a property that the parent's reader
+            returns.
+        calls: The list call, then any call that the functions below make. A call's `cached_path` names the
+            response of the parent's reader that makes the request unnecessary.
+        list_children: Returns the children, if the result of the list call is not already that list.
+        account_listing: Lets many parents share the list call.
+        identity: The field, or a function, that gives the second path segment. It must not be a credential.
+            Empty if a parent has at most one such child.
+        describe: Returns fields that the listing lacks. It is called only for additions.
+        omit: Fields left out of the reported definition because they change by themselves or are credentials.
+        declared_by: The resource types that declare such a child.
+        is_implicit: Whether AWS or the parent's own properties created the child.
+        created_by: The operation that adds a child. It identifies CloudTrail events and the calls of CDK's
+            `AwsCustomResource`.
+        level: The severity of an addition that gives neither public nor cross-account access.
+        effect: The reason reported with that severity.
+        is_public: Whether the child gives access to anyone. Policy statements are evaluated without it.
+        account_fields: Dotted paths of account ids that get access. ARNs are found without it.
+        removal: How to remove a child, or the reason why it is only reported.
+    """
+
+    name: str
+    calls: tuple[Call, ...]
+    list_children: Callable[[ChildRead], Iterable[Child]] | None = None
+    account_listing: AccountListing | None = None
+    identity: str | Callable[[Child], str] = ""
+    describe: Callable[[Child, ChildRead], Child] | None = None
+    omit: tuple[str, ...] = ()
+    declared_by: tuple[DeclaredBy, ...] = ()
+    is_implicit: Callable[[Child, ChildRead], bool] | None = None
+    created_by: str
+    level: SeverityLevel = SeverityLevel.MEDIUM
+    effect: str
+    is_public: Callable[[Child], bool] | None = None
+    account_fields: tuple[str, ...] = ()
+    removal: Removal | str
+
+    @property
+    def writes(self) -> tuple[Write, ...]:
+        """The requests of a removal; empty if additions are only reported."""
+        return () if isinstance(self.removal, str) else self.removal.writes
+
+    def identify(self, child: Child, key: str | Callable[[Child], str] = "") -> str:
+        """Return the child's identity, or its value for another `key`."""
+        key = key or self.identity
+        return key(child) if callable(key) else str(child[key]) if key else ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ParentType(ResourceType):
+    """A resource type that policies or child resources can be attached to.
+
+    Attributes:
+        children: The collections, in the order in which additions are removed.
+    """
+
+    children: tuple[ChildCollection, ...]
+
+    @property
+    def child_spec(self) -> ResourceType:
+        """A declaration with only the calls and writes of the children."""
+        return ResourceType(
+            name=self.name,
+            service=self.service,
+            extra_read_calls=tuple(call for collection in self.children for call in collection.calls),
+            writes=tuple(write for collection in self.children for write in collection.writes),
+            retryable_codes=self.retryable_codes,
+        )
+
+
+def parse_resource_name(reference: str) -> str:
+    """Return the name or id in an ARN, a queue URL, a hosted zone path or a qualified function name."""
+    if reference.startswith(("http://", "https://", "/hostedzone/")):
+        return reference.rpartition("/")[2]
+    if reference.startswith("arn:"):
+        reference = re.split(r"[:/]", reference.split(":", 5)[-1], maxsplit=1)[-1]
+    return reference if "|" in reference else reference.partition(":")[0].removesuffix(".")
+
+
+def list_call(operation: str, params: Mapping[str, Any], result_path: str, *empty_codes: str) -> Call:
+    """Declare a paginated list call. `empty_codes` are the error codes that mean "no children"."""
+    return Call(operation, params, result_path=result_path, paginate=True, not_configured_codes=empty_codes)
+
+
+def regional_arn(service: str, resource: str) -> str:
+    """Return the template of an ARN in the parent's account and region."""
+    return f"arn:{{partition}}:{service}:{{region}}:{{account}}:{resource}"
+
+
+def join_properties(*names: str) -> Callable[[ResourceState], Iterable[str]]:
+    """Return a `DeclaredBy.keys` function for a key made of several properties, separated by colons."""
+    return lambda record: [":".join(str(record.properties.get(name, "")) for name in names)]
+
+
+def parse_policy(text: Any) -> list[Child]:
+    """Return a policy as a list of one document whose `Statement` is a list, or [] if there is no policy."""
+    # Kinesis returns "{}" for a stream without a policy.
+    document = json.loads(text) if isinstance(text, str) and text else {}
+    statements = document.get("Statement")
+    if not statements:
+        return []
+    return [{**document, "Statement": statements if isinstance(statements, list) else [statements]}]
+
+
+def resource_policy_collection(
+    name: str,
+    call: Call,
+    *,
+    field: str,
+    created_by: str,
+    delete: Write,
+    arn: str,
+    declared_by: tuple[DeclaredBy, ...] = (),
+    is_implicit: Callable[[Child, ChildRead], bool] | None = None,
+) -> ChildCollection:
+    """Declare the resource policy that `call` returns as JSON text in `field`, for the resource `arn`."""
+    return ChildCollection(
+        name=name,
+        calls=(call,),
+        list_children=lambda read: parse_policy(get_path(read.fetch(call), field)),
+        declared_by=declared_by,
+        is_implicit=is_implicit,
+        created_by=created_by,
+        level=SeverityLevel.HIGH,
+        effect="An added resource policy changes who has access",
+        removal=Removal(delete, (arn,), "the policy's grants and denials no longer apply"),
+    )

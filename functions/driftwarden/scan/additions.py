@@ -1,0 +1,181 @@
+"""Find the policies and child resources of a resource that no stack declares."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import logging
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.children import find_declarations
+from driftwarden.core.errors import ReadError, log_internal_error
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import (
+    ABSENT,
+    Change,
+    ChangeKind,
+    Finding,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Severity,
+)
+from driftwarden.resources.spec.children import Child, ChildCollection
+from driftwarden.scan.read.children import ChildReadContext
+from driftwarden.secrets import ResolvedBaseline, mask_changes
+
+log = logging.getLogger(__name__)
+
+MAX_ADDITIONS: Final = 25
+"""More additions than this in one collection are reported as one summary."""
+SUMMARY: Final = "*"
+"""The second path segment of a summary."""
+_SAMPLE_SIZE: Final = 10
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Addition:
+    """One reported child.
+
+    Attributes:
+        change: The redacted finding.
+        child: The unredacted child for a removal request. None for a summary, for a child that no longer
+            exists and for one whose details could not be read.
+    """
+
+    collection: ChildCollection
+    change: Change
+    child: Child | None = field(default=None, repr=False)
+
+
+class AdditionScan:
+    """The additions to one parent. Contains secrets: never store it.
+
+    Attributes:
+        additions: What was found, in the order of the parent's collections.
+        failures: Why a collection could not be compared, by its name.
+    """
+
+    def __init__(
+        self, read: ChildReadContext, baseline: ResolvedBaseline, context: ComparisonContext
+    ) -> None:
+        self.read = read
+        self.additions: list[Addition] = []
+        self.failures: dict[str, str] = {}
+        self._baseline = baseline
+        self._context = context
+
+    def run(self, collections: Sequence[ChildCollection]) -> None:
+        """Compare each collection. A failure affects only its own collection."""
+        for collection in collections:
+            try:
+                self.additions += self._compare(collection)
+            except ReadError as error:
+                self.failures[collection.name] = str(error)
+            except (AttributeError, LookupError, TypeError, ValueError) as error:
+                summary = log_internal_error(
+                    log, f"listing {collection.name} of {self.read.record.logical_id} failed", error
+                )
+                self.failures[collection.name] = (
+                    f"unexpected response ({summary}); report a bug if this persists."
+                )
+
+    def apply(self, finding: Finding, *, as_drift: bool) -> Finding:
+        """Return the parent's finding with the additions. A change to an accepted one is always drift."""
+        found = [addition.change for addition in self.additions]
+        drift = [change for change in found if as_drift or change.state is not ABSENT]
+        if self.failures:
+            reasons = (f"{name} not compared: {reason}" for name, reason in self.failures.items())
+            finding = replace(
+                finding,
+                outcome=Outcome.DRIFTED if finding.changes else Outcome.NOT_COMPARED,
+                cause=NotComparedCause.REFUSED
+                if finding.cause is NotComparedCause.REFUSED
+                else NotComparedCause.READ_FAILED,
+                reason=" ".join(filter(None, (finding.reason, *reasons))),
+                uncompared_paths=(*finding.uncompared_paths, *((name,) for name in self.failures)),
+            )
+        return replace(
+            finding,
+            outcome=Outcome.DRIFTED if drift else finding.outcome,
+            changes=(*finding.changes, *drift),
+            appeared=(*finding.appeared, *(change for change in found if change not in drift)),
+        )
+
+    def _compare(self, collection: ChildCollection) -> list[Addition]:
+        listed = self.read.list_children(collection)
+        children = [
+            c for c in listed if not (collection.is_implicit and collection.is_implicit(c, self.read))
+        ]
+        owners = find_declarations(collection, children, self.read.record, self._context) if children else []
+        children = [child for child, owner in zip(children, owners, strict=True) if owner is None]
+        if len(children) > MAX_ADDITIONS:
+            return [self._summarize(collection, children)]
+        return [
+            self._build_addition(collection, path, child)
+            for path, child in self._assign_paths(collection, children)
+        ]
+
+    def _assign_paths(
+        self, collection: ChildCollection, children: Sequence[Child]
+    ) -> Iterator[tuple[Path, Child]]:
+        """Yield each child with its redacted path. Equal identities are numbered."""
+        seen: Counter[str] = Counter()
+        for child in sorted(children, key=lambda child: (collection.identify(child), repr(child))):
+            identity = self._baseline.redactor.redact_text(collection.identify(child))
+            seen[identity] += 1
+            suffix = f"~{seen[identity]}" if seen[identity] > 1 else ""
+            yield ((collection.name, identity + suffix) if identity else (collection.name,)), child
+
+    def _build_addition(self, collection: ChildCollection, path: Path, child: Child) -> Addition:
+        is_complete = True
+        try:
+            child = {**child, **collection.describe(child, self.read)} if collection.describe else child
+        except ReadError as error:
+            self.failures[collection.name], is_complete = str(error), False
+        change = Change(
+            path=path,
+            aws=self._redact(_get_definition(collection, child)),
+            kind=ChangeKind.ADDITION,
+            severity=self._classify(collection, child),
+        )
+        return Addition(collection=collection, change=change, child=child if is_complete else None)
+
+    def _summarize(self, collection: ChildCollection, children: Sequence[Child]) -> Addition:
+        """Report many children as their count, the most severe ones and a digest that reveals any change."""
+        ranked = sorted(
+            children,
+            key=lambda child: (self._classify(collection, child).level.rank, collection.identify(child)),
+        )
+        definitions = json.dumps([_get_definition(collection, child) for child in ranked], sort_keys=True)
+        summary = {
+            "Count": len(ranked),
+            "Sample": self._redact([collection.identify(child) for child in ranked[:_SAMPLE_SIZE]]),
+            "Digest": hashlib.sha256(definitions.encode()).hexdigest()[:12],
+        }
+        change = Change(
+            path=(collection.name, SUMMARY),
+            aws=summary,
+            kind=ChangeKind.ADDITION,
+            severity=self._classify(collection, ranked[0]),
+        )
+        return Addition(collection=collection, change=change)
+
+    def _classify(self, collection: ChildCollection, child: Child) -> Severity:
+        # Imported lazily because most scans find no addition.
+        from driftwarden.compare.severity.additions import classify_addition
+
+        return classify_addition(collection, child, self.read.account)
+
+    def _redact(self, value: Any) -> Any:
+        # Under a collection's own name, such as AccessKeys, every value would be taken for a credential.
+        (masked,) = mask_changes([Change(path=("Child",), aws=value)], self._baseline, self.read.record)
+        return masked.aws
+
+
+def _get_definition(collection: ChildCollection, child: Child) -> Any:
+    return to_json_value({name: value for name, value in child.items() if name not in collection.omit})

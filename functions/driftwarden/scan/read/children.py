@@ -1,0 +1,150 @@
+"""List the children of a resource, reusing responses and account-wide listings where possible."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any, Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    Child,
+    ChildCollection,
+    ParentType,
+    parse_resource_name,
+)
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import Call
+from driftwarden.scan.read.context import ReadContext
+
+log = logging.getLogger(__name__)
+
+_PARENTS_PER_PAGE: Final = 4
+"""An account-wide listing gets one page for this many parents, so that a large account wastes little."""
+
+
+class AccountListings:
+    """The account-wide listings of one stack's scan. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._locks: dict[AccountListing, threading.Lock] = {}
+        self._indexes: dict[AccountListing, Mapping[str, list[Child]] | None] = {}
+
+    def load(
+        self, listing: AccountListing, call: Call, read: ReadContext
+    ) -> Mapping[str, list[Child]] | None:
+        """Return all children by parent, or None if each parent must be listed separately."""
+        with self._locks.setdefault(listing, threading.Lock()):
+            if listing not in self._indexes:
+                self._indexes[listing] = _list_account(listing, call, read)
+            return self._indexes[listing]
+
+
+def _list_account(listing: AccountListing, call: Call, read: ReadContext) -> Mapping[str, list[Child]] | None:
+    parents = sum(record.resource_type == read.record.resource_type for record in read.siblings.values())
+    max_pages = parents // _PARENTS_PER_PAGE
+    if not max_pages:
+        return None
+    index = defaultdict(list)
+    try:
+        for number, page in enumerate(
+            read.access.paginate(read.spec.service, call.operation, {}, read.region)
+        ):
+            if number == max_pages:
+                return None
+            for child in page[str(call.result_path)]:
+                index[listing.get_parent(child)].append(child)
+    except (BotoCoreError, ClientError, KeyError) as error:
+        log.debug("%s failed for the account (%s); listing each parent", call.operation, type(error).__name__)
+        return None
+    return index
+
+
+class ChildReadContext(ReadContext):
+    """Lists the children of one parent through its service, even if Cloud Control read the parent.
+
+    Args:
+        parent_type: The parent's declaration.
+        parent: The finished read of the parent.
+        live: The parent's live properties.
+        listings: Account-wide listings to use, if any.
+    """
+
+    def __init__(
+        self,
+        parent_type: ParentType,
+        parent: ReadContext,
+        live: Properties,
+        listings: AccountListings | None = None,
+    ) -> None:
+        super().__init__(
+            parent_type.child_spec, parent.record, parent.access, parent.siblings, parent.properties
+        )
+        if parent.spec is parent_type:
+            self.responses.update(parent.responses)
+        self.responses.update(live=live, name=parse_resource_name(self.id))
+        self._parent_type = parent_type
+        self._listings = listings
+        self._results: dict[str, Any] = {}
+
+    def refresh(self) -> ChildReadContext:
+        """Return a context for the same parent that sends every request again."""
+        return ChildReadContext(self._parent_type, self, self.responses["live"])
+
+    def list_children(self, collection: ChildCollection) -> list[Child]:
+        """Return all live children in a collection. Raises ReadError if a request fails."""
+        return list(
+            collection.list_children(self) if collection.list_children else self.fetch(collection.calls[0])
+        )
+
+    def fetch(self, call: Call, **params: Any) -> Any:
+        """Send a call at most once. See `ChildRead.fetch`."""
+        if call.when and not call.when(self):
+            return []
+        if call.cached_path and (cached := self.get(call.cached_path)) is not ABSENT:
+            return cached
+        request = self.fill(call.params)
+        if request is ABSENT:
+            raise ReadError(
+                f"the state lacks a property that {call.operation} needs.", operation=call.operation
+            )
+        request |= params
+        key = repr((call.operation, request))
+        if key not in self._results:
+            listed = self._find_in_account_listing(call, request)
+            self._results[key] = self._request(call, request) if listed is None else listed
+        return self._results[key]
+
+    def _find_in_account_listing(self, call: Call, request: Mapping[str, Any]) -> list[Child] | None:
+        listing = next((c.account_listing for c in self._parent_type.children if c.calls[0] is call), None)
+        if listing is None or self._listings is None:
+            return None
+        index = self._listings.load(listing, call, self)
+        return None if index is None else index.get(request[listing.parameter], [])
+
+    def _request(self, call: Call, request: Mapping[str, Any]) -> Any:
+        # Lambda and IAM use the parent's not-found code for a missing policy or login. A parent that was
+        # deleted a moment ago has no children either.
+        empty_codes = (
+            *call.not_configured_codes,
+            *self._parent_type.not_found_codes,
+            *UNKNOWN_OPERATION_CODES,
+        )
+        path = str(call.result_path)
+        response = self.call(
+            call.operation,
+            request,
+            not_configured_codes=empty_codes,
+            paginate_path=path if call.paginate else "",
+        )
+        if isinstance(response, dict):
+            response.pop("ResponseMetadata", None)
+        result = response if call.paginate else get_path(response, path)
+        return [] if result is ABSENT else result
